@@ -43,7 +43,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
             args.directory.display()
         )))
     });
-    // A job's threads may still wait for the command that is gone.
+    // A job's threads may still be blocked on the launcher, which has exited.
     runtime.shutdown_background();
     served.map(|()| Exit::Done)
 }

@@ -85,7 +85,7 @@ pub(crate) struct LoadArgs {
     #[arg(long, help_heading = heading::OUTPUT)]
     samples: bool,
     #[command(flatten)]
-    shown: PercentileArgs,
+    percentile_args: PercentileArgs,
     /// Write the operations of a single run to a file, for --replay.
     #[arg(long, value_name = "FILE.csv")]
     pub(crate) record: Option<PathBuf>,
@@ -120,7 +120,7 @@ impl LoadArgs {
     pub(crate) fn job_options(&self) -> JobOptions {
         JobOptions {
             samples: self.samples,
-            percentiles: self.shown.percentiles.clone(),
+            percentiles: self.percentile_args.percentiles.clone(),
             ..JobOptions::default()
         }
     }
@@ -175,15 +175,17 @@ pub(crate) fn build() -> BuildInfo {
 
 /// Parses one of Telegraft's own systems. Describes the choices in the help.
 pub(crate) fn system() -> impl TypedValueParser<Value = System> {
-    among(System::built_in().filter(|system| driver::of(*system).package().is_none()))
+    system_parser(System::built_in().filter(|system| driver::of(*system).package().is_none()))
 }
 
 /// Parses a system to measure. Describes the choices in the help.
 pub(crate) fn all_systems() -> impl TypedValueParser<Value = System> {
-    among(System::built_in())
+    system_parser(System::built_in())
 }
 
-fn among(systems: impl IntoIterator<Item = System>) -> impl TypedValueParser<Value = System> {
+fn system_parser(
+    systems: impl IntoIterator<Item = System>,
+) -> impl TypedValueParser<Value = System> {
     let described = |system: System| PossibleValue::new(system.name()).help(system.description());
     let names = systems.into_iter().map(described);
     PossibleValuesParser::new(names).try_map(|name| name.parse::<System>())

@@ -27,7 +27,7 @@ use crate::publish::{self, ReportArgs};
 use crate::{runtime, tracing_setup};
 
 /// The ids of the options that `-h` shows, and with which `--help` begins.
-const COMMON: [&str; 15] = [
+const COMMON_OPTIONS: [&str; 15] = [
     "replicas",
     "clients",
     "duration",
@@ -63,7 +63,7 @@ const MORE_EXAMPLES: &str = "
 #[derive(Debug, clap::Args)]
 #[command(
     mut_args = options::for_bench,
-    mut_args = |arg| help::common_first(&COMMON, arg),
+    mut_args = |arg| help::common_first(&COMMON_OPTIONS, arg),
     mut_args = help::compact,
     help_template = help::EXAMPLES_FIRST,
     before_help = EXAMPLES,
@@ -200,16 +200,16 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
-        let ran = bench::run(job, interrupt).await;
-        ran.map_err(|error| with_advice(error, &resume_options))
+        let result = bench::run(job, interrupt).await;
+        result.map_err(|error| with_advice(error, &resume_options))
     })?;
     let notes = notes(&outcome, &resume_options, quiet);
     publish::finish(
-        exit(&outcome),
+        exit_code(&outcome),
         &outcome.directory,
         &notes,
         quiet,
-        |draft, end| report.text(draft, end),
+        |draft, footer| report.text(draft, footer),
     )
 }
 
@@ -267,17 +267,15 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
     if quiet {
         return notes;
     }
-    match (outcome.resumed, outcome.runs + outcome.failed) {
-        (0, _) => {}
-        (_, 0) if outcome.not_audited > 0 => {}
-        (kept, 0) if !outcome.interrupted => {
-            let kept = counted(kept, "finished run");
-            notes.push(format!("Nothing was missing: the results have {kept}."));
-        }
-        (kept, _) => {
-            let kept = counted(kept, "finished run");
+    let has_new_runs = outcome.runs + outcome.failed > 0;
+    let only_lacks_audits = !has_new_runs && outcome.not_audited > 0;
+    if outcome.resumed > 0 && !only_lacks_audits {
+        let kept = counted(outcome.resumed, "finished run");
+        if has_new_runs || outcome.interrupted {
             let made = outcome.runs;
             notes.push(format!("The resume kept {kept}, and made {made} more."));
+        } else {
+            notes.push(format!("Nothing was missing: the results have {kept}."));
         }
     }
     let directory = output::shell_word(&outcome.directory);
@@ -300,7 +298,7 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
 }
 
 /// The exit code of the worst thing that happened.
-fn exit(outcome: &SuiteTotals) -> Exit {
+fn exit_code(outcome: &SuiteTotals) -> Exit {
     if outcome.violated > 0 {
         Exit::Inconsistent
     } else if outcome.lost_host.is_some() {
@@ -327,9 +325,9 @@ impl Args {
         let mut systems = self.runs.systems;
         for path in &self.programs.system_file {
             let system = args::system_file(path)?;
-            let known = systems.get_or_insert_default();
-            let mut files = known.iter().filter_map(|other| other.file());
-            // The suite refuses one file that is given twice.
+            let listed_systems = systems.get_or_insert_default();
+            let mut files = listed_systems.iter().filter_map(|other| other.file());
+            // The same file given twice passes here; the suite's validation rejects it.
             if let Some(other) = files.find(|file| file.name == system.name() && file.path != *path)
             {
                 return Err(Failure::usage(format!(
@@ -339,7 +337,7 @@ impl Args {
                     other.name
                 )));
             }
-            known.push(system);
+            listed_systems.push(system);
         }
         let mut overrides = Overrides {
             systems,

@@ -8,7 +8,8 @@ use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use crate::exit::{Exit, Failure};
 use crate::output;
 
-/// Safari's 825 days, less the week before the certificate is made and the second in which it ends.
+/// Safari accepts a validity of 825 days. Certificates are backdated by 7 days, and their last
+/// second is inclusive, which costs another day.
 const MAX_DAYS_FOR_SAFARI: u16 = 817;
 
 const EXAMPLES: &str = "\
@@ -75,8 +76,8 @@ fn is_short_wildcard(host: &str) -> bool {
     rest.is_some_and(|rest| !rest.contains('.'))
 }
 
-/// Lets this process use the token with this right, if the user has named a `directory`. Returns
-/// the addresses of the replicas, which then all use TLS.
+/// Loads the CA and the token for `right` from `directory`, if given, for all requests of this
+/// process. Returns `urls`, switched to `https` in that case.
 pub(crate) fn targets(
     urls: Vec<String>,
     directory: Option<&Path>,
@@ -92,8 +93,8 @@ pub(crate) fn targets(
     };
     // Fall back to the chat's token. That is enough for the status, and otherwise the replica says
     // which token is missing.
-    let has_right = directory.join(right.file()).exists();
-    ClientCerts::load(directory, if has_right { right } else { Right::Chat })?.use_in_process();
+    let has_token = directory.join(right.file()).exists();
+    ClientCerts::load(directory, if has_token { right } else { Right::Chat })?.use_in_process();
     Ok(urls
         .iter()
         .map(|url| url.replacen("http://", "https://", 1))

@@ -1,4 +1,4 @@
-//! `telegraft check`: checks whether a recorded history has what the cluster guarantees.
+//! `telegraft check`: checks a recorded history for consistency violations.
 
 use std::fs;
 use std::io::{self, BufWriter, Write};
@@ -107,7 +107,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let runtime = runtime::launcher()?;
     let stop = Arc::new(AtomicBool::new(false));
     let interrupt = {
-        let _inside = runtime.enter();
+        let _runtime_guard = runtime.enter();
         runtime::interrupt()?
     };
     let stopped = Arc::clone(&stop);
@@ -125,10 +125,11 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             Err(error) => unreadable.push(error.to_string()),
         }
     }
-    let every = |good: fn(&Verdict) -> bool| verdicts.iter().all(|(_, verdict)| good(verdict));
-    let exit = if !every(Verdict::is_consistent) {
+    let all_verdicts =
+        |predicate: fn(&Verdict) -> bool| verdicts.iter().all(|(_, verdict)| predicate(verdict));
+    let exit = if !all_verdicts(Verdict::is_consistent) {
         Exit::Inconsistent
-    } else if !every(Verdict::has_checked) {
+    } else if !all_verdicts(Verdict::has_checked) {
         Exit::Failed
     } else {
         Exit::Done

@@ -19,7 +19,7 @@ use crate::{
     mut_subcommands = aliases::add,
     after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
     after_long_help = format!(
-        "{EXAMPLES}\n\n{}\n\n{}\n\n{}\n{REGRESSED}\n\n{ENVIRONMENT}",
+        "{EXAMPLES}\n\n{}\n\n{}\n\n{}\n{REGRESSION_EXIT_HELP}\n\n{ENVIRONMENT}",
         help::suites(),
         help::workloads(),
         help::EXIT_CODES,
@@ -51,7 +51,8 @@ Examples:
   Inject crashes and network partitions for a minute, and check consistency:
     telegraft stress";
 
-const REGRESSED: &str = "`telegraft compare --fail-on-regression` exits with 4 on a regression.";
+const REGRESSION_EXIT_HELP: &str =
+    "`telegraft compare --fail-on-regression` exits with 4 on a regression.";
 
 const ENVIRONMENT: &str = "\
 Environment:

@@ -109,14 +109,17 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if comparison.is_empty() {
         return Err(Failure::failed("there is nothing to compare"));
     }
-    regressions.map_or(Ok(Exit::Done), |found| judge(&found))
+    match regressions {
+        Some(regressions) => report_regressions(&regressions),
+        None => Ok(Exit::Done),
+    }
 }
 
 fn compare(args: &Args) -> Result<Comparison, Failure> {
     let directories: Vec<Vec<PathBuf>> = args
         .directories
         .iter()
-        .map(|joined| split(joined))
+        .map(|joined| split_paths(joined))
         .collect();
     let Percent(noise) = args.noise;
     let comparison = match (args.by, args.halves, directories.as_slice()) {
@@ -142,7 +145,7 @@ fn compare(args: &Args) -> Result<Comparison, Failure> {
 }
 
 /// Reports regressions on stderr.
-fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
+fn report_regressions(regressions: &Regressions) -> Result<Exit, Failure> {
     for line in &regressions.found {
         say!("Regression: {line}");
     }
@@ -178,7 +181,7 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
 }
 
 /// Splits paths that are joined with commas. A path that exists is never split.
-fn split(path: &Path) -> Vec<PathBuf> {
+fn split_paths(path: &Path) -> Vec<PathBuf> {
     match path.to_str() {
         Some(text) if !path.exists() => text
             .split(',')
@@ -204,13 +207,13 @@ impl std::fmt::Display for Percent {
 /// could mean either.
 pub(crate) fn percent(text: &str) -> Result<Percent, String> {
     let number = |text: &str| text.trim().parse::<f64>().ok();
-    let (value, has_sign) = match text.trim().strip_suffix('%') {
+    let (value, has_percent_sign) = match text.trim().strip_suffix('%') {
         Some(percentage) => (number(percentage).map(|value| value / 100.0), true),
         None => (number(text), false),
     };
     match value {
         Some(value) if (0.0..1.0).contains(&value) => Ok(Percent(value)),
-        Some(value) if !has_sign && (1.0..100.0).contains(&value) => Err(format!(
+        Some(value) if !has_percent_sign && (1.0..100.0).contains(&value) => Err(format!(
             "add a percent sign if you mean {value}%, which is the same as {}",
             value / 100.0
         )),

@@ -35,7 +35,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
 }
 
 fn script(shell: Shell) -> String {
-    // The generator would offer hidden commands too.
+    // `clap_complete` would offer hidden commands too.
     let all = Cli::command();
     let visible = all
         .get_subcommands()

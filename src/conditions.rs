@@ -50,7 +50,11 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
     let world = PossibleValue::new(WORLD).help(format!(
         "The sites virginia, frankfurt, tokyo, ohio and oregon, with RTTs of 11ms to 244ms: {WORLD_SOURCE}"
     ));
-    let names = PossibleValuesParser::new(distances.into_iter().chain(has_places.then_some(world)));
+    let mut choices = Vec::from(distances);
+    if has_places {
+        choices.push(world);
+    }
+    let names = PossibleValuesParser::new(choices);
     names.map(|name| {
         name.parse()
             .map_or(NamedNetwork::World, NamedNetwork::Uniform)
@@ -58,7 +62,7 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
 }
 
 impl<const HAS_PLACES: bool> ConditionArgs<HAS_PLACES> {
-    /// Puts what replaces the conditions of a suite into the overrides.
+    /// Stores the given network and disk options in `overrides`.
     pub(crate) fn set_in(&self, overrides: &mut Overrides) {
         match self.network {
             Some(NamedNetwork::Uniform(distance)) => overrides.conditions.network = Some(distance),

@@ -74,7 +74,7 @@ pub(crate) enum Failure {
     Usage(String),
     #[error("{0}")]
     Failed(String),
-    /// A signal ended the command. The text says what it has left.
+    /// A signal ended the command. The text describes the state that remains, and how to continue.
     #[error("interrupted. {0}")]
     Interrupted(String),
     #[error(transparent)]

@@ -155,15 +155,15 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         let interrupt = runtime::interrupt()?;
         job::run(job, interrupt).await.map_err(Failure::from)
     })?;
-    let text = |draft: &Draft, end: &str| {
-        let answer = outcome.text();
+    let text = |draft: &Draft, footer: &str| {
+        let summary = outcome.text();
         Ok(match report.format {
             Format::Json => merge_objects(&outcome.json(), &publish::json(draft)?),
             Format::Text if report.details => {
-                format!("{answer}\n{}", report.text(draft, end)?)
+                format!("{summary}\n{}", report.text(draft, footer)?)
             }
-            Format::Text if end.is_empty() => answer,
-            Format::Text => format!("{answer}\n{end}\n"),
+            Format::Text if footer.is_empty() => summary,
+            Format::Text => format!("{summary}\n{footer}\n"),
         })
     };
     let exit = exit(&outcome);
@@ -176,37 +176,43 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 
 fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Failure> {
     let quiet = job.quiet;
-    let SizeResults { directory, sizes } = runtime::launcher()?.block_on(async {
+    let SizeResults {
+        directory,
+        sizes: results,
+    } = runtime::launcher()?.block_on(async {
         let searching = job::run_sizes(job, sizes, runtime::interrupt()?);
         searching.await.map_err(Failure::from)
     })?;
-    let text = |draft: &Draft, end: &str| match report.format {
+    let text = |draft: &Draft, footer: &str| match report.format {
         Format::Json => {
-            let documents: Vec<String> = sizes.iter().map(SearchResult::json).collect();
+            let documents: Vec<String> = results.iter().map(SearchResult::json).collect();
             let searches = format!("{{\"searches\":[{}]}}", documents.join(","));
             Ok(merge_objects(&searches, &publish::json(draft)?))
         }
         Format::Text => {
-            let answer = draft.capacity().unwrap_or_else(|| sizes[0].text());
+            let summary = draft.capacity().unwrap_or_else(|| results[0].text());
             let rest = if report.details {
-                report.text(draft, end)?
+                report.text(draft, footer)?
             } else {
-                format!("{end}\n")
+                format!("{footer}\n")
             };
-            Ok(format!("{answer}\n{rest}"))
+            Ok(format!("{summary}\n{rest}"))
         }
     };
-    let inputs: Vec<PathBuf> = sizes.iter().map(|size| size.directory.clone()).collect();
-    let details = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
+    let inputs: Vec<PathBuf> = results
+        .iter()
+        .map(|result| result.directory.clone())
+        .collect();
+    let details_command = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
     let published = draft(&inputs).map_err(Failure::from);
-    let published =
-        published.and_then(|draft| publish::publish(&draft, &inputs, &directory, &details, text));
-    for size in &sizes {
-        for note in size.notes.iter().chain(&size.lost_host) {
-            say!("{}: {note}", counted(size.replicas, "replica"));
+    let published = published
+        .and_then(|draft| publish::publish(&draft, &inputs, &directory, &details_command, text));
+    for result in &results {
+        for note in result.notes.iter().chain(&result.lost_host) {
+            say!("{}: {note}", counted(result.replicas, "replica"));
         }
     }
-    if sizes.iter().any(|size| size.interrupted) {
+    if results.iter().any(|result| result.interrupted) {
         say!("Interrupted. The results have the finished searches.");
     }
     if !quiet {
@@ -219,7 +225,7 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
         Exit::SloMissed,
     ]
     .into_iter()
-    .find(|code| sizes.iter().any(|size| exit(size) == *code));
+    .find(|code| results.iter().any(|result| exit(result) == *code));
     worst.unwrap_or(Exit::Done).with_output(published)
 }
 

@@ -59,12 +59,12 @@ pub(crate) fn compact(arg: Arg) -> Arg {
 
 /// Lists the built-in suites with their descriptions.
 pub(crate) fn suites() -> String {
-    described("Built-in suites", &built_in_suites())
+    list_with_descriptions("Built-in suites", &built_in_suites())
 }
 
 /// Lists the built-in workloads with their descriptions.
 pub(crate) fn workloads() -> String {
-    described("Built-in workloads", &built_in_workloads())
+    list_with_descriptions("Built-in workloads", &built_in_workloads())
 }
 
 /// Lists the names of the built-in suites, for the short help.
@@ -77,21 +77,21 @@ pub(crate) fn workload_names() -> String {
     names("Built-in workloads", &built_in_workloads())
 }
 
-fn described(title: &str, all: &[BuiltIn]) -> String {
-    let width = all
+fn list_with_descriptions(title: &str, built_ins: &[BuiltIn]) -> String {
+    let width = built_ins
         .iter()
         .map(|built_in| built_in.name.len())
         .max()
         .unwrap_or(0);
     let mut text = format!("{title}:");
-    for BuiltIn { name, description } in all {
+    for BuiltIn { name, description } in built_ins {
         write!(text, "\n  {name:width$}  {description}").expect("a string takes every text");
     }
     text
 }
 
-fn names(title: &str, all: &[BuiltIn]) -> String {
-    let names: Vec<&str> = all.iter().map(|built_in| built_in.name).collect();
+fn names(title: &str, built_ins: &[BuiltIn]) -> String {
+    let names: Vec<&str> = built_ins.iter().map(|built_in| built_in.name).collect();
     format!("{title}:\n  {}", names.join(", "))
 }
 

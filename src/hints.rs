@@ -30,7 +30,7 @@ fn tip(word: &str) -> Option<String> {
 
 /// For an option that `command` lacks, says where the user finds it.
 fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
-    let slo = |percentile: &str| {
+    let slo_tips = |percentile: &str| {
         vec![
             format!(
                 "`telegraft find-max write-heavy --slo-{percentile} 20ms` finds the highest rate that meets this SLO"
@@ -44,14 +44,15 @@ fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
         ("bench", "--target") => Some(vec![
             "`telegraft load write-heavy --target 127.0.0.1:8351` loads a running cluster; bench starts its own".to_owned(),
         ]),
-        ("bench" | "load", "--slo-p95") => Some(slo("p95")),
-        ("bench" | "load", "--slo-p99") => Some(slo("p99")),
+        ("bench" | "load", "--slo-p95") => Some(slo_tips("p95")),
+        ("bench" | "load", "--slo-p99") => Some(slo_tips("p99")),
         _ => tips_for_foreign_option(command, option),
     }
 }
 
 /// For an option of another tool, names our counterparts that `command` has.
 fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
+    // Each counterpart is an option's name, and an example value followed by its effect.
     const RTT: (&str, &str) = ("rtt", "10ms adds a round trip between replicas");
     const CLIENT_RTT: (&str, &str) = ("client-rtt", "10ms adds a round trip for clients");
     let counterparts: &[(&str, &str)] = match option {
@@ -107,7 +108,7 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
         })
         .map(|(name, usage)| format!("--{name} {usage}"))
         .collect();
-    (!tips.is_empty()).then_some(tips)
+    if tips.is_empty() { None } else { Some(tips) }
 }
 
 /// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or
@@ -118,7 +119,9 @@ fn has_only_numeric_commas(value: &str) -> bool {
     let mut with_comma = numbers.filter_map(|number| number.split_once(','));
     with_comma.all(|(first, rest)| {
         let whole = rest.split_once('.').map_or(rest, |(whole, _)| whole);
-        is_digits(first) && (is_digits(rest) || whole.split(',').all(|group| group.len() == 3))
+        let could_be_decimal = is_digits(rest);
+        let could_be_thousands = whole.split(',').all(|group| group.len() == 3);
+        is_digits(first) && (could_be_decimal || could_be_thousands)
     })
 }
 
@@ -140,7 +143,7 @@ fn explain_list(error: &mut clap::Error) {
     }
     let option = usage.split(' ').next().unwrap_or(usage);
     let rule = format!("{option} takes one value, not a list");
-    // Only the advice about decimal marks is misleading for a list.
+    // The parser's advice about decimal marks would mislead a user who meant a list.
     if error.to_string().contains("decimal mark") && !has_only_numeric_commas(value) {
         let message = format!("invalid value '{value}' for '{usage}': {rule}\n");
         *error = clap::Error::raw(error.kind(), message).with_cmd(&Cli::command());
@@ -152,12 +155,12 @@ fn explain_list(error: &mut clap::Error) {
     }
 }
 
-/// Adds the hints to an error. `first` is the program's first argument. A hidden command is never
-/// suggested.
-pub(crate) fn add(error: &mut clap::Error, first: Option<&OsStr>) {
+/// Adds the hints to an error. A hidden command is never suggested.
+pub(crate) fn add(error: &mut clap::Error, first_argument: Option<&OsStr>) {
     explain_list(error);
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
-        && let Some(tips) = first.and_then(|command| tips_for_option(command.to_str()?, option))
+        && let Some(tips) =
+            first_argument.and_then(|command| tips_for_option(command.to_str()?, option))
     {
         // The usage would show the option with the most similar name.
         error.remove(ContextKind::SuggestedArg);
@@ -166,7 +169,9 @@ pub(crate) fn add(error: &mut clap::Error, first: Option<&OsStr>) {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     }
     let word = match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(word)) if first == Some(OsStr::new(word)) => word.clone(),
+        Some(ContextValue::String(word)) if first_argument == Some(OsStr::new(word)) => {
+            word.clone()
+        }
         _ => return,
     };
     let similar = error.remove(ContextKind::SuggestedSubcommand);

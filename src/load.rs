@@ -92,10 +92,10 @@ pub(crate) struct Args {
     ///
     /// Start of the warm-up, in UTC or as Unix time in seconds. Shards use the cluster's clock if the clock skew is under a
     /// minute.
-    #[arg(long, value_name = "TIME", help_heading = GENERATORS, value_parser = time)]
+    #[arg(long, value_name = "TIME", help_heading = GENERATORS_HEADING, value_parser = parse_time)]
     start_at: Option<SystemTime>,
     /// This load generator's shard: 2/4 is the second of four.
-    #[arg(long, value_name = "K/N", help_heading = GENERATORS, value_parser = shard)]
+    #[arg(long, value_name = "K/N", help_heading = GENERATORS_HEADING, value_parser = shard)]
     #[arg(requires = "start_at")]
     shard: Option<Share>,
     #[command(flatten)]
@@ -105,7 +105,7 @@ pub(crate) struct Args {
 }
 
 /// The heading of the options for generators that share a load.
-const GENERATORS: &str = "Distributed load generation";
+const GENERATORS_HEADING: &str = "Distributed load generation";
 
 pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
@@ -141,17 +141,17 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
             .map_err(Failure::from)
     })?;
     publish::finish(
-        exit(&outcome, goal_outcome),
+        exit_code(&outcome, goal_outcome),
         &outcome.directory,
         &outcome.notes,
         quiet,
-        |draft, end| args.report.text(draft, end),
+        |draft, footer| args.report.text(draft, footer),
     )
 }
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit(outcome: &Outcome, goal_outcome: GoalOutcome) -> Exit {
+fn exit_code(outcome: &Outcome, goal_outcome: GoalOutcome) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,
@@ -161,7 +161,7 @@ fn exit(outcome: &Outcome, goal_outcome: GoalOutcome) -> Exit {
 }
 
 /// Parses a time in RFC 3339 (UTC) or in seconds since 1970.
-fn time(text: &str) -> Result<SystemTime, String> {
+fn parse_time(text: &str) -> Result<SystemTime, String> {
     if let Ok(seconds) = text.parse::<f64>()
         && let Ok(since) = Duration::try_from_secs_f64(seconds)
         && let Some(moment) = UNIX_EPOCH.checked_add(since)

@@ -74,10 +74,13 @@ fn render(man: &Man, command: &Command, page: &mut Vec<u8>) -> io::Result<()> {
         sections(&examples.to_string()).to_writer(page)?;
     }
     man.render_options_section(page)?;
-    let more = command
+    let epilogue = command
         .get_after_long_help()
         .or_else(|| command.get_after_help());
-    more.map_or(Ok(()), |text| sections(&text.to_string()).to_writer(page))
+    if let Some(text) = epilogue {
+        sections(&text.to_string()).to_writer(page)?;
+    }
+    Ok(())
 }
 
 /// Turns the text after a command's options into sections. A line without indentation that ends

@@ -25,7 +25,7 @@ use crate::runtime::{self, Interrupts};
 use crate::timing::TimingArgs;
 use crate::{args, certs, options, tracing_setup};
 
-/// How often a replica that joins asks a cluster that is not up yet.
+/// The pause between two attempts of a joining replica to reach its cluster.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
 
 const EXAMPLES: &str = "\
@@ -185,7 +185,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     args.join = certs::targets(args.join, args.certs.as_deref(), Right::Chat)?;
     let threads = args.http_threads.map(usize::from);
-    let http = runtime::http(threads.unwrap_or_else(|| node::http_threads(1)))?;
+    let http_runtime = runtime::http(threads.unwrap_or_else(|| node::http_threads(1)))?;
     let mut env = Env::system().map_err(NodeError::Randomness)?;
     let round_trips = args.rtt_to.iter().cloned().collect();
     let conditions = Conditions::from(&args.conditions);
@@ -200,7 +200,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let retention = args.retention.into();
     let joins = joined.is_some();
     let loss = args.conditions.added().loss().unwrap_or(0.0);
-    let start = StartOptions::default()
+    let start_options = StartOptions::default()
         .loss(loss, args.loss_seed.unwrap_or(env.seed))
         .batch(args.batch)
         .mailbox_size(args.mailbox_size)
@@ -217,11 +217,11 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         .env(env)
         .retention(retention)
         .joins(joins)
-        .start_options(start)
+        .start_options(start_options)
         .allow_origins(origins)
         .certs(certs);
-    if let Some(http) = &http {
-        replica = replica.http_runtime(http.handle().clone());
+    if let Some(http_runtime) = &http_runtime {
+        replica = replica.http_runtime(http_runtime.handle().clone());
     }
     let ended = runtime.block_on(async {
         let mut interrupts = Interrupts::catch()?;
@@ -233,8 +233,8 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
             other => other.into(),
         })
     });
-    if let Some(http) = http {
-        http.shutdown_background();
+    if let Some(http_runtime) = http_runtime {
+        http_runtime.shutdown_background();
     }
     // Does not wait for threads, because one of them may hang in a disk operation.
     runtime.shutdown_background();
@@ -252,8 +252,8 @@ struct Joined {
 
 /// Asks a running cluster for its id and members, unless the replica has joined it earlier.
 async fn join(args: &Args) -> Result<Joined, Failure> {
-    let known = node::cluster_in(&args.data_dir).map_err(NodeError::from)?;
-    if let Some(cluster_id) = known {
+    let stored_cluster_id = node::cluster_in(&args.data_dir).map_err(NodeError::from)?;
+    if let Some(cluster_id) = stored_cluster_id {
         return Ok(Joined {
             cluster_id,
             members: BTreeMap::new(),
@@ -267,14 +267,14 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
     let id = args.id;
     let is_voter = members.contains_key(&id);
     if is_voter || full.details.used_ids.contains(&id) {
-        let has = if is_voter {
+        let conflict = if is_voter {
             format!("already has a voter {id}")
         } else {
             format!("knows a replica {id} by another data directory")
         };
         let example = full.answer.next_id.map(|id| format!(", such as {id}"));
         return Err(Failure::usage(format!(
-            "the cluster {has}, and {} is empty: a new replica needs a new --id{}",
+            "the cluster {conflict}, and {} is empty: a new replica needs a new --id{}",
             args.data_dir.display(),
             example.unwrap_or_default()
         )));

@@ -61,8 +61,12 @@ impl TuningOptions {
     pub(crate) fn added(&self) -> Result<Added, Failure> {
         let mut added = Added::default();
         for (setting, values) in &self.0 {
-            let wrong = |why| Failure::Usage(format!("--{}: {why}", setting.name()));
-            setting.definition().kind.check(values[0]).map_err(wrong)?;
+            let usage_error = |why| Failure::Usage(format!("--{}: {why}", setting.name()));
+            setting
+                .definition()
+                .kind
+                .check(values[0])
+                .map_err(usage_error)?;
             added.assign(*setting, values[0]);
         }
         let timing = added.timing();
@@ -86,13 +90,13 @@ impl<const TOPIC: u8> clap::Args for Options<TOPIC> {
 
 impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let given = |setting: Setting| {
-            Some((
-                setting,
-                matches.get_one::<Vec<Value>>(setting.name())?.clone(),
-            ))
-        };
-        Ok(Options(Self::settings().filter_map(given).collect()))
+        let mut given = Vec::new();
+        for setting in Self::settings() {
+            if let Some(values) = matches.get_one::<Vec<Value>>(setting.name()) {
+                given.push((setting, values.clone()));
+            }
+        }
+        Ok(Options(given))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -118,7 +122,7 @@ fn option(setting: Setting) -> Arg {
             Topic::Conditions | Topic::Places => heading::CONDITIONS,
             _ => heading::LOAD,
         })
-        .value_parser(Values {
+        .value_parser(ValuesParser {
             setting,
             is_list: false,
         })
@@ -127,9 +131,9 @@ fn option(setting: Setting) -> Arg {
 /// Adapts the option of a setting to `bench`, which can sweep it, and does not take it with
 /// `--resume`.
 pub(crate) fn for_bench(arg: Arg) -> Arg {
-    let has_id =
+    let matches_arg =
         |setting: &Setting| !setting.definition().help.is_empty() && arg.get_id() == setting.name();
-    let Some(setting) = Setting::further().find(has_id) else {
+    let Some(setting) = Setting::further().find(matches_arg) else {
         return arg;
     };
     let definition = setting.definition();
@@ -148,7 +152,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         Kind::Sites(_) => "SITE,…",
         Kind::Words(_) => "NAME,…",
     })
-    .value_parser(Values {
+    .value_parser(ValuesParser {
         setting,
         is_list: true,
     })
@@ -162,7 +166,7 @@ pub(crate) fn setting() -> impl TypedValueParser<Value = Setting> {
     PossibleValuesParser::new(names).try_map(|name| name.parse::<Setting>())
 }
 
-/// Parses a word of a setting as its own type, for a command without a suite.
+/// Parses a keyword of an enumerated setting into `T`, for a command without a suite.
 pub(crate) fn word<T>(setting: Setting) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err: Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
@@ -180,7 +184,7 @@ pub(crate) fn count(setting: Setting) -> impl TypedValueParser<Value = usize> {
     }
 }
 
-/// Returns the words of a setting with their help; none if it has numbers.
+/// Returns the keywords of an enumerated setting with their help; `None` for other settings.
 fn choices(setting: Setting) -> Option<impl Iterator<Item = PossibleValue>> {
     let Kind::Words(words) = setting.definition().kind else {
         return None;
@@ -194,12 +198,12 @@ fn choices(setting: Setting) -> Option<impl Iterator<Item = PossibleValue>> {
 
 /// Parses one value of a setting, or values with commas between them.
 #[derive(Clone, Copy)]
-struct Values {
+struct ValuesParser {
     setting: Setting,
     is_list: bool,
 }
 
-impl Values {
+impl ValuesParser {
     fn parse_one(
         self,
         command: &Command,
@@ -208,14 +212,14 @@ impl Values {
     ) -> Result<Value, clap::Error> {
         let parse = move |text: &str| self.setting.definition().kind.parse(text);
         if let Some(words) = choices(self.setting) {
-            // Its error lists the words, and suggests one.
+            // Run clap's parser first, because its error lists the keywords and suggests one.
             PossibleValuesParser::new(words).parse_ref(command, arg, text)?;
         }
         parse.parse_ref(command, arg, text)
     }
 }
 
-impl TypedValueParser for Values {
+impl TypedValueParser for ValuesParser {
     type Value = Vec<Value>;
 
     fn parse_ref(
@@ -229,8 +233,9 @@ impl TypedValueParser for Values {
         }
         let text = value.to_string_lossy();
         let items: Vec<&str> = text.split(',').map(str::trim).collect();
-        let is_ambiguous = |item: &&str| matches!(item.as_bytes(), [b'0', b'0'..=b'9', ..]);
-        if items.len() > 1 && items.iter().any(is_ambiguous) {
+        // A leading zero suggests a thousands separator, as in `1,000`.
+        let has_leading_zero = |item: &&str| matches!(item.as_bytes(), [b'0', b'0'..=b'9', ..]);
+        if items.len() > 1 && items.iter().any(has_leading_zero) {
             let option = self.setting.name();
             let message = format!(
                 "--{option} {text} is ambiguous: commas separate the values of a sweep, so write a number without them"

@@ -6,7 +6,7 @@ use telegraft_analysis::report::query::{PlotFormat, PlotLayout, Size};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::query::{LAYOUT, NAMES, QueryArgs, extension};
+use crate::query::{LAYOUT, QueryArgs, SETTINGS_HELP, extension};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -36,7 +36,7 @@ const APPEARANCE: &str = "Appearance";
 /// Error bars are the report's 95 % confidence intervals. Different configurations are never averaged: any other setting that
 /// varies adds series.
 #[derive(Debug, clap::Args)]
-#[command(after_help = NAMES, after_long_help = format!("{NAMES}\n\n{EXAMPLES}"))]
+#[command(after_help = SETTINGS_HELP, after_long_help = format!("{SETTINGS_HELP}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
     /// Setting or metric on the x axis, or `time` for a run over time.
     ///
@@ -67,7 +67,7 @@ pub(crate) struct Args {
     bars: bool,
     /// Logarithmic axes [default: those that span a wide range].
     #[arg(long, value_name = "AXES", value_delimiter = ',', help_heading = LAYOUT)]
-    log: Vec<Log>,
+    log: Vec<LogAxes>,
     /// Title above the plot.
     ///
     /// PDF and PNG support Western European characters, and transliterate others. SVG supports all.
@@ -101,7 +101,7 @@ pub(crate) struct Args {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, clap::ValueEnum)]
-enum Log {
+enum LogAxes {
     X,
     Y,
     Xy,
@@ -115,14 +115,14 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         Some(format) => format,
         None => return Err(Failure::usage("--out must end in .svg, .pdf or .png")),
     };
-    let is_log = |axis| args.log.contains(&axis) || args.log.contains(&Log::Xy);
+    let is_log = |axis| args.log.contains(&axis) || args.log.contains(&LogAxes::Xy);
     let layout = PlotLayout {
         x: args.x.clone().unwrap_or_default(),
         cdf: args.cdf,
         y: args.y.clone(),
         series: args.series.clone(),
         bars: args.bars,
-        log: (!args.log.is_empty()).then(|| [Log::X, Log::Y].map(is_log)),
+        log: (!args.log.is_empty()).then(|| [LogAxes::X, LogAxes::Y].map(is_log)),
         title: args.title.clone(),
         subtitle: args.subtitle.clone(),
         x_label: args.x_label.clone(),
@@ -131,6 +131,6 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         size: args.size,
         format,
     };
-    let out = (!args.json).then_some(file);
+    let out = if args.json { None } else { Some(file) };
     args.query.run(out, |query| query.plot(&layout))
 }

@@ -1,4 +1,4 @@
-//! Prints and writes the report of results, for all commands that have some.
+//! Prints and writes the report for every command that produces results.
 
 use std::path::{Path, PathBuf};
 
@@ -39,28 +39,28 @@ impl ReportArgs {
 
 /// Returns the whole report as a JSON document in one line.
 pub(crate) fn json(draft: &Draft) -> Result<String, Failure> {
-    // Strings have their line breaks escaped, so these are only there for people.
+    // JSON escapes line breaks in strings, so all remaining ones are only formatting.
     let lines: String = draft.json()?.lines().map(str::trim_start).collect();
     Ok(lines + "\n")
 }
 
-/// Ends a command that has measured something: writes the report, and prints `text`, the notes and
-/// the path of the results. For `text`, see [`publish`].
+/// Ends a command that has measured something: writes and prints the report, and then prints the
+/// notes and the path of the results. For `render`, see [`publish`].
 pub(crate) fn finish(
     exit: Exit,
     directory: &Path,
     notes: &[String],
     quiet: bool,
-    text: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
+    render: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
 ) -> Result<Exit, Failure> {
     let directories = [directory.to_owned()];
     let details = report_command(&directories, &["--details"]);
     // A report without a finished run has no results, so no footer points to it.
     let is_empty = !has_finished_run(directory);
-    let text = |draft: &Draft, footer: &str| text(draft, if is_empty { "" } else { footer });
+    let render = |draft: &Draft, footer: &str| render(draft, if is_empty { "" } else { footer });
     let draft = report::draft(&directories).map_err(Failure::from);
     let published =
-        draft.and_then(|draft| publish(&draft, &directories, directory, &details, text));
+        draft.and_then(|draft| publish(&draft, &directories, directory, &details, render));
     // Notes and the path are not part of the report, so they go to stderr like the progress.
     for note in notes {
         say!("{note}");
@@ -77,24 +77,24 @@ fn has_finished_run(directory: &Path) -> bool {
     rows.any(|(_, row)| row.verdict != RunVerdict::Interrupted)
 }
 
-/// Writes the `draft` of `directories` into `out`, and prints `text`, even if the report cannot be
-/// written.
+/// Writes the `draft` of `directories` into `out`. Prints the result of `render`, even if the
+/// report cannot be written.
 ///
-/// `text` gets the report and a footer. The footer names the report's page, and `details`: the
+/// `render` gets the report and a footer. The footer names the report's page, and `details`: the
 /// command or option that prints more.
 pub(crate) fn publish(
     draft: &Draft,
     directories: &[PathBuf],
     out: &Path,
     details: &str,
-    text: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
+    render: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
 ) -> Result<(), Failure> {
     let written = write(draft, directories, out);
     let mut footer = format!("More: {details}");
     if written.is_ok() {
         footer += &format!("\nPage: {}", out.join("report.html").display());
     }
-    let printed = text(draft, &footer).and_then(|text| output::print(&text));
+    let printed = render(draft, &footer).and_then(|text| output::print(&text));
     written.and(printed)
 }
 

@@ -16,7 +16,7 @@ use crate::user_table::UserTableArgs;
 
 pub(crate) const LAYOUT: &str = "Layout";
 
-pub(crate) const NAMES: &str = "\
+pub(crate) const SETTINGS_HELP: &str = "\
 Settings are spelled as in `telegraft bench`: replicas, clients, rate, rtt,
 message-bytes, batch and so on. There are also workload, system, op, trial,
 role (leader or follower) and directory. --list shows those of your results.
@@ -65,28 +65,28 @@ pub(crate) struct QueryArgs {
 }
 
 impl QueryArgs {
-    /// Writes what `make` returns to `out`, or else to stdout. Warnings go to stderr.
+    /// Writes what `render` returns to `out`, or else to stdout. Warnings go to stderr.
     pub(crate) fn run(
         &self,
         out: Option<&Path>,
-        make: impl FnOnce(&Query) -> Result<Output, QueryError>,
+        render: impl FnOnce(&Query) -> Result<Output, QueryError>,
     ) -> Result<Exit, Failure> {
         let query = self.query()?;
         let out = if self.list { None } else { out };
-        let made = if self.list {
+        let rendered = if self.list {
             query.list()
         } else {
-            make(&query)
+            render(&query)
         };
-        let Output { bytes, messages } = made.map_err(|error| match error {
+        let Output { bytes, messages } = rendered.map_err(|error| match error {
             QueryError::Input(error) => error.into(),
             other => Failure::usage(other),
         })?;
         if let Some(out) = out {
-            let failed = || Failure::io(format!("write {}", out.display()));
+            let write_error = || Failure::io(format!("write {}", out.display()));
             // Create the directories first: a path such as `new/../runs.csv` resolves only then.
             if let Some(parent) = out.parent() {
-                fs::create_dir_all(parent).map_err(failed())?;
+                fs::create_dir_all(parent).map_err(write_error())?;
             }
             if self.may_be_input(out) {
                 return Err(Failure::usage(format!(
@@ -94,7 +94,7 @@ impl QueryArgs {
                     out.display()
                 )));
             }
-            fs::write(out, bytes).map_err(failed())?;
+            fs::write(out, bytes).map_err(write_error())?;
             say!("Wrote {}", out.display());
         } else {
             output::print(&String::from_utf8_lossy(&bytes))?;
@@ -134,17 +134,24 @@ impl QueryArgs {
         let Ok(out) = out.canonicalize() else {
             return false;
         };
-        let identity = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
+        let file_id = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
         let is_document = extension::<String>(&out)
-            .is_some_and(|own| ["txt", "md", "tex", "svg", "pdf", "png"].contains(&&*own));
+            .is_some_and(|suffix| ["txt", "md", "tex", "svg", "pdf", "png"].contains(&&*suffix));
         let is_in_results = out
             .ancestors()
             .map(|directory| directory.join("runs.csv"))
             .any(|runs| runs.is_file() && !is_user_table(&runs));
-        self.paths
-            .iter()
-            .any(|path| identity(path) == identity(&out))
-            || is_in_results && (out.ends_with("report.md") || !is_document && !is_table(&out))
+        let is_named_input = self.paths.iter().any(|path| file_id(path) == file_id(&out));
+        if is_named_input {
+            return true;
+        }
+        if !is_in_results {
+            return false;
+        }
+        if out.ends_with("report.md") {
+            return true;
+        }
+        !is_document && !is_table(&out)
     }
 }
 

@@ -91,26 +91,26 @@ pub(crate) struct Args {
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
-    shown: PercentileArgs,
+    percentile_args: PercentileArgs,
     /// Export the results for other tools.
-    #[arg(long, value_name = "FORMAT", help_heading = INSTEAD)]
+    #[arg(long, value_name = "FORMAT", help_heading = INSTEAD_HEADING)]
     #[arg(conflicts_with_all = ["write_up", "ReportArgs"])]
     export: Option<Export>,
     /// Write a paper about the results, as a LaTeX project.
     ///
     /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
-    #[arg(long, value_name = "OUT", help_heading = INSTEAD)]
+    #[arg(long, value_name = "OUT", help_heading = INSTEAD_HEADING)]
     #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]
     paper: Option<PathBuf>,
     /// Update the tables, figures and numbers in this Markdown file.
     ///
     /// No report is written. Figures are linked from `plots/` in the directory of --out.
-    #[arg(long, value_name = "FILE.md", help_heading = INSTEAD, conflicts_with = "ReportArgs")]
+    #[arg(long, value_name = "FILE.md", help_heading = INSTEAD_HEADING, conflicts_with = "ReportArgs")]
     write_up: Option<PathBuf>,
     /// Only check whether --write-up would change the file.
     ///
     /// The exit code is 1 if it would.
-    #[arg(long, help_heading = INSTEAD, requires = "write_up")]
+    #[arg(long, help_heading = INSTEAD_HEADING, requires = "write_up")]
     check: bool,
     /// Write the plots as PNG too, for Word or slides.
     #[arg(long, help_heading = heading::OUTPUT, conflicts_with_all = ["export", "paper", "write_up"])]
@@ -121,7 +121,7 @@ pub(crate) struct Args {
 }
 
 /// The heading of the options that replace the report.
-const INSTEAD: &str = "Instead of a report";
+const INSTEAD_HEADING: &str = "Instead of a report";
 
 /// What others read.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -136,9 +136,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     // clap requires a directory.
     let default_directory = default_out(&args.directories[0]);
     let out = args.out.as_ref().unwrap_or(&default_directory);
-    let is_out =
+    let is_output_file =
         |path: &PathBuf| path.is_file() && path.canonicalize().ok() == out.canonicalize().ok();
-    if args.directories.iter().any(is_out) {
+    if args.directories.iter().any(is_output_file) {
         return Err(Failure::usage("--out names an input: choose another path"));
     }
     let criterion = args.directories.iter().find(|path| is_criterion(path));
@@ -148,7 +148,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         ));
     }
     args.csv.check_paths(&args.directories)?;
-    // With this export, a file that is no `runs.csv` is a log of histograms.
+    // With `--export hdr-percentiles`, any file but a `runs.csv` is read as a histogram log.
     if let Some(table) = args.directories.iter().find(|path| is_user_table(path)) {
         if matches!(args.export, Some(Export::HdrPercentiles)) {
             return export_logs(&args);
@@ -174,13 +174,13 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
     match args.export {
         Some(Export::Json) => {
-            let draft = draft_with(&args.directories, &args.shown.percentiles)?;
+            let draft = draft_with(&args.directories, &args.percentile_args.percentiles)?;
             return export_json(&args, &draft.json()?);
         }
         Some(Export::HdrPercentiles) => return export_percentiles(&args, out),
         None => {}
     }
-    let percentiles = &args.shown.percentiles;
+    let percentiles = &args.percentile_args.percentiles;
     let details = match args.directories.as_slice() {
         [_] if args.out.is_none() && percentiles.is_empty() => {
             publish::report_command(&args.directories, &["--details"])
@@ -192,11 +192,11 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         &args.directories,
         out,
         &details,
-        |draft, end| {
+        |draft, footer| {
             if args.quiet {
                 Ok(String::new())
             } else {
-                args.report.text(draft, end)
+                args.report.text(draft, footer)
             }
         },
     )?;
@@ -208,8 +208,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 
 /// Reports on a table that Telegraft has not written.
 fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
-    let is_other = |path: &PathBuf| path.exists() && !is_user_table(path);
-    check_imported(args, table, args.directories.iter().any(is_other))?;
+    let is_other_input = |path: &PathBuf| path.exists() && !is_user_table(path);
+    check_imported(args, table, args.directories.iter().any(is_other_input))?;
     if args.paper.is_some() || args.write_up.is_some() {
         return Err(Failure::usage(format!(
             "{} is not a result of Telegraft: give it without --paper and --write-up",
@@ -220,11 +220,11 @@ fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
     publish_imported(args, &report.with_png(args.png), out)
 }
 
-/// Refuses what needs Telegraft's own results.
+/// Rejects mixed kinds of input, and options that need Telegraft's own histograms.
 fn check_imported(args: &Args, input: &Path, is_mixed: bool) -> Result<(), Failure> {
-    let needs_histograms =
-        matches!(args.export, Some(Export::HdrPercentiles)) || !args.shown.percentiles.is_empty();
-    let how = if is_mixed {
+    let needs_histograms = matches!(args.export, Some(Export::HdrPercentiles))
+        || !args.percentile_args.percentiles.is_empty();
+    let advice = if is_mixed {
         "without other kinds of input"
     } else if needs_histograms {
         "without --percentiles and --export hdr-percentiles"
@@ -232,7 +232,7 @@ fn check_imported(args: &Args, input: &Path, is_mixed: bool) -> Result<(), Failu
         return Ok(());
     };
     Err(Failure::usage(format!(
-        "{} is not a result of Telegraft: give it {how}",
+        "{} is not a result of Telegraft: give it {advice}",
         input.display()
     )))
 }
@@ -257,7 +257,7 @@ fn publish_imported(args: &Args, report: &ForeignReport, out: &Path) -> Result<E
 
 /// Runs `--paper`.
 fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
-    let paper = write_paper_with(&args.directories, &args.shown.percentiles, out)?;
+    let paper = write_paper_with(&args.directories, &args.percentile_args.percentiles, out)?;
     if !args.quiet || args.directories.len() > 1 {
         say!("{}", paper.origin);
     }
@@ -299,7 +299,7 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
 fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failure> {
     let outcome = write_up_with(
         &args.directories,
-        &args.shown.percentiles,
+        &args.percentile_args.percentiles,
         out,
         file,
         args.check,
@@ -335,13 +335,17 @@ fn export_percentiles(args: &Args, out: &Path) -> Result<Exit, Failure> {
         Some(out) => out.clone(),
         None => out.join("hdr-percentiles"),
     };
-    let done = export::hdr_percentiles(&args.directories, &out)?;
-    print_problems(&done.problems);
-    if done.files.is_empty() {
+    let exported = export::hdr_percentiles(&args.directories, &out)?;
+    print_problems(&exported.problems);
+    if exported.files.is_empty() {
         return Err(Failure::failed("there is no histogram to export"));
     }
     if !args.quiet {
-        say!("{} in {}", counted(done.files.len(), "file"), out.display());
+        say!(
+            "{} in {}",
+            counted(exported.files.len(), "file"),
+            out.display()
+        );
     }
     Ok(Exit::Done)
 }

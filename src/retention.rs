@@ -43,7 +43,7 @@ fn messages(text: &str) -> Result<u64, AmountError> {
     not_zero(text.parse().or_else(|_| parse_count(text))?)
 }
 
-/// Reads a number of messages for a history, whose numbers must be exact in every reader of JSON.
+/// Parses a message count for a history file. JSON readers keep integers exact only below 2^53.
 pub(crate) fn recorded_messages(text: &str) -> Result<u64, AmountError> {
     let messages = messages(text)?;
     if messages < 1 << 53 {

@@ -20,7 +20,7 @@ const LAUNCHER_THREADS: usize = 1;
 /// larger. On two cores, three replicas process a third more messages this way than with two
 /// threads each.
 pub(crate) fn node() -> Result<Runtime, Failure> {
-    checked(Builder::new_current_thread().enable_all().build())
+    or_start_failure(Builder::new_current_thread().enable_all().build())
 }
 
 /// A runtime that only serves clients, with so many threads; `None` for 0 threads.
@@ -30,7 +30,7 @@ pub(crate) fn http(threads: usize) -> Result<Option<Runtime>, Failure> {
     }
     let mut builder = Builder::new_multi_thread();
     builder.worker_threads(threads).thread_name("http");
-    checked(builder.enable_all().build()).map(Some)
+    or_start_failure(builder.enable_all().build()).map(Some)
 }
 
 /// The runtime of a launcher.
@@ -49,10 +49,10 @@ fn build(threads: usize) -> Result<Runtime, Failure> {
     // The usual soft limit of 1,024 files is lower than the number of connections in a benchmark.
     descriptors::raise();
     let mut builder = Builder::new_multi_thread();
-    checked(builder.worker_threads(threads).enable_all().build())
+    or_start_failure(builder.worker_threads(threads).enable_all().build())
 }
 
-fn checked(runtime: io::Result<Runtime>) -> Result<Runtime, Failure> {
+fn or_start_failure(runtime: io::Result<Runtime>) -> Result<Runtime, Failure> {
     runtime.map_err(Failure::io("start the runtime"))
 }
 
@@ -61,9 +61,9 @@ fn checked(runtime: io::Result<Runtime>) -> Result<Runtime, Failure> {
 pub(crate) struct Interrupts {
     interrupt: Signal,
     terminate: Signal,
-    /// None if it is ignored, as under `nohup`, and after the first signal. A terminal that closes
-    /// sends it twice, through the shell and through the kernel, and a second signal would end a
-    /// command before it has written its results.
+    /// `None` if SIGHUP is ignored, as under `nohup`, and after the first signal. A closing
+    /// terminal sends SIGHUP twice, through the shell and through the kernel, and a second signal
+    /// would end a command before it has written its results.
     hangup: Option<Signal>,
 }
 
@@ -71,9 +71,13 @@ impl Interrupts {
     /// Catches the signals, which would otherwise end the process. Must be called inside a runtime.
     pub(crate) fn catch() -> Result<Self, Failure> {
         let listen = |kind| signal(kind).map_err(Failure::io("handle signals"));
-        let hangup = Some(SignalKind::hangup()).filter(|kind| !is_ignored(*kind));
+        let hangup = if is_ignored(SignalKind::hangup()) {
+            None
+        } else {
+            Some(listen(SignalKind::hangup())?)
+        };
         Ok(Interrupts {
-            hangup: hangup.map(listen).transpose()?,
+            hangup,
             interrupt: listen(SignalKind::interrupt())?,
             terminate: listen(SignalKind::terminate())?,
         })

@@ -169,24 +169,24 @@ fn fault_kind() -> impl TypedValueParser<Value = FaultKind> {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
-    let added = args.tuning.added()?;
-    let timeout = added.timing().map_err(Failure::usage)?.election_timeout();
-    let is_stretched = timeout.longest() > ElectionTimeout::default().longest();
-    run_with(args, added).map_err(|failure| match failure {
-        Failure::Stress(StressError::Usage(UsageError::TooShort(short))) if is_stretched => {
+    let tuning = args.tuning.added()?;
+    let timeout = tuning.timing().map_err(Failure::usage)?.election_timeout();
+    let has_long_timeout = timeout.longest() > ElectionTimeout::default().longest();
+    run_with(args, tuning).map_err(|failure| match failure {
+        Failure::Stress(StressError::Usage(UsageError::TooShort(reason))) if has_long_timeout => {
             Failure::usage(format!(
-                "{short}, because the election timeout of {timeout} stretches the run"
+                "{reason}, because the election timeout of {timeout} stretches the run"
             ))
         }
         other => other,
     })
 }
 
-fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
+fn run_with(mut args: Args, tuning: Added) -> Result<Exit, Failure> {
     let format = args.format;
     let explain = args.explain;
     let names = args.situations.take();
-    let job = args.job(added)?;
+    let job = args.job(tuning)?;
     if let Some(names) = names {
         let request = situations::Request::new(&names, job);
         if explain {

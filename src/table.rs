@@ -6,7 +6,7 @@ use telegraft_analysis::report::query::{TableFormat, TableLayout};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::query::{LAYOUT, NAMES, QueryArgs, extension};
+use crate::query::{LAYOUT, QueryArgs, SETTINGS_HELP, extension};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -32,14 +32,14 @@ Examples:
   Show the outage after a crash, and the catch-up of the restarted replica:
     telegraft table results/crash --metric failover,catch-up";
 
-const FORMATS: &str = "choose text, csv, markdown, latex or json";
+const FORMAT_ADVICE: &str = "choose text, csv, markdown, latex or json";
 
 /// Make a table with your choice of rows, columns and metrics.
 ///
 /// Values and confidence intervals are those of the report. Different configurations are never averaged: any other setting that
 /// varies adds rows.
 #[derive(Debug, clap::Args)]
-#[command(after_help = NAMES, after_long_help = format!("{NAMES}\n\n{EXAMPLES}"))]
+#[command(after_help = SETTINGS_HELP, after_long_help = format!("{SETTINGS_HELP}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
     /// Settings that name the rows [default: all that vary].
     #[arg(long, value_name = "SETTING,…", value_delimiter = ',', help_heading = LAYOUT)]
@@ -62,7 +62,7 @@ pub(crate) struct Args {
     ///
     /// --json is short for --format json.
     #[arg(long, help_heading = heading::OUTPUT)]
-    #[arg(value_parser = |name: &str| name.parse::<TableFormat>().or(Err(FORMATS)))]
+    #[arg(value_parser = |name: &str| name.parse::<TableFormat>().or(Err(FORMAT_ADVICE)))]
     format: Option<TableFormat>,
     #[command(flatten)]
     query: QueryArgs,
@@ -70,9 +70,11 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let out = args.out.as_deref();
-    let format = args
-        .format
-        .or(out.map_or(Some(TableFormat::Text), extension));
+    let format = match (args.format, out) {
+        (Some(format), _) => Some(format),
+        (None, Some(path)) => extension(path),
+        (None, None) => Some(TableFormat::Text),
+    };
     let name = out.and_then(|out| out.file_stem()).unwrap_or_default();
     let layout = TableLayout {
         rows: args.rows.clone(),

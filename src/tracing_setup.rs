@@ -38,8 +38,8 @@ fn filter(requested: &str, default: &str) -> Result<Targets, ParseError> {
         .filter(|directive| !directive.is_empty())
         .collect();
     if directives.is_empty() {
-        // The client of NATS calls it an error when a fault ends its server. The results count
-        // these attempts.
+        // The NATS client logs an error whenever an injected fault kills its server. The results
+        // already count these failed attempts.
         format!("{default},async_nats=off").parse()
     } else {
         directives.join(",").parse()

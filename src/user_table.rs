@@ -44,7 +44,7 @@ impl UserTableArgs {
         !self.columns.is_empty() || self.each_row.is_some() || self.decimal.is_some()
     }
 
-    /// Refuses a directory or a pipe beside these options, which are for regular files.
+    /// Rejects directories, pipes and devices if a CSV option is given, which needs regular files.
     pub(crate) fn check_paths(&self, paths: &[PathBuf]) -> Result<(), Failure> {
         if !self.is_given() {
             return Ok(());

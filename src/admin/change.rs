@@ -1,4 +1,4 @@
-//! Makes a change of members, and waits while the cluster is busy.
+//! Requests a membership change, and retries while the cluster is busy.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 const WRONG_PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// These refusals are temporary, like those of [`NO_WAY_TO_LEADER`].
-const BUSY: [&str; 4] = [
+const BUSY_PROBLEMS: [&str; 4] = [
     "members-busy",
     "change-unanswered",
     "unanswered",
@@ -35,19 +35,19 @@ pub(super) enum Change {
 }
 
 impl Change {
-    /// Makes the change. Tries again while the cluster is busy, until `timeout`. With
-    /// `for_learner`, it also waits while the learner has not caught up, and while no replica
-    /// answers. `on_retry` gets the reasons.
+    /// Makes the change, and retries while the cluster is busy, until `timeout`. If
+    /// `is_promotion`, it also retries while the learner lags or no replica responds.
+    /// `on_retry` gets the error of each attempt that is retried.
     pub(super) async fn make(
         &self,
         remote: &Remote,
         timeout: Duration,
-        for_learner: bool,
+        is_promotion: bool,
         mut on_retry: impl FnMut(&RequestError),
     ) -> Result<(), RequestError> {
         let since = Instant::now();
         let mut may_have_applied = false;
-        let mut wrong_since: Option<Instant> = None;
+        let mut wrong_peer_since: Option<Instant> = None;
         loop {
             let changed = remote.change(async |client, url| self.request(client, url).await);
             let refused = match changed.await {
@@ -68,20 +68,20 @@ impl Change {
                 return Ok(());
             }
             if refused.is("wrong-peer") {
-                wrong_since.get_or_insert_with(Instant::now);
+                wrong_peer_since.get_or_insert_with(Instant::now);
             } else {
-                wrong_since = None;
+                wrong_peer_since = None;
             }
-            let is_busy = BUSY
+            let is_busy = BUSY_PROBLEMS
                 .iter()
                 .chain(&NO_WAY_TO_LEADER)
                 .any(|kind| refused.is(kind));
-            let may_accept_leader_soon =
-                wrong_since.is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
+            let may_accept_leader_soon = wrong_peer_since
+                .is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
             let is_unknown = matches!(refused, RequestError::Unknown { .. });
             // The target may lag behind the leader.
             let may_be_stale = may_have_applied && is_gone;
-            let awaits_learner = for_learner
+            let awaits_learner = is_promotion
                 && (refused.is("not-caught-up") || matches!(refused, RequestError::Unreachable(_)));
             let is_temporary =
                 is_busy || may_accept_leader_soon || is_unknown || may_be_stale || awaits_learner;
@@ -110,8 +110,9 @@ impl Change {
         let member = |id| status.members.iter().find(|member| member.id == id);
         match self {
             Change::Put { id, wanted } => {
-                member(*id).is_some_and(|now| now.peer == wanted.peer && now.voter == wanted.voter)
-                    && wanted.replaces.is_none_or(|old| member(old).is_none())
+                member(*id).is_some_and(|listed| {
+                    listed.peer == wanted.peer && listed.voter == wanted.voter
+                }) && wanted.replaces.is_none_or(|old| member(old).is_none())
             }
             Change::Remove { id } => member(*id).is_none(),
             Change::Lead { id } => status

@@ -87,7 +87,7 @@ impl Comparison {
         }
     }
 
-    /// The comparison for people.
+    /// Formats the comparison for the terminal.
     pub(super) fn text(&self) -> String {
         let mut text = format!("Digests after entry {}:\n", self.index);
         for MemberDigest { id, digest } in &self.digests {

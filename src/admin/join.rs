@@ -10,7 +10,7 @@ use telegraft_cluster::say;
 use telegraft_formats::workload::units::parse_duration;
 
 use super::change::Change;
-use super::make;
+use super::make_change;
 use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
 use crate::runtime;
@@ -60,8 +60,8 @@ impl NewReplica {
     }
 }
 
-/// Refuses the number of a member, and the address of one that is not `replaced`. A learner with
-/// the same number and address passes, so that an interrupted command can be repeated.
+/// Refuses an id or an address that a member already has, except the address of `replaced`. A
+/// learner with the same id and address passes, so that an interrupted command can be repeated.
 pub(crate) fn check_new(
     status: &NodeStatus,
     id: u64,
@@ -92,7 +92,7 @@ pub(crate) fn check_new(
 }
 
 /// Adds a member that votes once it has caught up. It takes the place of `replaced`, if there is
-/// one. Returns what was done.
+/// one. Returns the success message.
 pub(crate) async fn add(
     remote: &Remote,
     before: &FullStatus,
@@ -116,7 +116,7 @@ pub(crate) async fn add(
             replaces,
         },
     };
-    let added = make(remote, put(false, None)).await;
+    let added = make_change(remote, put(false, None)).await;
     added.map_err(|reason| match old {
         Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
             "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
@@ -136,20 +136,21 @@ pub(crate) async fn add(
         String::new()
     };
     // A reason names the address if the leader has no link to the replica.
-    let explained = |reason: &RequestError| match reason.to_string() {
+    let explain = |reason: &RequestError| match reason.to_string() {
         reason if reason.contains(&peer) => reason + &hint,
         reason => reason,
     };
-    let later = match replaced {
+    let resume_advice = match replaced {
         Some(old) => format!("To continue later: telegraft admin replace {old} --with {id}"),
         None => format!("To promote it later: telegraft admin promote {id}"),
     };
-    let learner_advice =
-        format!("Replica {id} stays a learner. {later}. To remove it: telegraft admin remove {id}");
+    let learner_advice = format!(
+        "Replica {id} stays a learner. {resume_advice}. To remove it: telegraft admin remove {id}"
+    );
     let promotion = put(true, replaced);
     let promoted = tokio::select! {
         () = runtime::interrupt()? => return Err(Failure::Interrupted(learner_advice)),
-        promoted = promote(remote, &promotion, id, new.timeout, explained) => promoted,
+        promoted = promote(remote, &promotion, id, new.timeout, explain) => promoted,
     };
     match (promoted, replaced) {
         (Ok(()), None) => Ok(format!("Replica {id} is a voter.")),
@@ -162,7 +163,7 @@ pub(crate) async fn add(
             // try.
             let is_undone = is_new
                 && reason.is("wrong-peer")
-                && make(remote, Change::Remove { id }).await.is_ok();
+                && make_change(remote, Change::Remove { id }).await.is_ok();
             let advice = if is_undone {
                 format!(
                     "The membership is unchanged. Check that {peer} is the new replica, and not one of another cluster \
@@ -171,45 +172,49 @@ pub(crate) async fn add(
             } else {
                 learner_advice
             };
-            Err(Failure::failed(format!("{}\n{advice}", explained(&reason))))
+            Err(Failure::failed(format!("{}\n{advice}", explain(&reason))))
         }
     }
 }
 
 /// Promotes a learner once it has caught up, and shows the leader's refusals meanwhile. A
-/// persistent refusal is shown as `explained` words it.
+/// persistent refusal is formatted by `explain`.
 async fn promote(
     remote: &Remote,
     promotion: &Change,
     id: u64,
     timeout: Duration,
-    explained: impl Fn(&RequestError) -> String,
+    explain: impl Fn(&RequestError) -> String,
 ) -> Result<(), RequestError> {
     let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
     let progress = ProgressBar::new_spinner()
         .with_style(style.expect("the template is valid"))
         .with_finish(ProgressFinish::AndClear);
     progress.enable_steady_tick(Duration::from_millis(100));
-    let mut last = String::new();
+    let mut last_reason = String::new();
     let mut since = Instant::now();
     let mut is_printed = false;
-    let waiting = |reason: &RequestError| {
-        let short = reason.to_string();
+    let show_refusal = |reason: &RequestError| {
+        let plain_reason = reason.to_string();
         // Compare reasons without their numbers, which change all the time.
-        let words = short.replace(|char: char| char.is_ascii_digit(), "");
-        if words != last {
-            last = words;
+        let without_digits = plain_reason.replace(|char: char| char.is_ascii_digit(), "");
+        if without_digits != last_reason {
+            last_reason = without_digits;
             since = Instant::now();
             is_printed = false;
         }
-        let lasts = since.elapsed() >= PRINT_AFTER;
-        let reason = if lasts { explained(reason) } else { short };
+        let is_persistent = since.elapsed() >= PRINT_AFTER;
+        let reason = if is_persistent {
+            explain(reason)
+        } else {
+            plain_reason
+        };
         let message = format!("Waiting for replica {id}: {reason}");
-        if lasts && progress.is_hidden() && !is_printed {
+        if is_persistent && progress.is_hidden() && !is_printed {
             is_printed = true;
             say!("{message}");
         }
         progress.set_message(message);
     };
-    promotion.make(remote, timeout, true, waiting).await
+    promotion.make(remote, timeout, true, show_refusal).await
 }

@@ -157,8 +157,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         args.certs.as_deref(),
         Right::Admin,
     )?);
-    let done = runtime::launcher()?.block_on(carry_out(args.command, &remote, args.format));
-    done.map_err(|failure| match failure {
+    let result = runtime::launcher()?.block_on(execute(args.command, &remote, args.format));
+    result.map_err(|failure| match failure {
         Failure::Request(error) if error.is("no-leader") => Failure::failed(format!(
             "{error}\n`telegraft admin status` shows which replicas are missing."
         )),
@@ -166,10 +166,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     })
 }
 
-async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
+async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
     let before = remote.full_status().await?;
     let status = &before.answer.status;
-    let done = match command {
+    let success_message = match command {
         Command::Status => {
             let cluster_id = status.cluster_id.clone();
             let (members, foreign_targets) = tokio::join!(
@@ -200,29 +200,29 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         }
         Command::AddLearner { id, peer } => {
             join::check_new(status, id, &peer, None)?;
-            put(remote, id, peer, false).await?;
+            put_member(remote, id, peer, false).await?;
             format!("Replica {id} is a learner.")
         }
         Command::Promote { id } => {
-            put(remote, id, member(status, id)?.peer.clone(), true).await?;
+            put_member(remote, id, member(status, id)?.peer.clone(), true).await?;
             format!("Replica {id} is a voter.")
         }
         Command::Move { id, peer } => {
-            put(remote, id, peer.clone(), member(status, id)?.voter).await?;
+            put_member(remote, id, peer.clone(), member(status, id)?.voter).await?;
             warn_of_trouble(remote, id).await;
             format!("Replica {id} is at {peer} now. Use this address wherever --peers names it.")
         }
         Command::Remove { id } => {
-            make(remote, Change::Remove { id }).await?;
+            make_change(remote, Change::Remove { id }).await?;
             format!("Replica {id} is removed. Its process can be stopped.")
         }
         Command::Transfer { id } => {
-            make(remote, Change::Lead { id }).await?;
+            make_change(remote, Change::Lead { id }).await?;
             format!("Replica {id} is the leader.")
         }
     };
     match format {
-        Format::Text => output::print(&format!("{done}\n"))?,
+        Format::Text => output::print(&format!("{success_message}\n"))?,
         Format::Json => {
             let members = Members::ask(remote, remote.full_status().await?).await;
             show(format, &members, "")?;
@@ -251,16 +251,21 @@ async fn warn_of_trouble(remote: &Remote, id: u64) {
 }
 
 /// Adds a member, or changes it.
-async fn put(remote: &Remote, id: u64, peer: String, voter: bool) -> Result<(), RequestError> {
+async fn put_member(
+    remote: &Remote,
+    id: u64,
+    peer: String,
+    voter: bool,
+) -> Result<(), RequestError> {
     let wanted = MemberWanted {
         peer,
         voter,
         replaces: None,
     };
-    make(remote, Change::Put { id, wanted }).await
+    make_change(remote, Change::Put { id, wanted }).await
 }
 
-async fn make(remote: &Remote, change: Change) -> Result<(), RequestError> {
+async fn make_change(remote: &Remote, change: Change) -> Result<(), RequestError> {
     change.make(remote, BUSY_TIMEOUT, false, |_| {}).await
 }
 

@@ -98,10 +98,15 @@ impl Remote {
     /// Returns the targets that belong to another cluster, each with that cluster's id.
     pub(super) async fn foreign_targets(&self, cluster_id: &str) -> Vec<(String, String)> {
         let statuses = self.client.statuses(&self.urls).await;
-        let responses = self.urls.iter().zip(statuses);
-        let found =
-            responses.filter_map(|(url, status)| Some((url.clone(), status.ok()?.cluster_id)));
-        found.filter(|(_, other)| other != cluster_id).collect()
+        let mut foreign = Vec::new();
+        for (url, status) in self.urls.iter().zip(statuses) {
+            if let Ok(status) = status
+                && status.cluster_id != cluster_id
+            {
+                foreign.push((url.clone(), status.cluster_id));
+            }
+        }
+        foreign
     }
 
     /// Like [`Remote::full_status`], without the details.

@@ -49,7 +49,7 @@ pub(crate) struct Member {
 type Answers = BTreeMap<u64, Result<FullStatus, String>>;
 
 impl Members {
-    /// Asks all members for their status. `first` names them.
+    /// Requests the status of all members, starting with those that `first` lists.
     pub(crate) async fn ask(remote: &Remote, first: FullStatus) -> Members {
         let mut answers = Answers::from([(first.answer.status.id, Ok(first.clone()))]);
         ask_others(remote, &first, &mut answers).await;
@@ -73,7 +73,7 @@ impl Members {
         }
     }
 
-    /// The table for people.
+    /// Formats the members as a table for the terminal.
     pub(crate) fn text(&self) -> String {
         let urls = self.members.iter().flat_map(|member| &member.url);
         let url_width = urls.map(String::len).fold(24, usize::max);
@@ -99,12 +99,12 @@ impl Members {
         }
         for member in &self.members {
             if let Some(error) = &member.error {
-                let silent = if member.role.is_none() {
+                let no_response_note = if member.role.is_none() {
                     " does not respond"
                 } else {
                     ""
                 };
-                let _ = writeln!(text, "\nReplica {}{silent}: {error}", member.id);
+                let _ = writeln!(text, "\nReplica {}{no_response_note}: {error}", member.id);
             }
             if let Some(warning) = &member.certificate_warning {
                 let _ = writeln!(text, "\nReplica {}: {warning}", member.id);
@@ -137,13 +137,13 @@ impl Member {
             Ok(full) => full.details.error.as_ref(),
             Err(why) => Some(why),
         };
-        let witnesses: Vec<&FullStatus> = if id == newest.answer.status.id {
+        let reporters: Vec<&FullStatus> = if id == newest.answer.status.id {
             answers.values().flatten().collect()
         } else {
             vec![newest]
         };
-        let mut errors = witnesses.iter().flat_map(|full| &full.details.peer_errors);
-        let seen = errors.find(|error| error.id == id);
+        let mut errors = reporters.iter().flat_map(|full| &full.details.peer_errors);
+        let peer_error = errors.find(|error| error.id == id);
         let is_cut_off = status.is_none_or(|status| status.leader.is_none());
         let full = answer.as_ref().ok();
         Member {
@@ -157,10 +157,14 @@ impl Member {
             applied_index: status.map(|status| status.applied_index),
             behind: peer.map(|peer| peer.lag),
             term: status.map(|status| status.term),
-            error: match (own_error, seen) {
+            error: match (own_error, peer_error) {
                 // The reason why the others cannot reach a replica often explains its own error.
-                (Some(own), Some(seen)) if is_cut_off => Some(format!("{own}; {}", seen.error)),
-                (own, seen) => own.or(seen.map(|seen| &seen.error)).cloned(),
+                (Some(own), Some(peer_error)) if is_cut_off => {
+                    Some(format!("{own}; {}", peer_error.error))
+                }
+                (own, peer_error) => own
+                    .or(peer_error.map(|peer_error| &peer_error.error))
+                    .cloned(),
             },
         }
     }
@@ -170,7 +174,7 @@ impl Member {
 async fn ask_others(remote: &Remote, source: &FullStatus, answers: &mut Answers) {
     const NO_URL: &str = "it has not connected to its peers yet";
     let source = &source.answer.status;
-    let mut asked = JoinSet::new();
+    let mut requests = JoinSet::new();
     for member in &source.members {
         let id = member.id;
         let answer = answers.entry(id).or_insert_with(|| Err(NO_URL.to_owned()));
@@ -179,10 +183,10 @@ async fn ask_others(remote: &Remote, source: &FullStatus, answers: &mut Answers)
         {
             let remote = remote.clone();
             let cluster_id = source.cluster_id.clone();
-            asked.spawn(async move { (id, ask_member(&remote, &url, id, &cluster_id).await) });
+            requests.spawn(async move { (id, ask_member(&remote, &url, id, &cluster_id).await) });
         }
     }
-    answers.extend(asked.join_all().await);
+    answers.extend(requests.join_all().await);
 }
 
 /// Asks one member for its status. Another replica may have taken its address.

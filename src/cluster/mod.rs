@@ -141,8 +141,8 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     let mut interrupts = Interrupts::catch()?;
     let page = args.page.then(|| Page::bind(args.base_port)).transpose();
     let page = page.map_err(Failure::io("listen for the dashboard"))?;
-    let added = args.tuning.added()?;
-    let timeout = added.timing().map_err(Failure::usage)?.election_timeout();
+    let tuning = args.tuning.added()?;
+    let timeout = tuning.timing().map_err(Failure::usage)?.election_timeout();
     let conditions = (&args.conditions).into();
     check_delays(&conditions, timeout).map_err(Failure::usage)?;
     let options = LocalOptions {
@@ -163,12 +163,16 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     };
     // Check the certificates here, or each replica would print the same error.
     args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
-    let allowed = args.allow_origin.iter().map(Origin::to_string);
+    let allowed_origins = args.allow_origin.iter().map(Origin::to_string);
     let extras = Extras {
         certs: args.certs.clone(),
-        origins: page.iter().flat_map(Page::origins).chain(allowed).collect(),
+        origins: page
+            .iter()
+            .flat_map(Page::origins)
+            .chain(allowed_origins)
+            .collect(),
         arguments: [
-            added.node_arguments(),
+            tuning.node_arguments(),
             args.conditions.added().node_arguments(),
         ]
         .concat(),
@@ -193,7 +197,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     }
 
     let (orders, order_queue) = mpsc::channel(MAX_ORDERS);
-    let (published, view) = watch::channel(supervisor::View::default());
+    let (view_sender, view) = watch::channel(supervisor::View::default());
     let certs = args
         .certs
         .as_deref()
@@ -205,9 +209,9 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
             None => std::future::pending().await,
         }
     };
-    let watched = tokio::select! {
+    let supervised = tokio::select! {
         () = interrupts.next() => Ok(()),
-        failure = supervisor.run(order_queue, published) => Err(failure),
+        failure = supervisor.run(order_queue, view_sender) => Err(failure),
         never = serving => match never {},
     };
     if !args.quiet {
@@ -218,7 +222,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         // A second signal ends the replicas without waiting.
         () = interrupts.next() => {}
     }
-    watched.map(|()| Exit::Done)
+    supervised.map(|()| Exit::Done)
 }
 
 fn print_header(format: Format) -> io::Result<()> {

@@ -1,5 +1,5 @@
-//! Tests that every help text fits, lists what is built in, and has examples that are valid. So are
-//! the commands and links of the documentation.
+//! Tests the width and the content of the help texts, and the validity of their examples. Also
+//! checks the commands and links in the documentation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,8 @@ use crate::cli::Cli;
 fn commands() -> Vec<Command> {
     let mut program = Cli::command();
     program.build();
-    let own = program.get_subcommands().filter(|c| c.get_name() != "help");
-    own.cloned().chain([program.clone()]).collect()
+    let subcommands = program.get_subcommands().filter(|c| c.get_name() != "help");
+    subcommands.cloned().chain([program.clone()]).collect()
 }
 
 #[test]
@@ -92,9 +92,9 @@ fn every_command_has_examples_that_are_valid() {
         let text = text.map(ToString::to_string).unwrap_or_default();
         let examples = examples(&text);
         let name = command.get_name();
-        let uses_it = |words: &Vec<String>| name == "telegraft" || words[1] == name;
+        let calls_command = |words: &Vec<String>| name == "telegraft" || words[1] == name;
         assert!(
-            examples.iter().any(uses_it),
+            examples.iter().any(calls_command),
             "{name} has no example: {text}"
         );
         for example in examples {
@@ -147,9 +147,9 @@ fn the_commands_in_the_documentation_are_valid() {
 /// Returns the anchor that GitHub gives a heading.
 fn anchor(heading: &str) -> String {
     let text = heading.trim_start_matches('#').trim().to_lowercase();
-    let kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
+    let is_kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
     text.chars()
-        .filter(kept)
+        .filter(is_kept)
         .collect::<String>()
         .replace(' ', "-")
 }

@@ -29,12 +29,12 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
     let end = start + bytes;
     // The padding starts at a different letter for each message, so that mixed-up bodies are
     // noticed.
-    let mut from = (id.number as usize).wrapping_add(id.client as usize) % PADDING.len();
+    let mut padding_offset = (id.number as usize).wrapping_add(id.client as usize) % PADDING.len();
     while out.len() < end {
-        let part = &PADDING[from..];
+        let part = &PADDING[padding_offset..];
         let length = part.len().min(end - out.len());
         out.extend_from_slice(&part[..length]);
-        from = 0;
+        padding_offset = 0;
     }
 }
 

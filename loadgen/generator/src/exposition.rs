@@ -1,7 +1,7 @@
 //! Parses the samples in the text formats of Prometheus and OpenMetrics, which write samples in the
 //! same way. (<https://prometheus.io/docs/instrumenting/exposition_formats/>)
 //!
-//! The scraper calls it during a load, so it is in the optimised crate.
+//! The parser runs during a load, so it lives in this crate, which is built with optimisations.
 
 use std::borrow::Cow;
 
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     /// Returns each sample as `name|a=x|1`.
-    fn shown(text: &str) -> Vec<String> {
+    fn formatted_samples(text: &str) -> Vec<String> {
         samples(text)
             .into_iter()
             .map(|sample| {
@@ -134,7 +134,7 @@ mod tests {
                     h_bucket{stage=\"queue\",le=\"+Inf\"} 2e3 1395066363000\n\
                     \n  a:b { } -0.25\n tab\t{\ta\t=\t\"x\"\t,\t}\t1\nbig +Inf\n# EOF\n";
         assert_eq!(
-            shown(text),
+            formatted_samples(text),
             [
                 "x_total|3",
                 "h_bucket|le=0.5|stage=queue|1",
@@ -147,7 +147,10 @@ mod tests {
         let first = samples(text).remove(1);
         assert_eq!(first.label("stage"), Some("queue"));
         assert_eq!(first.label("stag"), None);
-        assert_eq!(shown("x{ a = \"1\" , b=\"2\" } 1"), ["x|a=1|b=2|1"]);
+        assert_eq!(
+            formatted_samples("x{ a = \"1\" , b=\"2\" } 1"),
+            ["x|a=1|b=2|1"]
+        );
     }
 
     #[test]
@@ -193,8 +196,12 @@ mod tests {
             "\u{0} 1",
             "<html><body>502 Bad Gateway</body></html>",
         ] {
-            assert_eq!(shown(line), [""; 0], "{line:?}");
-            assert_eq!(shown(&format!("{line}\ngood 1")), ["good|1"], "{line:?}");
+            assert_eq!(formatted_samples(line), [""; 0], "{line:?}");
+            assert_eq!(
+                formatted_samples(&format!("{line}\ngood 1")),
+                ["good|1"],
+                "{line:?}"
+            );
         }
         // A line that is cut off anywhere causes no panic.
         let whole = "h_bucket{le=\"0.5\",stage=\"é\\\"\\n\"} 12 # {id=\"42\"} 1.0";

@@ -1,5 +1,5 @@
-//! Lets a user join a room, and creates both if necessary. The socket has no such requests, and a
-//! browser does not let the page use the other routes of a replica.
+//! Joins a user to a room for the dashboard, and creates both if necessary. The WebSocket API has
+//! no such requests, and the same-origin policy keeps the dashboard from a replica's HTTP routes.
 
 use std::time::Duration;
 
@@ -42,29 +42,33 @@ pub(super) async fn join(leader_url: Option<String>, wanted: &Wanted) -> Result<
     let user_id = create_or_find(&client, &url, "user", user, json!({ "name": user })).await?;
     let new_room = json!({ "name": room, "creator": user_id });
     let room_id = create_or_find(&client, &url, "room", room, new_room).await?;
-    let member = format!("/v1/rooms/{room_id}/members/{user_id}");
-    client.send(Method::PUT, &url, &member, None).await?;
+    let membership_path = format!("/v1/rooms/{room_id}/members/{user_id}");
+    client
+        .send(Method::PUT, &url, &membership_path, None)
+        .await?;
     Ok(Joined { user_id, room_id })
 }
 
-/// Creates a `new` user or room, or finds the one that has its name.
+/// Creates a user or room from its JSON `description`, or finds it by `name`. Returns its id.
 async fn create_or_find(
     client: &ReplicaClient,
     url: &str,
-    what: &str,
+    resource: &str,
     name: &str,
-    new: Value,
+    description: Value,
 ) -> Result<u64, Error> {
-    let path = format!("/v1/{what}s");
-    let body = new.to_string().into_bytes();
+    let path = format!("/v1/{resource}s");
+    let body = description.to_string().into_bytes();
     let by_name = format!(
         "{path}?name={}",
         utf8_percent_encode(name, NON_ALPHANUMERIC)
     );
     let response = match client.send(Method::POST, url, &path, Some(body)).await {
-        Err(taken) if taken.status() == Some(409) => client.get(url, &by_name).await?,
+        Err(conflict) if conflict.status() == Some(409) => client.get(url, &by_name).await?,
         created => created?,
     };
     let response: Value = serde_json::from_slice(&response).unwrap_or_default();
-    response[format!("{what}_id")].as_u64().ok_or(Error::NoId)
+    response[format!("{resource}_id")]
+        .as_u64()
+        .ok_or(Error::NoId)
 }

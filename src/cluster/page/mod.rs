@@ -40,27 +40,27 @@ use tokio::time::{sleep, timeout};
 
 use super::supervisor::{Order, Refused, View};
 
-const SCRIPT: &str = "text/javascript; charset=utf-8";
-const STYLE: &str = "text/css; charset=utf-8";
+const SCRIPT_TYPE: &str = "text/javascript; charset=utf-8";
+const STYLE_TYPE: &str = "text/css; charset=utf-8";
 
 /// The paths of the files, with their types and contents.
 const FILES: [(&str, &str, &str); 16] = [
     ("/", "text/html; charset=utf-8", include_str!("index.html")),
-    ("/colours.css", STYLE, COLOURS),
-    ("/page.css", STYLE, include_str!("page.css")),
-    ("/page.js", SCRIPT, include_str!("page.js")),
-    ("/chat.js", SCRIPT, include_str!("chat.js")),
-    ("/cluster.js", SCRIPT, include_str!("cluster.js")),
-    ("/dom.js", SCRIPT, include_str!("dom.js")),
-    ("/events.js", SCRIPT, include_str!("events.js")),
-    ("/links.js", SCRIPT, include_str!("links.js")),
-    ("/load.js", SCRIPT, include_str!("load.js")),
-    ("/logs.js", SCRIPT, include_str!("logs.js")),
-    ("/notice.js", SCRIPT, include_str!("notice.js")),
-    ("/outcome.js", SCRIPT, include_str!("outcome.js")),
-    ("/replicas.js", SCRIPT, include_str!("replicas.js")),
-    ("/send.js", SCRIPT, include_str!("send.js")),
-    ("/sockets.js", SCRIPT, include_str!("sockets.js")),
+    ("/colours.css", STYLE_TYPE, COLOURS),
+    ("/page.css", STYLE_TYPE, include_str!("page.css")),
+    ("/page.js", SCRIPT_TYPE, include_str!("page.js")),
+    ("/chat.js", SCRIPT_TYPE, include_str!("chat.js")),
+    ("/cluster.js", SCRIPT_TYPE, include_str!("cluster.js")),
+    ("/dom.js", SCRIPT_TYPE, include_str!("dom.js")),
+    ("/events.js", SCRIPT_TYPE, include_str!("events.js")),
+    ("/links.js", SCRIPT_TYPE, include_str!("links.js")),
+    ("/load.js", SCRIPT_TYPE, include_str!("load.js")),
+    ("/logs.js", SCRIPT_TYPE, include_str!("logs.js")),
+    ("/notice.js", SCRIPT_TYPE, include_str!("notice.js")),
+    ("/outcome.js", SCRIPT_TYPE, include_str!("outcome.js")),
+    ("/replicas.js", SCRIPT_TYPE, include_str!("replicas.js")),
+    ("/send.js", SCRIPT_TYPE, include_str!("send.js")),
+    ("/sockets.js", SCRIPT_TYPE, include_str!("sockets.js")),
 ];
 
 /// The page may load its own files and open sockets on this machine. No other page may show it in a
@@ -79,7 +79,7 @@ const MAX_NAMES: usize = 200;
 #[derive(Debug, thiserror::Error)]
 enum Error {
     #[error("the dashboard is served only at the URL that telegraft printed")]
-    Foreign,
+    ForeignOrigin,
     #[error("the token is missing or wrong: open the full URL that telegraft printed")]
     Token,
     #[error("there is nothing at this address")]
@@ -97,7 +97,7 @@ enum Error {
 impl Error {
     fn status(&self) -> StatusCode {
         match self {
-            Error::Foreign => StatusCode::FORBIDDEN,
+            Error::ForeignOrigin => StatusCode::FORBIDDEN,
             Error::Token => StatusCode::UNAUTHORIZED,
             Error::NotFound => StatusCode::NOT_FOUND,
             Error::Unreadable(_) => StatusCode::BAD_REQUEST,
@@ -118,7 +118,7 @@ impl Error {
     }
 }
 
-/// A page that has its address, and is not served yet.
+/// The dashboard's listening socket and access token.
 pub(super) struct Page {
     listener: TcpListener,
     /// The values of `Host` by which browsers may reach it.
@@ -188,14 +188,19 @@ impl Page {
 
     /// Refuses cross-origin requests. The check of `Host` prevents DNS rebinding.
     fn check_source(&self, headers: &HeaderMap) -> Result<(), Error> {
-        let is_among =
-            |value: &HeaderValue, own: &[String]| own.iter().any(|allowed| allowed == value);
+        let is_among = |value: &HeaderValue, allow_list: &[String]| {
+            allow_list.iter().any(|allowed| allowed == value)
+        };
         let has_host = headers
             .get(header::HOST)
             .is_some_and(|host| is_among(host, &self.hosts));
         let mut origins = headers.get_all(header::ORIGIN).iter();
-        let is_own = has_host && origins.all(|origin| is_among(origin, &self.origins()));
-        if is_own { Ok(()) } else { Err(Error::Foreign) }
+        let is_same_origin = has_host && origins.all(|origin| is_among(origin, &self.origins()));
+        if is_same_origin {
+            Ok(())
+        } else {
+            Err(Error::ForeignOrigin)
+        }
     }
 
     fn check_token(&self, headers: &HeaderMap) -> Result<(), Error> {
@@ -233,19 +238,21 @@ impl Server {
             .find(|(path, _, _)| *path == request.uri().path() && request.method() == Method::GET);
         let answer = match (self.page.check_source(request.headers()), file) {
             (Err(error), _) => Err(error),
-            (Ok(()), Some((_, kind, text))) => Ok((StatusCode::OK, *kind, Bytes::from(*text))),
+            (Ok(()), Some((_, content_type, text))) => {
+                Ok((StatusCode::OK, *content_type, Bytes::from(*text)))
+            }
             (Ok(()), None) => self
                 .answer(request)
                 .await
                 .map(|value| json(StatusCode::OK, value)),
         };
-        let (status, kind, body) = answer.unwrap_or_else(|error| {
+        let (status, content_type, body) = answer.unwrap_or_else(|error| {
             let problem = json!({ "detail": error.to_string(), "obstacle": error.obstacle() });
             json(error.status(), problem)
         });
         Response::builder()
             .status(status)
-            .header(header::CONTENT_TYPE, kind)
+            .header(header::CONTENT_TYPE, content_type)
             .header(header::CONTENT_SECURITY_POLICY, POLICY)
             .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
             .header(header::CACHE_CONTROL, "no-store")
@@ -263,13 +270,13 @@ impl Server {
             (Method::POST, "/do") => {
                 let (done, outcome) = oneshot::channel();
                 self.orders
-                    .try_send((read(body).await?, done))
+                    .try_send((read_json(body).await?, done))
                     .map_err(|_| Error::Busy)?;
                 outcome.await.map_err(|_| Error::Busy)??;
                 Ok(json!({}))
             }
             (Method::POST, "/join") => {
-                let wanted: join::Wanted = read(body).await?;
+                let wanted: join::Wanted = read_json(body).await?;
                 let leader = self.view.borrow().leader_url();
                 let joined = join::join(leader, &wanted).await?;
                 let mut names = names();
@@ -284,7 +291,7 @@ impl Server {
     }
 }
 
-async fn read<T: DeserializeOwned>(body: Incoming) -> Result<T, Error> {
+async fn read_json<T: DeserializeOwned>(body: Incoming) -> Result<T, Error> {
     let body = Limited::new(body, MAX_BODY_BYTES).collect().await;
     let body = body.map_err(|error| Error::Unreadable(error.to_string()))?;
     serde_json::from_slice(&body.to_bytes()).map_err(|error| Error::Unreadable(error.to_string()))

@@ -8,7 +8,7 @@ use serde::{Serialize, Serializer};
 /// The number of events that are kept.
 const MAX_EVENTS: usize = 100;
 
-/// The oldest comes first.
+/// The latest events, oldest first.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Events(VecDeque<Event>);
 

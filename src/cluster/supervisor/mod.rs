@@ -1,5 +1,5 @@
-//! Looks after a running cluster: reports ended replicas and new leaders, follows changes of
-//! members, and carries out the orders of the page.
+//! Supervises a running cluster: reports exited replicas and new leaders, follows membership
+//! changes, and executes the dashboard's actions.
 
 mod events;
 mod orders;
@@ -29,7 +29,7 @@ use super::{Args, print};
 use crate::exit::Failure;
 
 /// The pause between two polls of the replicas.
-const INTERVAL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time limit for a replica's response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 
@@ -51,7 +51,7 @@ pub(super) struct Supervisor<'a> {
 }
 
 impl<'a> Supervisor<'a> {
-    /// The replicas were started with the further `arguments`.
+    /// `arguments` are the extra command-line arguments with which the replicas were started.
     pub(super) fn new(
         cluster: &'a mut LocalCluster,
         args: &'a Args,
@@ -77,12 +77,13 @@ impl<'a> Supervisor<'a> {
     pub(super) async fn run(
         mut self,
         mut orders: mpsc::Receiver<Order>,
-        published: watch::Sender<View>,
+        view_sender: watch::Sender<View>,
     ) -> Failure {
         loop {
-            for (id, end) in self.cluster.ended() {
-                if self.halted.insert(id, Process::Down) != Some(Process::Down) {
-                    say!("telegraft: {end}");
+            for (id, exit_reason) in self.cluster.ended() {
+                let previous = self.halted.insert(id, Process::Down);
+                if previous != Some(Process::Down) {
+                    say!("telegraft: {exit_reason}");
                     self.note(EventKind::Fault, format!("Replica {id} has exited."));
                 }
             }
@@ -90,7 +91,7 @@ impl<'a> Supervisor<'a> {
                 return Failure::failed("no replica is left");
             }
             self.poll().await;
-            published.send_replace(self.view.clone());
+            view_sender.send_replace(self.view.clone());
             self.promote().await;
             if let Err(error) = self.follow_members().await
                 && error.to_string() != self.last_error
@@ -99,7 +100,7 @@ impl<'a> Supervisor<'a> {
                 self.last_error = error.to_string();
             }
             tokio::select! {
-                () = sleep(INTERVAL) => {}
+                () = sleep(POLL_INTERVAL) => {}
                 // The page may have been closed since; ignore the error.
                 Some((action, done)) = orders.recv() => drop(done.send(self.carry_out(action).await)),
             }
@@ -117,14 +118,15 @@ impl<'a> Supervisor<'a> {
     /// Asks the running replicas for their status, and returns the responses in the order of their
     /// ids.
     async fn ask_replicas(&self) -> Vec<FullStatus> {
-        let mut asked = JoinSet::new();
+        let mut requests = JoinSet::new();
         for replica in self.cluster.replicas() {
             if self.process(replica.id) == Process::Running {
                 let client = self.client.clone();
-                asked.spawn(async move { client.full_status(&replica.url).await });
+                requests.spawn(async move { client.full_status(&replica.url).await });
             }
         }
-        let mut answers: Vec<FullStatus> = asked.join_all().await.into_iter().flatten().collect();
+        let mut answers: Vec<FullStatus> =
+            requests.join_all().await.into_iter().flatten().collect();
         answers.sort_by_key(|full| full.answer.status.id);
         answers
     }
@@ -162,18 +164,18 @@ impl<'a> Supervisor<'a> {
         let leader = leaders.max_by_key(|status| status.term);
         if self.args.page
             && !self.has_had_leader
-            && let Some(first) = leader
+            && let Some(first_leader) = leader
         {
             self.has_had_leader = true;
             // The last run may have ended while a replica was joining.
-            let votes = |id: &u64| {
-                first
+            let is_voter = |id: &u64| {
+                first_leader
                     .members
                     .iter()
                     .any(|member| member.id == *id && member.voter)
             };
             let mut ids = self.view.replicas.iter().map(|replica| replica.id);
-            self.view.joining = ids.find(|id| !votes(id));
+            self.view.joining = ids.find(|id| !is_voter(id));
         }
         self.view.leader = leader.map(|status| status.id);
     }

@@ -68,7 +68,7 @@ pub(in crate::cluster) enum Refused {
 
 impl Supervisor<'_> {
     pub(super) async fn carry_out(&mut self, action: Action) -> Result<(), Refused> {
-        if self.is_done(&action) {
+        if self.is_redundant(&action) {
             return Ok(());
         }
         let event_text = |id, what| format!("Replica {id} was {what}.");
@@ -120,7 +120,7 @@ impl Supervisor<'_> {
     }
 
     /// Whether the action would change nothing.
-    fn is_done(&self, action: &Action) -> bool {
+    fn is_redundant(&self, action: &Action) -> bool {
         match action {
             Action::Kill { replica } => self.process(*replica) == Process::Down,
             Action::Pause { replica } => self.process(*replica) == Process::Paused,
@@ -147,7 +147,7 @@ impl Supervisor<'_> {
         }
     }
 
-    /// Starts a replica whose process is gone, and returns how it was halted.
+    /// Starts a replica whose process is gone. Returns its former state if it was paused or down.
     async fn start(&mut self, id: u64) -> Result<Option<Process>, LocalError> {
         self.cluster.restart(id).await?;
         self.steps.restart(id);
@@ -165,8 +165,8 @@ impl Supervisor<'_> {
         Ok(text)
     }
 
-    /// All replicas end first, so that no old timeout decides the next election. This also ends all
-    /// pauses.
+    /// Restarts the live replicas, paused ones too, with the new election timeout. All are killed
+    /// first, so that no old timeout decides the next election. Returns the event's text.
     async fn change_speed(&mut self, is_slow: bool) -> Result<String, LocalError> {
         self.speed.is_slow = is_slow;
         self.cluster.set_arguments(self.speed.arguments());
@@ -196,7 +196,9 @@ impl Supervisor<'_> {
         if let Some(id) = self.view.joining {
             return Err(Refused::Joining(id));
         }
-        self.view.leader.ok_or(Refused::NoLeader)?;
+        if self.view.leader.is_none() {
+            return Err(Refused::NoLeader);
+        }
         if self.cluster.replicas().len() >= MAX_MEMBERS {
             return Err(Refused::TooMany);
         }

@@ -1,5 +1,5 @@
-//! Finds the steps of Raft in what the replicas report. A step that is over between two polls may
-//! be missed, but none is made up.
+//! Derives Raft events, such as votes and elections, from the replicas' statuses. An event between
+//! two polls may be missed, but every reported event has happened.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,8 +27,8 @@ impl Step {
         }
     }
 
-    /// Sorts the steps of one poll so that causes come before their effects.
-    fn order(self) -> (u64, u8) {
+    /// Returns the term and the rank within that term, which sort causes before their effects.
+    fn sort_key(self) -> (u64, u8) {
         match self {
             Step::Votes { id, vote } => (vote.term, u8::from(vote.candidate != id)),
             Step::Leads { term, .. } => (term, 2),
@@ -80,8 +80,8 @@ impl fmt::Display for Step {
 struct Shown {
     /// The term in which it leads.
     leader_term: Option<u64>,
-    /// The term in which it has asked for pre-votes since it last knew a leader. It asks again and
-    /// again.
+    /// The term of the replica's last shown pre-vote. Repeated pre-votes are shown only once, until
+    /// the replica knows a leader again.
     pre_vote_term: Option<u64>,
     vote: Option<Vote>,
     discarded: Option<Discarded>,
@@ -129,7 +129,7 @@ impl Steps {
                 steps.push(Step::Discards { id, entries });
             }
         }
-        steps.sort_by_key(|step| step.order());
+        steps.sort_by_key(|step| step.sort_key());
         steps
     }
 

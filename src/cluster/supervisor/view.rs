@@ -1,4 +1,4 @@
-//! What the page shows.
+//! The snapshot of the cluster that the dashboard gets as JSON.
 
 use serde::Serialize;
 use telegraft_cluster::http::NodeStatus;

@@ -32,8 +32,10 @@ pub struct Expected {
 impl Expected {
     /// Returns the index of a client's ledger; none if another machine has it.
     fn ledger_index(&self, client: u32) -> Option<usize> {
-        let ours = self.share.has(u64::from(client));
-        ours.then(|| (client / self.share.of) as usize)
+        if !self.share.has(u64::from(client)) {
+            return None;
+        }
+        Some((client / self.share.of) as usize)
     }
 
     /// Returns the number of the client whose ledger is at `ledger_index`.
@@ -47,7 +49,7 @@ impl Expected {
 pub struct ReplicaAudit<'a> {
     expected: &'a Expected,
     /// The replica's name, followed by those of the leaders that took its place.
-    replicas: Vec<String>,
+    replica_names: Vec<String>,
     /// The cluster has dropped the messages with a lower log index; 0 if it has dropped none.
     kept_from: u64,
     /// Whether the system can drop old messages, also during the audit.
@@ -89,7 +91,7 @@ impl<'a> ReplicaAudit<'a> {
         let clients = expected.ledgers.len();
         ReplicaAudit {
             expected,
-            replicas: vec![replica],
+            replica_names: vec![replica],
             kept_from: 0,
             has_retention: false,
             gaps: 0,
@@ -106,7 +108,7 @@ impl<'a> ReplicaAudit<'a> {
 
     /// Adds a finding about this replica.
     fn add_finding(&mut self, what: fmt::Arguments<'_>) {
-        let text = || format!("replica {}: {what}", self.replicas.join(" or "));
+        let text = || format!("replica {}: {what}", self.replica_names.join(" or "));
         self.findings.add(text);
     }
 
@@ -133,8 +135,8 @@ impl MessageSink for ReplicaAudit<'_> {
     }
 
     fn leader_changed(&mut self, replica: u64) {
-        if !self.replicas.contains(&replica.to_string()) {
-            self.replicas.push(replica.to_string());
+        if !self.replica_names.contains(&replica.to_string()) {
+            self.replica_names.push(replica.to_string());
         }
     }
 
@@ -266,7 +268,7 @@ impl ReplicaAudit<'_> {
             }
         }
         ReplicaView {
-            replica: self.replicas.join(" or "),
+            replica: self.replica_names.join(" or "),
             content: self.content_hash,
             messages: self.messages,
             findings: self.findings,
@@ -328,7 +330,7 @@ mod tests {
     fn sample_run() -> (Expected, Stored) {
         let mut ledgers = vec![Ledger::default(), Ledger::default()];
         let mut stored = Stored::new();
-        let mut last = [0; 2];
+        let mut last_seqs = [0; 2];
         for number in 0..10 {
             for client in 0..2_u32 {
                 let ledger = &mut ledgers[client as usize];
@@ -340,8 +342,8 @@ mod tests {
                     continue;
                 }
                 let room = (number % 2) as usize;
-                last[room] += 1;
-                let seq = last[room];
+                last_seqs[room] += 1;
+                let seq = last_seqs[room];
                 let author = u64::from(client) + 1;
                 if number < 7 {
                     let room_id = ROOMS[room];

@@ -56,7 +56,7 @@ impl Verdict {
                 let first = findings.examples().first().map_or("", String::as_str);
                 OrOther::Other(match findings.count() {
                     1 => first.to_owned(),
-                    more => format!("{first} (and {} more findings)", more - 1),
+                    count => format!("{first} (and {} more findings)", count - 1),
                 })
             }
         }
@@ -303,23 +303,24 @@ async fn settle(
         let requests: Vec<_> = urls.iter().map(|url| driver.applied(url)).collect();
         // A replica that was just started may not listen yet, so an error does not end the wait.
         let responses = join_all(requests).await;
+        // Skip the replicas that failed to respond, and those that cannot be read.
         let readable: Vec<&Applied> = responses.iter().flatten().flatten().collect();
         let index = readable
             .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let settled = responses.iter().all(Result::is_ok)
+        let is_settled = responses.iter().all(Result::is_ok)
             && !readable.is_empty()
             && readable.iter().all(|applied| applied.index == index);
         // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
         // the log yet.
-        if settled && previously_settled_at == Some(index) {
+        if is_settled && previously_settled_at == Some(index) {
             return Ok(Settled {
                 index,
                 readable: readable_replicas(urls, &responses),
             });
         }
-        previously_settled_at = settled.then_some(index);
+        previously_settled_at = is_settled.then_some(index);
         if Instant::now() >= deadline {
             return Err(AuditError::Behind {
                 index,
@@ -327,7 +328,7 @@ async fn settle(
                 replicas: describe_progress(urls, &responses),
             });
         }
-        if !settled {
+        if !is_settled {
             leader_read.read_if_due().await;
         }
         // A leader that has served a read claims to have every acknowledged write. If its log ends

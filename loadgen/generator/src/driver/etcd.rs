@@ -1,8 +1,8 @@
 //! The driver for etcd. Each message is stored under its own key: the room's id, followed by the
 //! message's number.
 //!
-//! etcd does not number the messages of a room. The clients do it, and a write to a key that exists
-//! would replace it, so each generator has a share of the numbers. Reads are right only while one
+//! etcd does not number the messages of a room, so the clients do. A put overwrites an existing
+//! key, so each generator uses a disjoint set of numbers. Reads are correct only while a single
 //! generator writes.
 
 use std::ffi::OsString;

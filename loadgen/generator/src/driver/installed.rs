@@ -143,13 +143,13 @@ fn check_version(
     let result = Command::new(&binary).arg("--version").output();
     let output = result.map_err(|error| unusable(error.to_string()))?.stdout;
     let output = String::from_utf8_lossy(&output);
-    let (version, parts) = parse_version(&output)
+    let (version, version_numbers) = parse_version(&output)
         .ok_or_else(|| unusable("its --version prints no version number".to_owned()))?;
     let oldest = durabilities
         .iter()
         .map(|durability| (package.oldest)(*durability));
     let oldest = oldest.max().unwrap_or_default();
-    if parts < oldest {
+    if version_numbers < oldest {
         return Err(NotInstalled::Old {
             binary,
             version,
@@ -164,7 +164,7 @@ fn check_version(
         version,
         warning: durabilities
             .iter()
-            .find_map(|durability| (package.warning)(parts, *durability))
+            .find_map(|durability| (package.warning)(version_numbers, *durability))
             .map(str::to_owned),
     })
 }
@@ -193,8 +193,8 @@ mod tests {
             ("etcd Version: 3.5.30\nGit SHA: x\n", ("3.5.30", [3, 5, 30])),
             ("nats-server: v2.15.1\n", ("2.15.1", [2, 15, 1])),
         ] {
-            let (text, parts) = parse_version(output).expect(output);
-            assert_eq!((text.as_str(), parts), expected);
+            let (text, version_numbers) = parse_version(output).expect(output);
+            assert_eq!((text.as_str(), version_numbers), expected);
         }
         for output in ["", "\n", "no version", "1", "a.b"] {
             assert_eq!(parse_version(output), None, "{output:?}");

@@ -187,7 +187,7 @@ struct Cluster {
     targets: Targets,
     consistency: Consistency,
     has_ids: bool,
-    /// This generator's share of the numbers that clients give to messages.
+    /// This generator's shard, which selects the message numbers that it may assign.
     share: Share,
     /// The rooms with the ids from 1. The last one is for [`Session::create_room`].
     rooms: Vec<RoomSeqs>,
@@ -219,8 +219,8 @@ impl Cluster {
     }
 }
 
-/// What the clients know of a room. The system may not number its messages, or have numbers with
-/// gaps.
+/// The sequence numbers of a room, as tracked by the clients. They locate the latest page in a
+/// system that assigns no numbers, or numbers with gaps.
 #[derive(Debug, Default)]
 struct RoomSeqs {
     /// The number of messages that clients began to send.
@@ -234,12 +234,12 @@ impl RoomSeqs {
     fn add(&self, seq: u64) {
         let mut newest = locked(&self.newest);
         // Acknowledgements come nearly in order.
-        let later = newest
+        let newer_count = newest
             .iter()
             .rev()
             .take_while(|other| **other > seq)
             .count();
-        let position = newest.len() - later;
+        let position = newest.len() - newer_count;
         newest.insert(position, seq);
         if newest.len() > MAX_LIMIT {
             newest.pop_front();
@@ -400,7 +400,7 @@ impl<C: Connection> Session for MultiplexedSession<C> {
 
     fn connect(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            // After one turn through all servers, round robin is back at its first one.
+            // A full cycle through the servers leaves the round-robin position unchanged.
             for _ in 0..self.cluster.urls.len() {
                 let to = self.destination();
                 let _ = self.handle(to).await;

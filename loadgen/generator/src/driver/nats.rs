@@ -39,8 +39,11 @@ const PACKAGE: Package = Package {
     // successor.
     oldest: |_| [2, 11, 0],
     warning: |version, durability| {
-        (version < [2, 15, 0] && durability == Durability::Fsync)
-            .then_some("versions before 2.15 are several times slower when they fsync every write")
+        if version < [2, 15, 0] && durability == Durability::Fsync {
+            Some("versions before 2.15 are several times slower when they fsync every write")
+        } else {
+            None
+        }
     },
 };
 
@@ -124,7 +127,10 @@ impl Driver for Nats {
             // A client cannot choose the replica that answers a read. So the audit reads the stream
             // once, through the leader.
             let (connection, stream) = describe_stream(url).await?;
-            Ok(connection.is_leader_of(&stream).then_some(Applied {
+            if !connection.is_leader_of(&stream) {
+                return Ok(None);
+            }
+            Ok(Some(Applied {
                 id: None,
                 index: stream.state.last_seq,
                 last_index: stream.state.last_seq,
@@ -373,7 +379,7 @@ impl NatsConnection {
         let inbox = match &mut self.inbox {
             Some(inbox) => inbox,
             // This future is large. Without the box, every operation would copy it.
-            none => none.insert(Box::pin(Inbox::open(client)).await?),
+            empty_slot => empty_slot.insert(Box::pin(Inbox::open(client)).await?),
         };
         inbox.requests += 1;
         inbox.subject = format!("{}.{:x}", inbox.prefix, inbox.requests).into();

@@ -63,9 +63,8 @@ impl Trouble {
         match self {
             Trouble::Refused => false,
             Trouble::Reset | Trouble::Timeout | Trouble::Malformed | Trouble::Wrong => true,
-            // 409 means that the cluster has forgotten the key's outcome, and 410 that it has
-            // forgotten the session. Neither says whether an earlier attempt was applied; that
-            // attempt's own failure does.
+            // 409 (forgotten key) and 410 (forgotten session) mean that this attempt had no effect.
+            // An earlier attempt may have had one, which `Retry` tracks separately.
             Trouble::Status(status) => status >= 500 && status != 503,
         }
     }

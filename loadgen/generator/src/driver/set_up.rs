@@ -196,13 +196,16 @@ where
         let work = work(item);
         tasks.spawn(async move { (index, work.await) });
     }
-    let mut done: Vec<(usize, R)> = Vec::new();
+    let mut indexed_results: Vec<(usize, R)> = Vec::new();
     while let Some(task) = tasks.join_next().await {
         let (index, result) = task?;
-        done.push((index, result?));
+        indexed_results.push((index, result?));
     }
-    done.sort_unstable_by_key(|(index, _)| *index);
-    Ok(done.into_iter().map(|(_, result)| result).collect())
+    indexed_results.sort_unstable_by_key(|(index, _)| *index);
+    Ok(indexed_results
+        .into_iter()
+        .map(|(_, result)| result)
+        .collect())
 }
 
 /// Runs `work` on all `items` in concurrent rounds, sized so that the cluster responds in time.
@@ -219,7 +222,7 @@ where
     R: Send + 'static,
 {
     let mut items = items.into_iter();
-    let mut done = Vec::new();
+    let mut results = Vec::new();
     let mut round_size = MIN_ROUND_SIZE;
     while items.len() > 0 {
         let began = Instant::now();
@@ -229,9 +232,9 @@ where
                 round_size as f64 * (ROUND_DURATION + margin).div_duration_f64(began.elapsed());
             round_size = (size_for_target as usize).clamp(MIN_ROUND_SIZE, max_round_size);
         }
-        done.extend(round);
+        results.extend(round);
     }
-    Ok((done, round_size))
+    Ok((results, round_size))
 }
 
 /// Runs `work` for each number below `count`, distributed over at most [`MAX_WORKERS`] of the
@@ -252,7 +255,7 @@ where
     let busy_count = workers.len();
     let work = Arc::new(work);
     let busy: Vec<(usize, W)> = std::mem::take(workers).into_iter().enumerate().collect();
-    let done = run_concurrently(busy, |(first, mut worker)| {
+    let finished_workers = run_concurrently(busy, |(first, mut worker)| {
         let work = Arc::clone(&work);
         async move {
             let mut results = Vec::new();
@@ -263,14 +266,17 @@ where
         }
     })
     .await?;
-    let mut all = Vec::new();
-    for (worker, results) in done {
+    let mut numbered_results = Vec::new();
+    for (worker, results) in finished_workers {
         workers.push(worker);
-        all.extend(results);
+        numbered_results.extend(results);
     }
     workers.extend(idle);
-    all.sort_unstable_by_key(|(number, _)| *number);
-    Ok(all.into_iter().map(|(_, result)| result).collect())
+    numbered_results.sort_unstable_by_key(|(number, _)| *number);
+    Ok(numbered_results
+        .into_iter()
+        .map(|(_, result)| result)
+        .collect())
 }
 
 #[cfg(test)]

@@ -25,14 +25,14 @@ const STEPS: usize = 200;
 const MAX_WARMUP_STEPS: usize = 10 * STEPS;
 /// The operations are divided into about this many consecutive groups. The lowest mean of a group
 /// is the usual service time.
-const GROUPS: u64 = 40;
+const SERVICE_TIME_GROUPS: u64 = 40;
 /// The bounds on the number of operations that complete such a group.
 const MIN_GROUP_SIZE: u64 = 4;
 const MAX_GROUP_SIZE: u64 = 64;
 /// A lag matters if it exceeds this fraction of the measured time.
-const MARGIN: f64 = 0.02;
+const LAG_MARGIN: f64 = 0.02;
 /// To find an overload, the measured time is divided into fifths.
-const PARTS: usize = 5;
+const OVERLOAD_PARTS: usize = 5;
 /// The number of steps from which [`Backlog::rates`] computes one rate.
 const STEPS_PER_SLICE: usize = 5;
 
@@ -88,6 +88,7 @@ impl StepCounts {
     }
 }
 
+/// The counts of one kind of operation, for each time step.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Steps(#[serde(with = "super::wire::runs")] Vec<StepCounts>);
 
@@ -219,7 +220,10 @@ impl Backlog {
     /// measured time.
     #[doc(hidden)]
     pub fn add_part(&mut self, part: &BacklogPart) {
-        self.clients = self.clients.zip(part.clients).map(|(own, more)| own + more);
+        self.clients = match (self.clients, part.clients) {
+            (Some(own), Some(other)) => Some(own + other),
+            _ => None,
+        };
         self.add_steps(&part.kinds);
     }
 
@@ -236,7 +240,7 @@ impl Backlog {
     pub fn fastest(&self, kind: Kind) -> Option<Duration> {
         let steps = &self.kinds[kind.index()];
         let all = steps.sum(0..steps.0.len());
-        let group_size = (all.ok / GROUPS).clamp(MIN_GROUP_SIZE, MAX_GROUP_SIZE);
+        let group_size = (all.ok / SERVICE_TIME_GROUPS).clamp(MIN_GROUP_SIZE, MAX_GROUP_SIZE);
         let mut group = StepCounts::default();
         let mut lowest = all.mean_service();
         for step in &steps.0 {
@@ -339,7 +343,7 @@ impl Backlog {
         let [_, recurring_gap, _] = steps.longest_gaps(usual, to);
         // Add one step, which is the resolution of a gap.
         let excess = steps.lag(to) - usual - (recurring_gap + 1) as f64;
-        excess > MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
+        excess > LAG_MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
     }
 
     /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are
@@ -361,11 +365,14 @@ impl Backlog {
             .iter()
             .rposition(|step| step.done > 0)
             .unwrap_or(0);
-        if last_success + (to - from) / PARTS < to {
-            let rest = steps.sum(last_success..to);
+        let ends_without_successes = last_success + (to - from) / OVERLOAD_PARTS < to;
+        if ends_without_successes {
+            let after_last_success = steps.sum(last_success..to);
             let was_near_timeout =
                 self.step.mul_f64(steps.lag(last_success + 1)) > ATTEMPT_LIMIT / 2;
-            if last_success > 0 && was_near_timeout && rest.ok == 0 && rest.due >= MIN_GROUP_SIZE {
+            let all_failed_since =
+                after_last_success.ok == 0 && after_last_success.due >= MIN_GROUP_SIZE;
+            if last_success > 0 && was_near_timeout && all_failed_since {
                 return true;
             }
             from = 0;
@@ -374,20 +381,24 @@ impl Backlog {
         let StepCounts { due, done, .. } = steps.sum(from..to);
         let margin = if is_random {
             // The relative standard deviation of a Poisson count.
-            MARGIN.max(1.0 / (due as f64).sqrt())
+            LAG_MARGIN.max(1.0 / (due as f64).sqrt())
         } else {
-            MARGIN
+            LAG_MARGIN
         };
         if done as f64 >= due as f64 * (1.0 - margin) || due == 0 {
             return false;
         }
-        let part = (to - from) / PARTS;
-        let middle_lag = steps.min_lag(to - 3 * part, to - 2 * part);
-        let final_lag = steps.min_lag(to - part, to);
-        // A short gap that recurs is a server's tick. The lowest lag is that after a tick, so it
-        // does not include the gap.
-        let [longest, _, third] = steps.longest_gaps(usual, to);
-        let tick = if third < part { third } else { 0 };
+        let part_len = (to - from) / OVERLOAD_PARTS;
+        let middle_lag = steps.min_lag(to - 3 * part_len, to - 2 * part_len);
+        let final_lag = steps.min_lag(to - part_len, to);
+        // A short gap that recurs comes from a server that responds at periodic ticks. The minimum
+        // lag occurs right after a tick, so only the rest of the longest gap counts as a stall.
+        let [longest, _, third_longest] = steps.longest_gaps(usual, to);
+        let tick = if third_longest < part_len {
+            third_longest
+        } else {
+            0
+        };
         let stall = longest - tick;
         let unexplained_lag = final_lag - usual - stall as f64;
         let tolerance = 1_f64.max(margin * (to - from) as f64);

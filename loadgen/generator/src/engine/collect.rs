@@ -60,8 +60,8 @@ impl SecondMerger {
 
     /// Returns the next second that all senders have finished. Once they are gone, it returns the
     /// incomplete seconds too, because senders that ended early have not sent every second.
-    async fn next(&mut self, from: &mut mpsc::Receiver<Second>) -> Option<Second> {
-        while let Some(mut second) = from.recv().await {
+    async fn next(&mut self, input: &mut mpsc::Receiver<Second>) -> Option<Second> {
+        while let Some(mut second) = input.recv().await {
             let mut senders = 1;
             if let Some(partial) = self.seconds.remove(&second.second) {
                 senders += partial.senders;
@@ -88,15 +88,15 @@ impl SecondMerger {
 #[doc(hidden)]
 pub async fn merge_threads(
     threads: usize,
-    mut from: mpsc::Receiver<Second>,
-    to: mpsc::Sender<Second>,
+    mut input: mpsc::Receiver<Second>,
+    output: mpsc::Sender<Second>,
 ) -> Box<ByKind> {
     let mut merger = SecondMerger::new(threads);
     let mut total = Box::<ByKind>::default();
-    while let Some(second) = merger.next(&mut from).await {
+    while let Some(second) = merger.next(&mut input).await {
         add(&mut total, &second.counts);
         // The receiver may have been dropped; ignore the error.
-        let _ = to.send(second).await;
+        let _ = output.send(second).await;
     }
     total
 }
@@ -152,21 +152,21 @@ impl Collector {
         let start = Duration::from_secs(second as u64);
         let length = self.window.length().saturating_sub(start);
         let length = length.min(Duration::from_secs(1));
-        let mut all = Counts::default();
+        let mut all_kinds = Counts::default();
         for kind in &self.kinds {
             let counts = &counts[kind.index()];
             write(&mut self.hlog, *kind, start, length, counts)?;
             let row = self.row(second, *kind, counts, queued);
             self.collected.rows.push(row);
-            all.add(counts);
+            all_kinds.add(counts);
         }
-        self.collected.ok.push(all.answered());
-        let p50_us = all.response.value_at_quantile(0.5);
+        self.collected.ok.push(all_kinds.answered());
+        let p50_us = all_kinds.response.value_at_quantile(0.5);
         self.collected.p50_us.push(p50_us);
         add(&mut self.collected.total, counts);
         Ok(Tick {
             second,
-            counts: all,
+            counts: all_kinds,
             queued,
         })
     }

@@ -25,7 +25,7 @@ pub struct Deliveries {
     pollers: usize,
     /// For each room, the number of members who get its messages by polling or by a subscription
     /// that they read.
-    online: Vec<u32>,
+    online_members: Vec<u32>,
     state: Mutex<State>,
 }
 
@@ -39,10 +39,10 @@ struct State {
 struct PendingMessage {
     due: Instant,
     /// The number of members that have not received the message yet.
-    missing: u32,
+    waiting_members: u32,
     /// Whether the message is known to be in its room: it was acknowledged, or a member has
     /// received it.
-    exists: bool,
+    is_stored: bool,
 }
 
 impl Deliveries {
@@ -54,18 +54,18 @@ impl Deliveries {
         let listeners = workload
             .listening
             .map_or(0, |listening| listening.readers());
-        let mut online = vec![0; people.rooms()];
+        let mut online_members = vec![0; people.rooms()];
         // Both pollers and listeners are the users from 0 on. A user who is both gets each message
         // twice.
         for user in (0..).take(pollers).chain((0..).take(listeners)) {
             for room in people.rooms_of(user) {
-                online[*room as usize] += 1;
+                online_members[*room as usize] += 1;
             }
         }
         Deliveries {
             window,
             pollers,
-            online,
+            online_members,
             state: Mutex::default(),
         }
     }
@@ -77,28 +77,28 @@ impl Deliveries {
 
     /// Notes a message before it is sent. It may arrive before its acknowledgement.
     pub(crate) fn sending(&self, id: MessageId, room: u32, due: Instant) {
-        let missing = self.online[room as usize];
-        if missing == 0 || !self.window.contains(due) {
+        let waiting_members = self.online_members[room as usize];
+        if waiting_members == 0 || !self.window.contains(due) {
             return;
         }
         let mut state = locked(&self.state);
         if state.pending.len() >= MAX_PENDING {
-            state.counts.unfinished += u64::from(missing);
+            state.counts.unfinished += u64::from(waiting_members);
             return;
         }
         state.pending.insert(
             id,
             PendingMessage {
                 due,
-                missing,
-                exists: false,
+                waiting_members,
+                is_stored: false,
             },
         );
     }
 
     pub(crate) fn acknowledged(&self, id: MessageId) {
         if let Some(message) = locked(&self.state).pending.get_mut(&id) {
-            message.exists = true;
+            message.is_stored = true;
         }
     }
 
@@ -114,9 +114,9 @@ impl Deliveries {
                 &mut counts.response,
                 at.saturating_duration_since(message.due),
             );
-            message.missing -= 1;
-            message.exists = true;
-            if message.missing == 0 {
+            message.waiting_members -= 1;
+            message.is_stored = true;
+            if message.waiting_members == 0 {
                 pending.remove(id);
             }
         }
@@ -127,7 +127,7 @@ impl Deliveries {
         locked(&self.state)
             .pending
             .values()
-            .any(|message| message.exists)
+            .any(|message| message.is_stored)
     }
 
     /// Returns the counts. A missing delivery is counted as unfinished, unless its message may
@@ -135,9 +135,9 @@ impl Deliveries {
     pub fn counts(&self) -> Counts {
         let state = locked(&self.state);
         let mut counts = state.counts.clone();
-        let pending = state.pending.values().filter(|message| message.exists);
+        let pending = state.pending.values().filter(|message| message.is_stored);
         counts.unfinished += pending
-            .map(|message| u64::from(message.missing))
+            .map(|message| u64::from(message.waiting_members))
             .sum::<u64>();
         counts
     }
@@ -156,7 +156,7 @@ mod tests {
         let deliveries = Deliveries {
             window: Window { from, to },
             pollers: 0,
-            online: vec![3],
+            online_members: vec![3],
             state: Mutex::default(),
         };
         let [early, acknowledged, unknown, late] =

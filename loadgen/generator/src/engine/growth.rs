@@ -29,8 +29,8 @@ pub const MOST_OPENING: usize = 64;
 /// While sessions open slowly, one may be opening for each group of this many clients. Opening
 /// sessions then takes under 2 % of the cluster's writes.
 const CLIENTS_PER_OPENING: usize = 64;
-/// No client is added if operations would then take longer than this. A replica gives a request 5
-/// s.
+/// No client is added if operations would then take longer than this. It stays below a replica's
+/// request timeout of 5 s.
 const MAX_SERVICE_TIME: Duration = Duration::from_secs(4);
 /// The first responses of a load do not show the usual service time, because the quick ones come
 /// first.
@@ -52,7 +52,7 @@ pub struct Growth {
 
 #[derive(Debug)]
 struct State {
-    /// The numbers of the further clients.
+    /// The unused client numbers, in the order in which new clients get them.
     numbers: std::vec::IntoIter<usize>,
     /// The number of clients so far.
     clients: usize,
@@ -69,16 +69,16 @@ impl Growth {
     /// When a session cannot be opened.
     pub async fn new(clients: &[Client], numbers: Vec<usize>) -> Result<Self, SetUpError> {
         let pool = Pool::default();
-        let mut timed = Vec::new();
+        let mut timed_clients = Vec::new();
         for _ in 0..3 {
             let began = Instant::now();
             let client = clients[0].another(0, &pool).await?;
-            timed.push((client, began.elapsed()));
+            timed_clients.push((client, began.elapsed()));
         }
         // Take the median of three: one request may hit a stall, and one may arrive just before a
         // server's periodic tick.
-        timed.sort_by_key(|(_, time)| *time);
-        let (template, idle_write) = timed.swap_remove(1);
+        timed_clients.sort_by_key(|(_, time)| *time);
+        let (template, idle_write) = timed_clients.swap_remove(1);
         let state = State {
             numbers: numbers.into_iter(),
             clients: clients.len(),
@@ -167,8 +167,8 @@ pub(super) struct RecentProgress {
     last_success: Instant,
     previous: Period,
     current: Period,
-    /// For each kind, whether an operation has begun, and whether one has succeeded. Until then,
-    /// its usual time is unknown.
+    /// For each kind, whether an operation has begun, and whether one has succeeded. A kind's usual
+    /// service time is unknown until its first success.
     begun: [bool; Kind::ALL.len()],
     succeeded: [bool; Kind::ALL.len()],
 }

@@ -32,7 +32,7 @@ impl InboxChecker<'_> {
             // Look this up only now: another of the user's clients may have joined the room while
             // the page was read.
             let has_joined = || world.state(self.user).joined.contains(&room_id);
-            let next = match self.last_seqs.insert(room_id, seq) {
+            let expected_seq = match self.last_seqs.insert(room_id, seq) {
                 Some(previous) => previous.saturating_add(1),
                 None if is_initial_room => 1,
                 // In a room that the user has joined during the run, maybe by a client of another
@@ -44,9 +44,9 @@ impl InboxChecker<'_> {
                     ));
                 }
             };
-            if seq != next {
+            if seq != expected_seq {
                 return Err(format!(
-                    "the inbox of user {user_id} has seq {seq} of room {room_id}, but seq {next} should come next"
+                    "the inbox of user {user_id} has seq {seq} of room {room_id}, but seq {expected_seq} should come next"
                 ));
             }
             if is_initial_room && let Some(id) = id {

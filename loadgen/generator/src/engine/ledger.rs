@@ -55,8 +55,8 @@ impl Bitmap {
     /// Adds all members of `other`.
     pub(super) fn add(&mut self, other: &Bitmap) {
         self.0.resize(self.0.len().max(other.0.len()), 0);
-        for (word, more) in self.0.iter_mut().zip(&other.0) {
-            *word |= more;
+        for (word, other_word) in self.0.iter_mut().zip(&other.0) {
+            *word |= other_word;
         }
     }
 
@@ -73,8 +73,8 @@ impl Bitmap {
 
     /// The lowest number that is in `other`, too.
     pub fn first_in(&self, other: &Bitmap) -> Option<u32> {
-        let both = self.0.iter().zip(&other.0).map(|(one, other)| one & other);
-        let (word, bits) = both.enumerate().find(|(_, bits)| *bits != 0)?;
+        let intersection = self.0.iter().zip(&other.0).map(|(one, other)| one & other);
+        let (word, bits) = intersection.enumerate().find(|(_, bits)| *bits != 0)?;
         let base = u32::try_from(word * 64).expect("numbers are u32");
         Some(base + bits.trailing_zeros())
     }
@@ -117,8 +117,8 @@ pub fn receipt_hash(client: u32, number: u32, receipt: Receipt) -> u64 {
     let id = u64::from(client) << 32 | u64::from(number);
     let size = receipt.bytes as u64;
     let parts = [id, receipt.room_id, receipt.seq, receipt.author, size];
-    for (to, from) in bytes.chunks_exact_mut(8).zip(parts) {
-        to.copy_from_slice(&from.to_le_bytes());
+    for (chunk, part) in bytes.chunks_exact_mut(8).zip(parts) {
+        chunk.copy_from_slice(&part.to_le_bytes());
     }
     xxh3_64(&bytes)
 }

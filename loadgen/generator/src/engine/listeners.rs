@@ -108,12 +108,12 @@ impl Listeners {
             .zip(replicas.into_iter().cycle())
             .take(listening.users)
         {
-            let reads = (user as usize) < listening.readers();
+            let is_reader = (user as usize) < listening.readers();
             runtime.spawn(listen(
                 Arc::clone(&shared),
                 user,
                 replica,
-                reads,
+                is_reader,
                 ready.clone(),
             ));
         }
@@ -151,13 +151,13 @@ impl Drop for Listeners {
     }
 }
 
-/// Runs one listener. It reports its first page to `ready`. After that it reads further pages if
-/// `reads` is set, and otherwise keeps its socket open without reading.
+/// Runs one listener, and reports its first page to `ready`. A reader then reads further pages. Any
+/// other listener keeps its socket open without reading.
 async fn listen(
     shared: Arc<Shared>,
     user: u32,
     replica: ReplicaIndex,
-    reads: bool,
+    is_reader: bool,
     ready: mpsc::Sender<Result<(), Failed>>,
 ) {
     let mut listener = Listener {
@@ -172,12 +172,12 @@ async fn listen(
         subscription: None,
     };
     let permit = shared.connecting.acquire().await;
-    let first = listener.next_page().await;
+    let first_page = listener.next_page().await;
     drop(permit);
     // The run may have ended; ignore the error.
-    let _ = ready.send(first).await;
+    let _ = ready.send(first_page).await;
     drop(ready);
-    if !reads {
+    if !is_reader {
         return std::future::pending().await;
     }
     loop {
@@ -227,14 +227,14 @@ impl Listener<'_> {
         let next = timeout(SILENCE_LIMIT, next).await;
         let next = next.map_err(|_| Trouble::Timeout)?;
         let (subscription, bytes) = next.map_err(|error| error.failed)?;
-        let wrong = |detail| Failed {
+        let wrong_response = |detail| Failed {
             detail,
             ..Trouble::Wrong.into()
         };
         let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
-        let page = page.map_err(|error| wrong(format!("invalid page: {error}")))?;
+        let page = page.map_err(|error| wrong_response(format!("invalid page: {error}")))?;
         let InboxRead { messages, cursor } = page.into();
-        let ids = self.inbox.check_page(&messages).map_err(wrong)?;
+        let ids = self.inbox.check_page(&messages).map_err(wrong_response)?;
         if let Some(deliveries) = world.deliveries.get() {
             // Add the delay to the timestamp. A sleep would hold up the next page, which a real
             // network does not.

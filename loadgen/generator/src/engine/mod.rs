@@ -142,7 +142,7 @@ pub struct Loaded {
 /// ends the threads.
 #[derive(Debug)]
 pub struct Threads {
-    numbers: Vec<usize>,
+    client_numbers: Vec<usize>,
     /// The number of clients that have their connections. The others are spare.
     connected: usize,
     threads: Vec<Thread>,
@@ -156,9 +156,9 @@ struct Thread {
     outcome: oneshot::Receiver<Result<Loaded, LoadError>>,
 }
 
-/// Lets the tasks of the set-up's connections close them, because the load's threads may need their
-/// file descriptors. Those tasks may run on another thread, so this queues up behind them until a
-/// round ends no further task.
+/// Waits for the set-up's connections to close, because the load may need their file descriptors.
+/// Their tasks may run on another thread, so this yields until the number of live tasks stops
+/// falling.
 async fn wait_for_closing_connections() {
     let metrics = tokio::runtime::Handle::current().metrics();
     let mut alive_tasks = usize::MAX;
@@ -184,19 +184,19 @@ impl Threads {
     ) -> Result<Self, LoadError> {
         let connected = connected.min(clients.len());
         let count = count.clamp(1, connected.max(1));
-        let numbers = clients
+        let client_numbers = clients
             .iter()
             .map(|client| client.number() as usize)
             .collect();
-        let mut parts: Vec<_> = (0..count).map(|_| (Pool::default(), Vec::new())).collect();
+        let mut thread_parts: Vec<_> = (0..count).map(|_| (Pool::default(), Vec::new())).collect();
         for (nth, client) in clients.into_iter().enumerate() {
-            let (pool, thread_clients) = &mut parts[nth % count];
+            let (pool, thread_clients) = &mut thread_parts[nth % count];
             thread_clients.push(client.moved_to(pool));
         }
         wait_for_closing_connections().await;
         let (connecting, mut all_connected) = mpsc::channel::<()>(1);
         let mut threads = Vec::new();
-        for (nth, (pool, clients)) in parts.into_iter().enumerate() {
+        for (nth, (pool, clients)) in thread_parts.into_iter().enumerate() {
             let (load, load_receiver) = oneshot::channel();
             let (outcome_sender, outcome) = oneshot::channel();
             let connect = ConnectPhase {
@@ -218,7 +218,7 @@ impl Threads {
         // This returns once every thread has dropped its sender.
         all_connected.recv().await;
         Ok(Threads {
-            numbers,
+            client_numbers,
             connected,
             threads,
             quota: None,
@@ -255,7 +255,7 @@ impl Threads {
 
     /// The numbers of the clients, in their order.
     pub fn clients(&self) -> &[usize] {
-        &self.numbers
+        &self.client_numbers
     }
 }
 
@@ -319,8 +319,8 @@ impl Load {
             loaded.clients.extend(part.clients);
             loaded.writes.add(&part.writes);
             loaded.timing.add(&part.timing);
-            if let (Some(sum), Some(more)) = (&mut loaded.backlog, &part.backlog) {
-                sum.add(more);
+            if let (Some(sum), Some(thread_backlog)) = (&mut loaded.backlog, &part.backlog) {
+                sum.add(thread_backlog);
             }
             loaded.recording.extend(part.recording);
         }

@@ -173,8 +173,8 @@ pub(super) mod tests {
 
     /// Returns operations that are due at these times: alternately sends and reads, each by another
     /// user.
-    pub(in crate::engine) fn timeline(dues: &[u64]) -> Timeline {
-        let steps = (0..).zip(dues).map(|(nth, due)| Step {
+    pub(in crate::engine) fn timeline(due_times: &[u64]) -> Timeline {
+        let steps = (0..).zip(due_times).map(|(nth, due)| Step {
             due_ns: *due,
             kind: Kind::ALL[nth as usize % 2],
             user: nth,
@@ -193,8 +193,8 @@ pub(super) mod tests {
         Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, u64::MAX)
     }
 
-    fn queue(dues: &[u64]) -> Queue {
-        Queue::new(timeline(dues))
+    fn queue(due_times: &[u64]) -> Queue {
+        Queue::new(timeline(due_times))
     }
 
     fn released(queue: &mut Queue, now_ns: u64) -> Vec<usize> {
@@ -203,11 +203,21 @@ pub(super) mod tests {
         woken
     }
 
-    /// Lets a client ask for an operation. Returns its user, and the number of operations that
-    /// still wait.
-    fn taken(queue: &mut Queue, client: usize, now_ns: u64) -> Option<(u32, u64)> {
+    /// An operation that a client has taken.
+    #[derive(Debug, PartialEq)]
+    struct Taken {
+        user: u32,
+        /// The number of operations that still wait.
+        waiting: u64,
+    }
+
+    /// Lets a client ask for an operation.
+    fn taken(queue: &mut Queue, client: usize, now_ns: u64) -> Option<Taken> {
         match queue.next(client, 0, Some(now_ns)) {
-            Next::Due { step, waiting } => Some((step.user, waiting)),
+            Next::Due { step, waiting } => Some(Taken {
+                user: step.user,
+                waiting,
+            }),
             Next::Later | Next::Over => None,
         }
     }
@@ -223,21 +233,51 @@ pub(super) mod tests {
             [1],
             "the client that became idle last"
         );
-        assert_eq!(taken(&mut queue, 1, 11), Some((0, 0)));
+        assert_eq!(
+            taken(&mut queue, 1, 11),
+            Some(Taken {
+                user: 0,
+                waiting: 0
+            })
+        );
         // Client 1 is busy, so the other one is woken.
         assert_eq!(released(&mut queue, 20), [0]);
         assert_eq!(queue.waiting(20), 2);
         assert_eq!(queue.next_due_ns(), Some(30));
-        assert_eq!(taken(&mut queue, 0, 31), Some((1, 2)));
+        assert_eq!(
+            taken(&mut queue, 0, 31),
+            Some(Taken {
+                user: 1,
+                waiting: 2
+            })
+        );
         assert_eq!(queue.waiting(40), 2);
         assert_eq!(released(&mut queue, 40), Vec::<usize>::new());
-        assert_eq!(taken(&mut queue, 0, 50), Some((2, 1)));
-        assert_eq!(taken(&mut queue, 1, 51), Some((3, 0)));
+        assert_eq!(
+            taken(&mut queue, 0, 50),
+            Some(Taken {
+                user: 2,
+                waiting: 1
+            })
+        );
+        assert_eq!(
+            taken(&mut queue, 1, 51),
+            Some(Taken {
+                user: 3,
+                waiting: 0
+            })
+        );
         assert_eq!(queue.waiting(60), 0);
         assert_eq!(queue.next(0, 0, Some(60)), Next::Later);
         assert_eq!(released(&mut queue, 90), [0]);
         assert_eq!(queue.next_due_ns(), None);
-        assert_eq!(taken(&mut queue, 0, 95), Some((4, 0)));
+        assert_eq!(
+            taken(&mut queue, 0, 95),
+            Some(Taken {
+                user: 4,
+                waiting: 0
+            })
+        );
         assert_eq!(queue.next(0, 0, Some(99)), Next::Over);
     }
 
@@ -279,7 +319,13 @@ pub(super) mod tests {
         let mut queue = queue(&[0, 10]);
         assert_eq!(queue.next(0, 0, None), Next::Later);
         assert_eq!(released(&mut queue, 0), [0]);
-        assert_eq!(taken(&mut queue, 0, 0), Some((0, 0)));
+        assert_eq!(
+            taken(&mut queue, 0, 0),
+            Some(Taken {
+                user: 0,
+                waiting: 0
+            })
+        );
     }
 
     #[test]
@@ -288,33 +334,33 @@ pub(super) mod tests {
         for seed in 0..50 {
             let mut draws = Draws::new(seed, 0, 0);
             let mut at = 0;
-            let dues: Vec<u64> = (0..200)
+            let due_times: Vec<u64> = (0..200)
                 .map(|_| {
                     at += draws.below(20);
                     at
                 })
                 .collect();
-            let mut queue = queue(&dues);
+            let mut queue = queue(&due_times);
             let mut done: Vec<u32> = Vec::new();
-            // The clients that ask the queue next: they are idle and do not wait for it.
+            // The clients that are neither busy nor parked in the queue.
             let mut free: Vec<usize> = (0..CLIENTS).collect();
             let mut busy: Vec<usize> = Vec::new();
-            let mut over = 0;
+            let mut ended_clients = 0;
             let mut now = 0;
-            while over < CLIENTS {
+            while ended_clients < CLIENTS {
                 now += draws.below(15);
                 queue.release(now, |client| free.push(client));
                 if let Some(client) = free.pop() {
                     match queue.next(client, 0, Some(now)) {
                         Next::Due { step, waiting } => {
-                            assert!(dues[step.user as usize] <= now, "seed {seed}");
+                            assert!(due_times[step.user as usize] <= now, "seed {seed}");
                             done.push(step.user);
-                            let due = dues.iter().filter(|due| **due <= now).count() as u64;
+                            let due = due_times.iter().filter(|due| **due <= now).count() as u64;
                             assert_eq!(waiting, due - done.len() as u64, "seed {seed}");
                             busy.push(client);
                         }
                         Next::Later => {}
-                        Next::Over => over += 1,
+                        Next::Over => ended_clients += 1,
                     }
                 }
                 if !busy.is_empty() && draws.below(3) == 0 {
@@ -337,13 +383,25 @@ pub(super) mod tests {
     fn the_end_returns_the_operations_that_no_client_took() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
         assert_eq!(queue.next(7, 0, Some(0)), Next::Later);
-        assert_eq!(taken(&mut queue, 0, 10), Some((0, 0)));
+        assert_eq!(
+            taken(&mut queue, 0, 10),
+            Some(Taken {
+                user: 0,
+                waiting: 0
+            })
+        );
         assert_eq!(queue.waiting(45), 3);
         let mut woken = Vec::new();
         queue.end_at(60, |client| woken.push(client));
         assert_eq!(woken, [7], "no operation is left for it to wait for");
         // Clients still take what was due before the end, and nothing else.
-        assert_eq!(taken(&mut queue, 7, 45), Some((1, 2)));
+        assert_eq!(
+            taken(&mut queue, 7, 45),
+            Some(Taken {
+                user: 1,
+                waiting: 2
+            })
+        );
         assert_eq!(queue.waiting(1_000), 3, "30, 40 and 50");
         assert_eq!(queue.next_due_ns(), None);
         assert!(queue.untaken().map(|step| step.due_ns).eq([30, 40, 50]));

@@ -61,14 +61,20 @@ mod tests {
     #[test]
     fn only_a_long_failure_without_any_success_ends_the_load_early() {
         let quota = Quota::new(100);
-        let ends = |due, done, outcome| {
+        let ends_load = |due, done, outcome| {
             let [due, done] = [due, done].map(|s| quota.created + Duration::from_secs(s));
             let taken = due;
             quota.record_outcome(Times { due, taken, done }, outcome)
         };
-        assert!(!ends(0, 9, Ending::Ok), "a slow success");
-        assert!(!ends(0, 10, Ending::Unknown), "another one has succeeded");
-        assert!(!ends(30, 31, Ending::Failed), "the clients were thinking");
-        assert!(ends(31, 41, Ending::Failed));
+        assert!(!ends_load(0, 9, Ending::Ok), "a slow success");
+        assert!(
+            !ends_load(0, 10, Ending::Unknown),
+            "another one has succeeded"
+        );
+        assert!(
+            !ends_load(30, 31, Ending::Failed),
+            "the clients were thinking"
+        );
+        assert!(ends_load(31, 41, Ending::Failed));
     }
 }

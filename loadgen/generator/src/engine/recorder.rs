@@ -409,7 +409,11 @@ impl Recorder {
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.in_flight = self.in_flight.saturating_sub(1);
         // Other errors, such as 404, 500 or a broken connection, are not a sign of overload.
-        if let Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504)) = tries.troubles.last()
+        let is_overload_error = matches!(
+            tries.troubles.last(),
+            Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504))
+        );
+        if is_overload_error
             && outcome != Ending::Ok
             && let Some(backlog) = &mut self.backlog
         {
@@ -470,13 +474,13 @@ impl Recorder {
 
     /// Advances to the second in which an operation ended, and adds a success to the throughput.
     fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
-        let since = times.done - window.from;
-        if since.as_secs() > self.second as u64 {
-            self.advance_to(window.second_at(since));
+        let done_offset = times.done - window.from;
+        if done_offset.as_secs() > self.second as u64 {
+            self.advance_to(window.second_at(done_offset));
         }
         if kind == Kind::Send && times.done >= window.from {
             self.writes
-                .insert(times.due - window.from, since, outcome == Ending::Ok);
+                .insert(times.due - window.from, done_offset, outcome == Ending::Ok);
         }
         if outcome != Ending::Ok {
             return;
@@ -494,7 +498,7 @@ impl Recorder {
         if window.contains(times.done) {
             // If the operation's second was already passed on, the operation is counted at the
             // start of the current one.
-            let in_second = since.saturating_sub(Duration::from_secs(self.second as u64));
+            let in_second = done_offset.saturating_sub(Duration::from_secs(self.second as u64));
             let tenth = in_second.subsec_millis() as usize / 100;
             counts.ok_per_100ms.0[tenth] += 1;
         }
@@ -562,14 +566,14 @@ impl Recorder {
             backlog.shed(kind, due);
         }
         if kind == Kind::Send {
-            // An operation that no client took has waited behind others, which already mark that
-            // time as waiting. Marking it again would be slow, because there may be millions of
-            // such operations.
+            // Skip the waiting time of an operation that no client took: the operations ahead of it
+            // cover the same period, and there may be millions of such operations.
             let until = if tries.attempts == 0 { due } else { now };
             self.writes
                 .insert(due - window.from, until - window.from, false);
         }
-        if window.contains(due) || (!self.is_open() && window.overlaps(due, now)) {
+        let waited_into_window = !self.is_open() && window.overlaps(due, now);
+        if window.contains(due) || waited_into_window {
             self.advance_to(window.second_at(now - window.from));
             let counts = &mut self.counts[kind.index()];
             counts.add_attempts(tries);

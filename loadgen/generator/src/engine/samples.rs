@@ -89,13 +89,13 @@ impl SampleFile {
         from: Instant,
         first_replica: usize,
     ) -> io::Result<(SampleFile, Sampler)> {
-        let (batches, waiting) = sync_channel(MAX_BATCHES);
+        let (batches, batch_receiver) = sync_channel(MAX_BATCHES);
         let (result_sender, rows) = oneshot::channel();
         let partial = path.with_extension("csv.partial");
         let writer_path = partial.clone();
         let builder = std::thread::Builder::new().name("samples".to_owned());
         builder.spawn(move || {
-            let result = write(&writer_path, &waiting, from, first_replica);
+            let result = write(&writer_path, &batch_receiver, from, first_replica);
             if result.is_err() {
                 // The disk may be full, and the replicas and the other results need the space.
                 let _ = fs::remove_file(&writer_path);
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_writer_that_hangs_holds_up_no_client_and_takes_bounded_memory() {
-        let (batches, waiting) = sync_channel(MAX_BATCHES);
+        let (batches, batch_receiver) = sync_channel(MAX_BATCHES);
         let mut sampler = Sampler {
             batch: Vec::new(),
             batches,
@@ -228,7 +228,7 @@ mod tests {
             sampler.push(sample);
         }
         drop(sampler);
-        let kept: usize = waiting.iter().map(|batch| batch.capacity()).sum();
+        let kept: usize = batch_receiver.iter().map(|batch| batch.capacity()).sum();
         assert!(kept * size_of::<Sample>() < 40_000_000, "{kept}");
     }
 

@@ -92,11 +92,11 @@ pub async fn set_up_with(
 ) -> Result<Vec<Client>, SetUpError> {
     // The driver must open sessions, but create nothing. So a system with accounts gets an empty
     // population; other systems create nothing anyway.
-    let mut for_sessions = params.clone();
+    let mut session_params = params.clone();
     if promises.has(Promise::Accounts) {
-        for_sessions.people = Arc::new(People::from_memberships(Vec::new(), 0, 0));
+        session_params.people = Arc::new(People::from_memberships(Vec::new(), 0, 0));
     }
-    let mut populated = driver.populate(&for_sessions, endpoints).await?;
+    let mut populated = driver.populate(&session_params, endpoints).await?;
     populated.users = users;
     populated.rooms = rooms;
     let checks = Checks::of(promises, params.consistency);
@@ -136,7 +136,7 @@ async fn prefill_rooms(
 ) -> Result<(), SetUpError> {
     let count = params.people.rooms();
     let params = Arc::clone(params);
-    let sent = distribute(clients, count, move |client, room| {
+    let prefilling = distribute(clients, count, move |client, room| {
         let params = Arc::clone(&params);
         Box::pin(async move {
             if !params.creates_room(room) {
@@ -149,18 +149,17 @@ async fn prefill_rooms(
             while sent < params.people.prefill() {
                 match client.send(creator, room, params.prefill_bytes).await {
                     Ok(()) => sent += 1,
-                    Err(failed)
-                        if failed.maybe
-                            && failed.trouble.is_transient()
-                            && unknown < MAX_UNKNOWN =>
-                    {
-                        unknown += 1
+                    Err(failed) => {
+                        let is_outcome_unknown = failed.maybe && failed.trouble.is_transient();
+                        if !is_outcome_unknown || unknown >= MAX_UNKNOWN {
+                            return Err(SetUpError::FirstMessages(failed));
+                        }
+                        unknown += 1;
                     }
-                    Err(failed) => return Err(SetUpError::FirstMessages(failed)),
                 }
             }
             Ok(())
         })
     });
-    sent.await.map(drop)
+    prefilling.await.map(drop)
 }

@@ -24,7 +24,7 @@ const END_FRACTIONS: [f64; 4] = [0.075, 0.125, 0.25, 0.5];
 /// A change at one end must shift the mean of the whole series by this share.
 const MIN_EFFECT: f64 = 0.025;
 /// A change must also outweigh a pause of this length, which any busy machine has.
-const HICCUP: Duration = Duration::from_millis(50);
+const TOLERATED_PAUSE: Duration = Duration::from_millis(50);
 /// A change is beyond the noise if it exceeds this many standard deviations.
 const SIGMAS: f64 = 4.5;
 /// Response times vary more than rates, so their median must change by this factor.
@@ -103,10 +103,10 @@ pub fn judge(
     is_overloaded: bool,
 ) -> Option<Unsteady> {
     let length = window.length();
-    let rate = drift(&backlog.rates(window), length).map(Unsteady::Rate);
+    let rate_drift = drift(&backlog.rates(window), length).map(Unsteady::Rate);
     if is_overloaded {
         // The overload explains why response times are long, and why they grow.
-        return rate;
+        return rate_drift;
     }
     // In a closed loop, the response time follows from the rate.
     if backlog.is_open()
@@ -119,7 +119,7 @@ pub fn judge(
     {
         return Some(reason);
     }
-    rate
+    rate_drift
 }
 
 /// Returns the drift of the median response time over the whole seconds, if it reaches
@@ -149,12 +149,12 @@ fn too_short(response: Duration, warmup: Duration, duration: Duration) -> Option
 /// noise. The values belong to equal slices of a time of this `length`.
 pub fn drift(values: &[f64], length: Duration) -> Option<Change> {
     let count = values.len();
-    let squares: Vec<f64> = values
+    let squared_differences: Vec<f64> = values
         .windows(2)
         .map(|pair| (pair[1] - pair[0]).powi(2))
         .collect();
-    let variance_of_difference = mean(&squares);
-    let min_effect = MIN_EFFECT.max(HICCUP.div_duration_f64(length));
+    let variance_of_difference = mean(&squared_differences);
+    let min_effect = MIN_EFFECT.max(TOLERATED_PAUSE.div_duration_f64(length));
     for fraction in END_FRACTIONS {
         let end_len = (fraction * count as f64) as usize;
         if end_len < 2 {

@@ -206,13 +206,13 @@ impl ThreadLoad {
         if shared.queue.is_some() {
             background.spawn(dispatch(Arc::clone(&shared), timer()?));
         }
-        let (add, mut added) = mpsc::channel(MOST_OPENING);
+        let (client_sender, mut new_clients) = mpsc::channel(MOST_OPENING);
         if let Some(growth) = growth {
             background.spawn(add_clients(
                 Arc::clone(&shared),
                 growth,
                 Arc::new(pool),
-                add,
+                client_sender,
             ));
         }
         let mut running = JoinSet::new();
@@ -226,16 +226,16 @@ impl ThreadLoad {
             ));
         }
 
-        let mut clients = Vec::new();
+        let mut finished_clients = Vec::new();
         let mut drained = pin!(wait_for_drain(self.window, self.drain, &self.stop));
         loop {
             tokio::select! {
                 client = running.join_next() => match client {
-                    Some(client) => clients.push(client?),
+                    Some(client) => finished_clients.push(client?),
                     None => break,
                 },
-                Some(client) = added.recv() => {
-                    let index = running.len() + clients.len();
+                Some(client) = new_clients.recv() => {
+                    let index = running.len() + finished_clients.len();
                     running.spawn(client_main(client, None, index, Arc::clone(&shared)));
                 }
                 () = &mut drained, if !shared.give_up.is_stopped() => shared.give_up.stop(),
@@ -243,7 +243,7 @@ impl ThreadLoad {
         }
         background.shutdown().await;
         let shared = Arc::into_inner(shared).expect("all tasks have ended");
-        Ok(shared.finish(clients, &self.seconds).await)
+        Ok(shared.finish(finished_clients, &self.seconds).await)
     }
 }
 
@@ -402,7 +402,9 @@ async fn open_loop(
     let target = client.number() as usize % shared.targets;
     if shared.spare.contains(&index) {
         shared.wake[index].notified().await;
-        if shared.waiting(Instant::now()) == 0 && locked(queue).next_due_ns().is_none() {
+        let is_load_over =
+            shared.waiting(Instant::now()) == 0 && locked(queue).next_due_ns().is_none();
+        if is_load_over {
             return;
         }
         client.connect().await;
@@ -497,7 +499,7 @@ async fn add_clients(
     let mut session_pool = Pool::default();
     let mut opening = JoinSet::new();
     let mut spare = shared.spare.clone();
-    let mut clients = shared.spare.end;
+    let mut client_count = shared.spare.end;
     while !shared.stop.is_stopped() {
         let waiting_before = shared.waiting(Instant::now());
         sleep(GROWTH_PAUSE).await;
@@ -514,14 +516,14 @@ async fn add_clients(
         }
         // A queue that shrinks, as after a stall, needs no more clients.
         let is_shrinking = shared.waiting(now) < waiting_before;
-        let useful = locked(&shared.progress).useful_clients(now);
-        while !is_shrinking
-            && spare.is_empty()
+        let useful_clients = locked(&shared.progress).useful_clients(now);
+        let may_grow = !is_shrinking && spare.is_empty();
+        while may_grow
             && (opening.len() as u64) < shortage
-            && clients < useful
+            && client_count < useful_clients
             && let Some(session) = growth.open(&session_pool)
         {
-            clients += 1;
+            client_count += 1;
             let pool = Arc::clone(&pool);
             let added = added.clone();
             opening.spawn(async move {

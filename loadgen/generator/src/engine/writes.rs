@@ -50,7 +50,11 @@ impl Writes {
     pub fn stopped_at(&self) -> Option<u64> {
         let last_success = self.last().unwrap_or(0);
         let last_unserved = self.waiting.last().max(self.failed.last())?;
-        (last_unserved >= last_success).then_some(last_success)
+        if last_unserved >= last_success {
+            Some(last_success)
+        } else {
+            None
+        }
     }
 
     /// Returns the longest outage that begins between `from` and `until`. An outage begins when a
@@ -68,20 +72,22 @@ impl Writes {
     }
 
     fn longest_gap_ending_by(&self, from: u64, until: u64, end: u64) -> u64 {
-        let has = |set: &Bitmap, ms: u64| u32::try_from(ms).is_ok_and(|ms| set.contains(ms));
-        let mut began = None;
+        let is_marked = |set: &Bitmap, ms: u64| u32::try_from(ms).is_ok_and(|ms| set.contains(ms));
+        let mut outage_start = None;
         let mut longest = 0;
         for ms in from..=end {
-            if has(&self.succeeded, ms) {
+            if is_marked(&self.succeeded, ms) {
                 // A write that succeeded within its first millisecond counts as a gap of 1.
-                let gap = began.take().map_or(1, |began| ms - began);
+                let gap = outage_start
+                    .take()
+                    .map_or(1, |outage_start| ms - outage_start);
                 longest = longest.max(gap);
             }
-            if ms < until && (has(&self.waiting, ms) || has(&self.failed, ms)) {
-                began.get_or_insert(ms);
+            if ms < until && (is_marked(&self.waiting, ms) || is_marked(&self.failed, ms)) {
+                outage_start.get_or_insert(ms);
             }
         }
-        longest.max(began.map_or(0, |began| until - began))
+        longest.max(outage_start.map_or(0, |outage_start| until - outage_start))
     }
 }
 

@@ -66,14 +66,15 @@ impl ClientPlan {
         let nth = self.nth;
         self.nth += 1;
         let mut draws = Draws::new(self.seed, stream::CLIENTS + self.client, nth);
-        if !self.mix.is_in_turn() {
+        let has_sequence = self.mix.is_in_turn();
+        if !has_sequence {
             let step = self.mix.drawn(now_ns, &mut draws);
             return self.mix.with_reader_in(self.readers, step, &mut draws);
         }
         // The client does the whole sequence for one of its users, then for the next one.
-        let turns = self.mix.turns() as u64;
-        let turn = nth % turns;
-        let round = nth / turns;
+        let sequence_len = self.mix.turns() as u64;
+        let position = nth % sequence_len;
+        let round = nth / sequence_len;
         let users = self.mix.people().users() as u64;
         // The client's users are `client`, `client + clients`, and so on.
         let own_users = users
@@ -82,7 +83,7 @@ impl ClientPlan {
             .max(1);
         let user = (self.client + round % own_users * self.clients) % users;
         let user = u32::try_from(user).expect("populations are bounded");
-        self.mix.in_turn(now_ns, turn, user, &mut draws)
+        self.mix.in_turn(now_ns, position, user, &mut draws)
     }
 }
 
@@ -99,12 +100,12 @@ mod tests {
         let workload = load_workload("read-heavy", &Overrides::default()).unwrap();
         let scenario = Scenario::new(workload, 1, None).unwrap();
         let share = Share { nth: 1, of: 2 };
-        let mut whole = scenario.client_plan(1, 1).unwrap();
-        let mut own = whole.clone().of_machine(share);
+        let mut unsharded = scenario.client_plan(1, 1).unwrap();
+        let mut sharded = unsharded.clone().of_machine(share);
         let mut redrawn = 0;
         for _ in 0..500 {
-            let drawn = whole.next(0);
-            let step = own.next(0);
+            let drawn = unsharded.next(0);
+            let step = sharded.next(0);
             let user = drawn.user;
             assert_eq!(Step { user, ..step }, drawn);
             if step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest) {

@@ -10,8 +10,8 @@ use telegraft_formats::workload::{
 use super::People;
 use crate::plan::draw::{DrawError, Draws, Hot, Recency, Sizes as SizeDraw, Weighted, Zipf};
 
-/// The most redraws of a reader are this number times the number of machines. The chance that all
-/// miss this machine's users is at most about 1 in 3,000.
+/// Bounds the attempts to draw a reader from this machine's users, per machine of the load. The
+/// chance that all attempts fail is at most about 1 in 3,000.
 const REDRAWS_PER_MACHINE: u32 = 8;
 
 /// The distribution of rooms.
@@ -48,9 +48,15 @@ impl Mix {
     pub fn new(workload: &Workload, people: &Arc<People>) -> Result<Self, DrawError> {
         let operations = &workload.operations;
         let has_sequence = !operations.sequence.is_empty();
-        let weighted = |kind| Some((kind, f64::from(weight_of(operations, kind)?)));
-        let (kinds, weights): (Vec<_>, Vec<_>) = Kind::ALL.into_iter().filter_map(weighted).unzip();
-        let count = people.rooms();
+        let mut kinds = Vec::new();
+        let mut weights = Vec::new();
+        for kind in Kind::ALL {
+            if let Some(weight) = weight_of(operations, kind) {
+                kinds.push(kind);
+                weights.push(f64::from(weight));
+            }
+        }
+        let room_count = people.rooms();
         Ok(Mix {
             people: Arc::clone(people),
             kinds: if has_sequence {
@@ -64,10 +70,12 @@ impl Mix {
                 Some(Arc::new(Weighted::new(&weights)?))
             },
             rooms: match workload.population.popularity {
-                Popularity::Uniform => Rooms::Uniform(count),
-                Popularity::Zipf(exponent) => Rooms::Zipf(Arc::new(Zipf::new(count, exponent)?)),
-                Popularity::Hot { rooms, share } => Rooms::Hot(Hot::new(count, rooms, share)?),
-                Popularity::Latest(exponent) => Rooms::Latest(Recency::new(count, exponent)?),
+                Popularity::Uniform => Rooms::Uniform(room_count),
+                Popularity::Zipf(exponent) => {
+                    Rooms::Zipf(Arc::new(Zipf::new(room_count, exponent)?))
+                }
+                Popularity::Hot { rooms, share } => Rooms::Hot(Hot::new(room_count, rooms, share)?),
+                Popularity::Latest(exponent) => Rooms::Latest(Recency::new(room_count, exponent)?),
             },
             sizes: Arc::new(match &workload.message_bytes {
                 Sizes::Fixed(bytes) => SizeDraw::uniform(*bytes, *bytes)?,
@@ -128,8 +136,8 @@ impl Mix {
 
     /// Returns the `nth` operation of a user who does the sequence, and draws the room.
     pub fn in_turn(&mut self, due_ns: u64, nth: u64, user: u32, draws: &mut Draws) -> Step {
-        let turn = nth % self.kinds.len() as u64;
-        let kind = self.kinds[usize::try_from(turn).expect("the remainder is below a usize")];
+        let position = nth % self.kinds.len() as u64;
+        let kind = self.kinds[usize::try_from(position).expect("the remainder is below a usize")];
         let room = match kind {
             Kind::Send | Kind::Read => {
                 let rooms = self.people.rooms_of(user);

@@ -5,8 +5,8 @@ use telegraft_formats::workload::{Popularity, Population};
 use super::stream;
 use crate::plan::draw::{DrawError, Draws, Hot, Zipf};
 
-/// The attempts to draw a room that the user is not a member of yet. After them, the first such
-/// room is taken.
+/// The most attempts to draw a room that the user has not joined yet. If all fail, the user joins
+/// the first such room.
 const MAX_ATTEMPTS: usize = 64;
 
 /// Lists of numbers in one allocation.

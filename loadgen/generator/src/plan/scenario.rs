@@ -98,8 +98,8 @@ impl Scenario {
         trace: Option<Arc<Trace>>,
     ) -> Result<Self, ScenarioError> {
         let list_entries = workload.connections() * workload.population.rooms;
-        let latest = matches!(workload.population.popularity, Popularity::Latest(_));
-        if latest && workload.is_closed() && list_entries > MAX_ROOM_LIST_ENTRIES {
+        let has_recency_lists = matches!(workload.population.popularity, Popularity::Latest(_));
+        if has_recency_lists && workload.is_closed() && list_entries > MAX_ROOM_LIST_ENTRIES {
             return Err(ScenarioError::RoomLists {
                 clients: workload.connections(),
                 rooms: workload.population.rooms,
@@ -231,11 +231,11 @@ impl Scenario {
             (Arrival::Open { stages, .. }, _) => {
                 let from = warmup.as_secs_f64();
                 let arrivals = Rate::new(stages, warmup).expected(from, from + seconds);
-                let polls = self.workload.polling.map_or(0.0, |polling| {
+                let polls_per_s = self.workload.polling.map_or(0.0, |polling| {
                     let users = polling.users.unwrap_or(self.people.users());
                     users.min(self.people.users()) as f64 / polling.every.as_secs_f64()
                 });
-                Some(arrivals / seconds + polls)
+                Some(arrivals / seconds + polls_per_s)
             }
             (Arrival::Trace { speed, .. }, Some(trace)) => {
                 let steps_before = |moment: Duration| {
@@ -263,14 +263,14 @@ impl Scenario {
             return Ok(None);
         };
         let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
-        let (trace, understood) = read_selected(file, &workload.selection, send_bytes)?;
-        for warning in understood.warnings() {
+        let (trace, interpretation) = read_selected(file, &workload.selection, send_bytes)?;
+        for warning in interpretation.warnings() {
             say!("warning: {}: {warning}", file.display());
         }
-        let text = understood.describe(&trace);
+        let text = interpretation.describe(&trace);
         let replay = Replay {
             trace: Arc::new(trace),
-            span: understood.span(),
+            span: interpretation.span(),
         };
         Ok(Some((replay, text)))
     }
@@ -328,10 +328,10 @@ impl Scenario {
             }
             return most;
         }
-        let polls = workload
+        let polls_per_s = workload
             .polling
             .map(|polling| polling.rate(&workload.population));
-        let per_s = workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0);
+        let per_s = workload.arrival.peak().unwrap_or(0.0) + polls_per_s.unwrap_or(0.0);
         (per_s * interval.as_secs_f64()).ceil() as usize
     }
 }

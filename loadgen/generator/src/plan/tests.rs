@@ -114,22 +114,29 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
             let people = People::new(&population, SEED).expect("a population");
             assert_eq!((people.users(), people.rooms()), (users, rooms));
             assert_eq!(people.prefill(), 3);
-            let mut pairs = 0;
+            let mut memberships = 0;
             for user in 0..u32::try_from(users).expect("few") {
-                let own = people.rooms_of(user);
-                assert_eq!(own.len(), rooms_per_user, "{population:?}: user {user}");
-                assert!(own.is_sorted_by(|a, b| a < b), "each once, in order");
-                let known = |room: &u32| people.members_of(*room).contains(&user);
-                assert!(own.iter().all(known), "{population:?}: user {user}");
+                let user_rooms = people.rooms_of(user);
+                assert_eq!(
+                    user_rooms.len(),
+                    rooms_per_user,
+                    "{population:?}: user {user}"
+                );
+                assert!(user_rooms.is_sorted_by(|a, b| a < b), "each once, in order");
+                let lists_user = |room: &u32| people.members_of(*room).contains(&user);
+                assert!(
+                    user_rooms.iter().all(lists_user),
+                    "{population:?}: user {user}"
+                );
             }
             for room in 0..u32::try_from(rooms).expect("few") {
                 let members = people.members_of(room);
                 assert!(!members.is_empty(), "{population:?}: room {room}");
                 assert!(members.is_sorted_by(|a, b| a < b), "each once, in order");
                 assert!(members.contains(&people.creator(room)));
-                pairs += members.len();
+                memberships += members.len();
             }
-            assert_eq!(pairs, users * rooms_per_user, "{population:?}");
+            assert_eq!(memberships, users * rooms_per_user, "{population:?}");
             assert_eq!(people, People::new(&population, SEED).expect("the same"));
         }
     }
@@ -238,8 +245,12 @@ fn online_users_poll_at_the_same_interval_but_different_times() {
     for (user, times) in times {
         assert_eq!(times.len(), 12, "user {user}: {times:?}");
         assert!(u128::from(times[0]) < every.as_nanos());
-        let apart = |pair: &[u64]| u128::from(pair[1] - pair[0]) == every.as_nanos();
-        assert!(times.windows(2).all(apart), "user {user}: {times:?}");
+        let is_one_interval_apart =
+            |pair: &[u64]| u128::from(pair[1] - pair[0]) == every.as_nanos();
+        assert!(
+            times.windows(2).all(is_one_interval_apart),
+            "user {user}: {times:?}"
+        );
         phases.push(times[0]);
     }
     phases.sort_unstable();
@@ -374,8 +385,8 @@ fn shares_of_machines_and_threads_are_disjoint_and_complete() {
         let mut machines = Vec::new();
         for nth in 0..of {
             let machine = mixed_timeline().of_machine(Share { nth, of });
-            let own: Vec<Step> = machine.clone().collect();
-            assert!(own.iter().all(|step| step.user % of == nth));
+            let machine_steps: Vec<Step> = machine.clone().collect();
+            assert!(machine_steps.iter().all(|step| step.user % of == nth));
             let mut threads: Vec<(usize, Step)> = Vec::new();
             for thread in 0..3 {
                 let part = machine.of_thread(Share { nth: thread, of: 3 });
@@ -385,8 +396,8 @@ fn shares_of_machines_and_threads_are_disjoint_and_complete() {
             }
             threads.sort_by_key(|(position, _)| *position);
             let threads: Vec<Step> = threads.into_iter().map(|(_, step)| step).collect();
-            assert_eq!(threads, own, "operation by operation");
-            machines.extend(own);
+            assert_eq!(threads, machine_steps, "operation by operation");
+            machines.extend(machine_steps);
         }
         // Operations with the same time belong to different users, or are in the same order in both
         // lists.

@@ -122,9 +122,10 @@ impl Polls {
     fn new(seed: u64, polling: &Polling, users: usize) -> Option<Self> {
         let online = polling.users.unwrap_or(users).min(users);
         let every_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
-        let first = |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(every_ns);
+        let first_poll_ns =
+            |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(every_ns);
         let mut first_polls: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
-            .map(|user| (first(user), user))
+            .map(|user| (first_poll_ns(user), user))
             .collect();
         first_polls.sort_unstable();
         if first_polls.is_empty() {
@@ -211,7 +212,7 @@ impl Timeline {
     #[doc(hidden)]
     pub fn at_most(mut self, count: u64, from_ns: u64) -> Self {
         let earlier = self.clone().take_while(|step| step.due_ns < from_ns);
-        // The source has given `next` already.
+        // Subtract the operation in `next`, which was already taken from the source.
         self.remaining = earlier.count() as u64 + count - 1;
         self
     }
@@ -254,12 +255,12 @@ impl Timeline {
             u64::from(self.next.is_some()),
             "a timeline is shared before its first operation is taken"
         );
-        let mut own = self.clone();
-        own.thread = thread;
+        let mut thread_timeline = self.clone();
+        thread_timeline.thread = thread;
         if self.next.is_some() && !thread.has(0) {
-            own.next = own.find_next();
+            thread_timeline.next = thread_timeline.find_next();
         }
-        own
+        thread_timeline
     }
 
     /// Returns the due time of the next operation, if there is one.

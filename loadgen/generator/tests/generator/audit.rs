@@ -57,8 +57,8 @@ impl Replica {
         }
     }
 
-    fn respond(&mut self, seen: &ReceivedRequest) -> Reply {
-        let path = seen.path.as_str();
+    fn respond(&mut self, request: &ReceivedRequest) -> Reply {
+        let path = request.path.as_str();
         let body = if path == "/v1/status" {
             format!(
                 r#"{{"id":{1},"cluster_id":"c","role":"follower","term":1,"leader":null,
@@ -169,7 +169,8 @@ async fn audit_with(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
     });
     for replica in [other, changed] {
         let replica = Arc::new(Mutex::new(replica));
-        servers.push(Scripted::start(move |seen| replica.lock().unwrap().respond(seen)).await);
+        servers
+            .push(Scripted::start(move |request| replica.lock().unwrap().respond(request)).await);
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let verdict = audit(
@@ -284,37 +285,40 @@ async fn audit_user_system(
         commit_reads: 0,
     };
     prepare(&mut system);
-    let respond = Arc::new(Mutex::new(move |replica: usize, seen: &ReceivedRequest| {
-        let leads = system.leader == replica;
-        let index = system.replicas[replica].index;
-        if seen.path == "/v1/status" {
-            let status = serde_json::json!({
-                "role": if leads { "leader" } else { "follower" },
-                "term": system.term,
-                "applied_index": index,
-                "last_index": index + u64::from(system.has_uncommitted),
-            });
-            return Reply::Answer(200, status.to_string());
-        }
-        if !leads && !seen.path.contains("consistency=local") {
-            return Reply::Answer(503, String::new());
-        }
-        if seen.path.ends_with("?limit=1") {
-            // The first of these reads fails, so the audit must repeat it.
-            system.commit_reads += 1;
-            if system.commit_reads == 1 {
+    let respond = Arc::new(Mutex::new(
+        move |replica: usize, request: &ReceivedRequest| {
+            let leads = system.leader == replica;
+            let index = system.replicas[replica].index;
+            if request.path == "/v1/status" {
+                let status = serde_json::json!({
+                    "role": if leads { "leader" } else { "follower" },
+                    "term": system.term,
+                    "applied_index": index,
+                    "last_index": index + u64::from(system.has_uncommitted),
+                });
+                return Reply::Answer(200, status.to_string());
+            }
+            if !leads && !request.path.contains("consistency=local") {
                 return Reply::Answer(503, String::new());
             }
-            system.has_uncommitted = false;
-            return Reply::Answer(200, String::new());
-        }
-        system.pages += 1;
-        interfere(&mut system).unwrap_or_else(|| system.replicas[replica].respond(seen))
-    }));
+            if request.path.ends_with("?limit=1") {
+                // The first of these reads fails, so the audit must repeat it.
+                system.commit_reads += 1;
+                if system.commit_reads == 1 {
+                    return Reply::Answer(503, String::new());
+                }
+                system.has_uncommitted = false;
+                return Reply::Answer(200, String::new());
+            }
+            system.pages += 1;
+            interfere(&mut system).unwrap_or_else(|| system.replicas[replica].respond(request))
+        },
+    ));
     let mut servers = Vec::new();
     for replica in 0..2 {
         let respond = Arc::clone(&respond);
-        servers.push(Scripted::start(move |seen| respond.lock().unwrap()(replica, seen)).await);
+        servers
+            .push(Scripted::start(move |request| respond.lock().unwrap()(replica, request)).await);
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let file = Box::leak(Box::new(SystemFile::default()));
@@ -343,12 +347,13 @@ async fn an_election_at_any_page_changes_no_verdict() {
         for (nth, status) in (1..).zip([Some(503), Some(500), None, Some(502), Some(504)]) {
             let verdict = audit_user_system(is_local, election_at(nth, status), |_| {}).await;
             assert_eq!(verdict, Verdict::Ok { replicas }, "page {nth}");
-            let lose = |system: &mut UserSystem| {
+            let lose_last_message = |system: &mut UserSystem| {
                 for replica in &mut system.replicas {
                     replica.messages.pop();
                 }
             };
-            let verdict = audit_user_system(is_local, election_at(nth, status), lose).await;
+            let verdict =
+                audit_user_system(is_local, election_at(nth, status), lose_last_message).await;
             assert!(
                 matches!(verdict, Verdict::Violated(_)),
                 "page {nth}: {verdict:?}"
@@ -359,10 +364,11 @@ async fn an_election_at_any_page_changes_no_verdict() {
 
 #[tokio::test]
 async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
-    let lose = |system: &mut UserSystem| system.replicas[0].messages.truncate(2_299);
+    let lose_last_message = |system: &mut UserSystem| system.replicas[0].messages.truncate(2_299);
     // The old leader serves the whole first room. Local reads stay at their replica in any case.
     for (is_local, nth) in [(false, 5), (true, 1), (true, 2)] {
-        let verdict = audit_user_system(is_local, election_at(nth, Some(503)), lose).await;
+        let verdict =
+            audit_user_system(is_local, election_at(nth, Some(503)), lose_last_message).await;
         assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
     }
 }

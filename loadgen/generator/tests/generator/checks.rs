@@ -63,18 +63,18 @@ async fn two_clients(world: &Arc<World>, replies: Vec<Reply>) -> (Scripted, Clie
 }
 
 /// Returns a world with [`Checks::Full`].
-fn full_world() -> Arc<World> {
+fn fully_checked_world() -> Arc<World> {
     world(&workload(2))
 }
 
 fn world_with(checks: Checks) -> Arc<World> {
-    let full_world = full_world();
+    let fully_checked_world = fully_checked_world();
     Arc::new(World::new(
         NONCE.to_owned(),
         checks,
-        Arc::clone(&full_world.people),
-        full_world.users.clone(),
-        full_world.rooms.clone(),
+        Arc::clone(&fully_checked_world.people),
+        fully_checked_world.users.clone(),
+        fully_checked_world.rooms.clone(),
     ))
 }
 
@@ -89,7 +89,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     // One client's message was acknowledged. The other client does not find it in the room or in an
     // inbox.
     let replies = vec![sent(3), page(1..=2), page(1..=3)];
-    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     let text = finding(&other);
@@ -100,7 +100,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
 
     let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
     let replies = vec![page(1..=3), inbox(&[(11, 1), (11, 2)], "9")];
-    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Read, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read_inbox).await, Ending::Failed);
     let text = finding(&other);
@@ -113,14 +113,14 @@ async fn a_client_must_see_what_another_client_has_seen() {
 
     // A page must also have every message that an inbox had.
     let replies = vec![inbox(&[(11, 1), (11, 2)], "9"), page([1])];
-    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&read_inbox).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     assert!(finding(&other).contains("ends with seq 1, but a client had already seen seq 2"));
 
     // A new message cannot have the sequence number of a message that another client has seen.
     let replies = vec![page(1..=3), sent(3)];
-    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&read).await, Ending::Ok);
     let send = step(Kind::Send, 3, 0);
     assert_eq!(other.perform(&send).await, Ending::Failed);
@@ -184,7 +184,7 @@ fn respond(to: oneshot::Sender<Reply>, reply: Reply) {
 #[tokio::test]
 async fn two_clients_can_read_an_inbox_at_the_same_time() {
     let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
-    let world = full_world();
+    let world = fully_checked_world();
     let mut manual = ManualServer::start().await;
     let mut one = manual.client(&world, 0);
     let mut other = manual.client(&world, 1);
@@ -238,7 +238,7 @@ async fn only_joined_rooms_appear_in_the_inbox() {
         inbox(&[(13, 7), (11, 1), (13, 8)], "9"),
         inbox(&[(13, 10)], "11"),
     ];
-    let (server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    let (server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&join).await, Ending::Ok);
     assert_eq!(server.seen()[0].path, "/v1/rooms/13/members/101");
     assert_eq!(server.seen()[0].method, "PUT");
@@ -247,20 +247,21 @@ async fn only_joined_rooms_appear_in_the_inbox() {
     assert!(finding(&other).contains("has seq 10 of room 13, but seq 9 should come next"));
 
     // No user joined this room.
-    let (_server, mut one, _) = two_clients(&full_world(), vec![inbox(&[(13, 1)], "9")]).await;
+    let (_server, mut one, _) =
+        two_clients(&fully_checked_world(), vec![inbox(&[(13, 1)], "9")]).await;
     assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Only another user joined this room.
     let replies = vec![joined(), inbox(&[(13, 1)], "9")];
-    let (_server, mut one, _) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, _) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Join, 3, 2)).await, Ending::Ok);
     assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Joining a room twice changes nothing, so the message with seq 1 must still come first.
     let replies = vec![joined(), inbox(&[(11, 2)], "9")];
-    let (_server, mut one, _) = two_clients(&full_world(), replies).await;
+    let (_server, mut one, _) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Join, 0, 0)).await, Ending::Ok);
     assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has seq 2 of room 11, but seq 1 should come next"));
@@ -268,7 +269,7 @@ async fn only_joined_rooms_appear_in_the_inbox() {
 
 #[tokio::test]
 async fn a_room_can_be_joined_while_the_inbox_is_read() {
-    let world = full_world();
+    let world = fully_checked_world();
     let mut manual = ManualServer::start().await;
     let mut one = manual.client(&world, 0);
     let mut other = manual.client(&world, 1);
@@ -299,7 +300,7 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
     let refused = Reply::Answer(422, String::new());
     let garbled = Reply::Answer(201, "{".to_owned());
     let replies = vec![created(21), refused, garbled, created(23)];
-    let (server, mut one, _) = two_clients(&full_world(), replies).await;
+    let (server, mut one, _) = two_clients(&fully_checked_world(), replies).await;
     let mut outcomes = Vec::new();
     for _ in 0..4 {
         outcomes.push(one.perform(&create).await);
@@ -308,21 +309,28 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
     assert_eq!(outcomes, [ok, failed, unknown, ok]);
     assert_eq!(one.created, [21, 23]);
     // Each request has its own name and key, and the user as the creator.
-    for (nth, seen) in server.seen().iter().enumerate() {
+    for (nth, request) in server.seen().iter().enumerate() {
         assert_eq!(
-            (seen.method.as_str(), seen.path.as_str()),
+            (request.method.as_str(), request.path.as_str()),
             ("POST", "/v1/rooms")
         );
-        assert!(seen.body.contains(&format!(r#""{NONCE}-new-0-{nth}""#)));
-        assert!(seen.body.contains(r#""creator":104"#), "{}", seen.body);
-        assert_eq!(seen.key.as_deref(), Some(format!("5/{}", nth + 1).as_str()));
+        assert!(request.body.contains(&format!(r#""{NONCE}-new-0-{nth}""#)));
+        assert!(
+            request.body.contains(r#""creator":104"#),
+            "{}",
+            request.body
+        );
+        assert_eq!(
+            request.key.as_deref(),
+            Some(format!("5/{}", nth + 1).as_str())
+        );
     }
 }
 
 #[tokio::test]
 async fn a_message_has_the_length_of_its_step() {
     let replies = vec![sent(1), sent(2)];
-    let (server, _, mut other) = two_clients(&full_world(), replies).await;
+    let (server, _, mut other) = two_clients(&fully_checked_world(), replies).await;
     for size in [32, 1_000] {
         let send = Step {
             size,
@@ -330,8 +338,8 @@ async fn a_message_has_the_length_of_its_step() {
         };
         assert_eq!(other.perform(&send).await, Ending::Ok);
     }
-    for (seen, (number, size)) in server.seen().iter().zip([(0, 32), (1, 1_000)]) {
-        let message: serde_json::Value = serde_json::from_str(&seen.body).unwrap();
+    for (request, (number, size)) in server.seen().iter().zip([(0, 32), (1, 1_000)]) {
+        let message: serde_json::Value = serde_json::from_str(&request.body).unwrap();
         let text = message["body"].as_str().unwrap();
         let (id, bytes) = body::id(text, NONCE).unwrap();
         assert_eq!((text.len(), bytes), (size, size));

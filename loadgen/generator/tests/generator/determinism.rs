@@ -114,10 +114,10 @@ impl Recordings {
         };
         let path = self.file(name);
         let length = scenario.length().unwrap_or(LENGTH);
-        let mut loadable = TestLoad::new(scenario, SEED, length);
-        loadable.record = Some(&path);
-        configure(&mut loadable);
-        let (loaded, _) = loadable.run(clients).await;
+        let mut load_settings = TestLoad::new(scenario, SEED, length);
+        load_settings.record = Some(&path);
+        configure(&mut load_settings);
+        let (loaded, _) = load_settings.run(clients).await;
         for client in loaded.clients {
             assert!(client.findings.is_empty(), "{:?}", client.findings);
         }
@@ -152,9 +152,9 @@ fn assert_same_file(one: &Path, other: &Path) {
     }
     let one = lines(one);
     let other = lines(other);
-    let differs = (1..).zip(one.iter().zip(&other)).find(|(_, (a, b))| a != b);
+    let first_difference = (1..).zip(one.iter().zip(&other)).find(|(_, (a, b))| a != b);
     panic!(
-        "{} and {} lines, the first that differs: {differs:?}",
+        "{} and {} lines, the first that differs: {first_difference:?}",
         one.len(),
         other.len()
     );
@@ -215,9 +215,14 @@ async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
         };
         let name = format!("{nth}.csv");
         let path = recordings.record(&name, &scenario, false, configure).await;
-        let own = lines(&path);
-        assert!(own.len() > 30, "{} of {}", own.len(), whole.len());
-        parts.extend(own.into_iter().skip(1));
+        let shard_lines = lines(&path);
+        assert!(
+            shard_lines.len() > 30,
+            "{} of {}",
+            shard_lines.len(),
+            whole.len()
+        );
+        parts.extend(shard_lines.into_iter().skip(1));
     }
     whole.remove(0);
     whole.sort();
@@ -326,7 +331,7 @@ fn follows_plans(path: &Path, scenario: &Scenario, seed: u64) -> bool {
         .collect();
     let mut candidates = BTreeSet::from([vec![0; clients]]);
     for step in &trace.steps {
-        let done = Step {
+        let recorded_step = Step {
             user: number(&trace.users[step.user as usize]),
             room: match step.room {
                 NO_ROOM => NO_ROOM,
@@ -338,7 +343,7 @@ fn follows_plans(path: &Path, scenario: &Scenario, seed: u64) -> bool {
         for positions in &candidates {
             for client in 0..clients {
                 let at: usize = positions[client];
-                if plans[client][at] == key(&done) {
+                if plans[client][at] == key(&recorded_step) {
                     let mut positions = positions.clone();
                     positions[client] += 1;
                     next.insert(positions);

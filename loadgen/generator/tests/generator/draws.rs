@@ -170,13 +170,13 @@ fn items_are_picked_by_weight() {
     let weights = [1.0, 0.0, 20.0, 6.0, 3.0, 0.001, 70.0];
     let weighted = Weighted::new(&weights).expect("valid weights");
     let counts = counts(weights.len(), || weighted.pick(&mut draws));
-    let mut off = weights;
-    off[2] *= 1.02;
-    assert_fits("weights", &counts, &weights, &off);
+    let mut skewed = weights;
+    skewed[2] *= 1.02;
+    assert_fits("weights", &counts, &weights, &skewed);
     // The test also notices when a rare item and one with no weight are swapped.
-    let mut never = weights;
-    never.swap(1, 5);
-    assert!(test_fit(&counts, &never).is_err());
+    let mut swapped = weights;
+    swapped.swap(1, 5);
+    assert!(test_fit(&counts, &swapped).is_err());
 }
 
 #[test]

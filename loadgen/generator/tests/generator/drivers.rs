@@ -60,12 +60,12 @@ impl State {
 }
 
 #[derive(Clone, Debug)]
-struct Memory {
+struct InMemorySystem {
     bug: Bug,
     state: Arc<Mutex<State>>,
 }
 
-impl Driver for Memory {
+impl Driver for InMemorySystem {
     fn configure(&self, _: &mut LocalOptions, _: Option<&Path>, _: &Added) {}
 
     fn serves<'a>(&self, _: &'a str) -> BoxFuture<'a, bool> {
@@ -126,7 +126,7 @@ impl Driver for Memory {
     }
 }
 
-impl Session for Memory {
+impl Session for InMemorySystem {
     fn move_to(&mut self, _: &Pool) {}
 
     fn set_delay(&mut self, _: Duration) {}
@@ -221,9 +221,9 @@ impl Session for Memory {
 }
 
 /// Returns a system, and its only client, which has sent four messages to each of three rooms.
-async fn prefilled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
+async fn prefilled(bug: Bug, fresh: bool) -> (&'static InMemorySystem, Client) {
     let state = Arc::default();
-    let driver = Box::leak(Box::new(Memory { bug, state }));
+    let driver = Box::leak(Box::new(InMemorySystem { bug, state }));
     let params = SetUpParams {
         transport: Default::default(),
         nonce: NONCE.to_owned(),

@@ -49,9 +49,9 @@ pub(crate) fn chi_square(observed: &[u64], weights: &[f64], min_expected: f64) -
     let min_expected = min_expected.max(MIN_EXPECTED);
     let mut cells: Vec<Cell> = Vec::new();
     let mut current = Cell::default();
-    let mut impossible = false;
+    let mut has_impossible_count = false;
     for (count, weight) in observed.iter().zip(weights) {
-        impossible |= *weight == 0.0 && *count > 0;
+        has_impossible_count |= *weight == 0.0 && *count > 0;
         current.observed += *count as f64;
         current.expected += weight / total * draws;
         if current.expected >= min_expected {
@@ -68,7 +68,7 @@ pub(crate) fn chi_square(observed: &[u64], weights: &[f64], min_expected: f64) -
     }
     let deviation = |cell: &Cell| (cell.observed - cell.expected).powi(2) / cell.expected;
     ChiSquare {
-        statistic: if impossible {
+        statistic: if has_impossible_count {
             f64::INFINITY
         } else {
             cells.iter().map(deviation).sum()
@@ -174,17 +174,20 @@ mod tests {
             assert_near(chi_square_p_value(statistic, degrees), p, 1e-3);
         }
         // With an even number of degrees it is a finite sum (<https://dlmf.nist.gov/8.4.E10>).
-        for half in [1, 2, 5, 40, 300] {
+        for half_degrees in [1, 2, 5, 40, 300] {
             for x in [0.1, 1.0, 4.9, 5.1, 41.0, 299.0, 340.0] {
                 let mut term = f64::exp(-x);
                 let mut sum = term;
-                for k in 1..half {
+                for k in 1..half_degrees {
                     term *= x / f64::from(k);
                     sum += term;
                 }
-                let degrees = usize::try_from(2 * half).expect("small");
+                let degrees = usize::try_from(2 * half_degrees).expect("small");
                 let p = chi_square_p_value(2.0 * x, degrees);
-                assert!((p - sum).abs() < 1e-12, "{half}, {x}: {p} for {sum}");
+                assert!(
+                    (p - sum).abs() < 1e-12,
+                    "{half_degrees}, {x}: {p} for {sum}"
+                );
             }
         }
         // With many degrees it is almost normal (Wilson and Hilferty, 1931).
@@ -249,7 +252,7 @@ mod tests {
     #[test]
     fn small_cells_are_pooled_and_impossible_counts_are_found() {
         let fit = chi_square(&[12, 8, 3, 3, 4], &[10.0, 10.0, 4.0, 4.0, 2.0], 5.0);
-        // 10, 10, and the last three together.
+        // The first two items get a cell each, and the last three are pooled.
         let expected = ChiSquare {
             statistic: 0.4 + 0.4,
             degrees: 2,

@@ -12,7 +12,7 @@ use crate::support::{
 };
 
 /// Returns an open loop of sends at a constant rate per second, with even gaps.
-fn sends(connections: usize, rate: f64) -> Scenario {
+fn send_scenario(connections: usize, rate: f64) -> Scenario {
     let mut workload = workload(1);
     workload.operations.read = None;
     workload.operations.inbox = None;
@@ -30,12 +30,12 @@ fn sends(connections: usize, rate: f64) -> Scenario {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_due_operation_is_done_and_counted() {
-    let scenario = sends(4, 500.0);
+    let scenario = send_scenario(4, 500.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_millis(400));
-    loadable.warmup = Duration::from_millis(100);
-    loadable.threads = 2;
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_millis(400));
+    load.warmup = Duration::from_millis(100);
+    load.threads = 2;
+    let (loaded, seconds) = load.run(clients).await;
     let [send, ..] = total(&seconds);
     assert_eq!((send.ok, send.missed(), send.attempts), (200, 0, 200));
     assert_eq!((send.response.len(), send.service().len()), (200, 200));
@@ -57,11 +57,11 @@ async fn each_due_operation_is_done_and_counted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
     let server = Scripted::start(|_| Reply::Hang).await;
-    let scenario = sends(1, 100.0);
+    let scenario = send_scenario(1, 100.0);
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.stop_after_a_second = true;
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.stop_after_a_second = true;
+    let (loaded, seconds) = load.run(clients).await;
     // One operation was begun, and the others waited for the client.
     let [send, ..] = total(&seconds);
     assert_eq!((send.ok, send.failed, send.unknown), (0, 0, 0));
@@ -76,7 +76,7 @@ async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_are_open_before_the_load() {
     let server = Scripted::start(|_| Reply::Hang).await;
-    let scenario = sends(3, 100.0);
+    let scenario = send_scenario(3, 100.0);
     let clients = (0..3).map(|_| client(&[&server.url], scenario.workload(), |_| {}));
     let until = Instant::now() + Duration::from_secs(60);
     let _threads = Threads::connect(clients.collect(), 2, until).await.unwrap();
@@ -90,12 +90,12 @@ async fn connections_are_open_before_the_load() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: CI runs it"]
 async fn a_stop_in_the_warm_up_ends_the_load() {
-    let scenario = sends(2, 2_000.0);
+    let scenario = send_scenario(2, 2_000.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.warmup = Duration::from_secs(3_600);
-    loadable.stop.stop();
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.warmup = Duration::from_secs(3_600);
+    load.stop.stop();
+    let (loaded, seconds) = load.run(clients).await;
     let sent: u32 = loaded.clients.iter().map(|client| client.ledger.sent).sum();
     assert_eq!(sent, 3 * 4, "only the rooms' first messages");
     assert_eq!(total(&seconds)[Kind::Send.index()].due(), 0);

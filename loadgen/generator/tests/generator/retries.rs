@@ -75,12 +75,15 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
         assert_eq!(client.perform(&SEND).await, Ending::Ok);
         assert_eq!(client.tries.attempts, 1, "each operation counts anew");
 
-        let seen = server.seen();
-        let keys: Vec<&str> = seen.iter().filter_map(|seen| seen.key.as_deref()).collect();
+        let requests = server.seen();
+        let keys: Vec<&str> = requests
+            .iter()
+            .filter_map(|request| request.key.as_deref())
+            .collect();
         assert_eq!(keys, ["5/1", "5/1", "5/1", "5/2"], "{trouble}");
-        assert_eq!(seen[0].body, seen[1].body);
-        assert_ne!(seen[2].body, seen[3].body);
-        assert_eq!(seen[0].path, "/v1/rooms/11/messages");
+        assert_eq!(requests[0].body, requests[1].body);
+        assert_ne!(requests[2].body, requests[3].body);
+        assert_eq!(requests[0].path, "/v1/rooms/11/messages");
         assert_eq!(client.ledger.sent, 2, "retries are not counted as messages");
         assert_eq!(client.ledger.acknowledged.len(), 2);
         assert!(client.ledger.unknown.is_empty());
@@ -88,34 +91,51 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
     }
 }
 
-/// Sends a message to a server that gives `replies`. Returns the outcome, whether the ledger has
-/// the message as unknown, and the number of attempts.
-async fn outcome_of(replies: Vec<Reply>) -> (Ending, bool, u64) {
+/// The result of a send that was not acknowledged.
+#[derive(Debug, PartialEq)]
+struct SendOutcome {
+    ending: Ending,
+    is_unknown_in_ledger: bool,
+    attempts: u64,
+}
+
+/// Sends a message to a server that gives `replies`.
+async fn outcome_of(replies: Vec<Reply>) -> SendOutcome {
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
-    let outcome = client.perform(&SEND).await;
+    let ending = client.perform(&SEND).await;
     assert!(client.ledger.acknowledged.is_empty());
-    (
-        outcome,
-        client.ledger.unknown.contains(0),
-        client.tries.attempts,
-    )
+    SendOutcome {
+        ending,
+        is_unknown_in_ledger: client.ledger.unknown.contains(0),
+        attempts: client.tries.attempts,
+    }
 }
 
 #[tokio::test]
 async fn a_write_that_may_have_been_applied_is_unknown_and_not_failed() {
+    let failed_after = |attempts| SendOutcome {
+        ending: Ending::Failed,
+        is_unknown_in_ledger: false,
+        attempts,
+    };
+    let unknown_after = |attempts| SendOutcome {
+        ending: Ending::Unknown,
+        is_unknown_in_ledger: true,
+        attempts,
+    };
     for status in [400, 403, 404, 413, 422] {
-        let failed = (Ending::Failed, false, 1);
+        let failed = failed_after(1);
         assert_eq!(outcome_of(vec![refusal(status)]).await, failed, "{status}");
     }
-    let failed = (Ending::Failed, false, 2);
+    let failed = failed_after(2);
     assert_eq!(outcome_of(vec![refusal(503), refusal(403)]).await, failed);
-    let unknown = (Ending::Unknown, true, 2);
+    let unknown = unknown_after(2);
     assert_eq!(outcome_of(vec![refusal(504), refusal(410)]).await, unknown);
     assert_eq!(outcome_of(vec![refusal(504), refusal(409)]).await, unknown);
     assert_eq!(outcome_of(vec![Reply::Reset, refusal(403)]).await, unknown);
     let garbled = Reply::Answer(201, "{\"room_id\":11".to_owned());
-    assert_eq!(outcome_of(vec![garbled]).await, (Ending::Unknown, true, 1));
+    assert_eq!(outcome_of(vec![garbled]).await, unknown_after(1));
 }
 
 #[tokio::test]
@@ -236,7 +256,11 @@ async fn contradiction(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<
         assert!(client.findings.is_empty(), "{:?}", client.findings);
     }
     assert_eq!(client.perform(last).await, Ending::Failed);
-    let paths = server.seen().into_iter().map(|seen| seen.path).collect();
+    let paths = server
+        .seen()
+        .into_iter()
+        .map(|request| request.path)
+        .collect();
     (finding(&client), paths)
 }
 

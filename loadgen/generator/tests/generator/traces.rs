@@ -52,8 +52,8 @@ fn record(
     thread::scope(|scope| {
         for (nth, mut part) in parts.into_iter().enumerate() {
             scope.spawn(move || {
-                let own = |step: &&Step| step.user as usize % threads == nth;
-                for step in steps.iter().filter(own) {
+                let is_on_thread = |step: &&Step| step.user as usize % threads == nth;
+                for step in steps.iter().filter(is_on_thread) {
                     part.push(step);
                 }
             });
@@ -441,11 +441,11 @@ fn a_failed_recording_leaves_no_files() {
 
 /// Generates names of any characters. Those that CSV must quote are frequent.
 fn names() -> impl Strategy<Value = Vec<String>> {
-    let nasty = prop::sample::select(vec![
+    let special_pieces = prop::sample::select(vec![
         "\"", ",", "\n", "\r", "\r\n", " ", "\u{feff}", "\0", "#", "é", "🦀", "send",
     ]);
     let pieces = prop_oneof![
-        nasty.prop_map(str::to_owned),
+        special_pieces.prop_map(str::to_owned),
         any::<char>().prop_map(String::from)
     ];
     let name = prop::collection::vec(pieces, 1..8).prop_map(|pieces| pieces.concat());
@@ -591,7 +591,7 @@ fn manual_an_hour_of_chat_is_read_in_seconds() {
     let read = start.elapsed();
     let start = Instant::now();
     let memberships: usize = trace.memberships().iter().map(Vec::len).sum();
-    let joined = start.elapsed();
+    let memberships_time = start.elapsed();
     let start = Instant::now();
     record(
         &dir.path().join("again.csv"),
@@ -603,7 +603,7 @@ fn manual_an_hour_of_chat_is_read_in_seconds() {
     .unwrap();
     let recorded = start.elapsed();
     println!(
-        "3 million lines: read in {read:?}, {memberships} memberships in {joined:?}, recorded in {recorded:?}"
+        "3 million lines: read in {read:?}, {memberships} memberships in {memberships_time:?}, recorded in {recorded:?}"
     );
     assert!(read.as_secs() < 10, "{read:?}");
 }
@@ -638,7 +638,7 @@ fn a_replay_lasts_as_long_as_the_period_that_it_covers() {
     assert_eq!(length_ms(&minutes, Some(10)), 60_000);
     assert_eq!(length_ms(&minutes, None), 600_000);
     assert_eq!(length_ms(&["12:00:01", "12:00:01"], None), 1_000);
-    let fine = ["12:00:00", "12:05:00.1", "12:05:00.5"];
-    assert_eq!(length_ms(&fine, Some(60)), 60_000);
-    assert_eq!(length_ms(&fine, Some(3_600)), 300_501);
+    let subsecond_times = ["12:00:00", "12:05:00.1", "12:05:00.5"];
+    assert_eq!(length_ms(&subsecond_times, Some(60)), 60_000);
+    assert_eq!(length_ms(&subsecond_times, Some(3_600)), 300_501);
 }

@@ -25,7 +25,7 @@ const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// With round robin, this many clients connect to every replica before the load. Each further
 /// client adds one connection, and shares the others.
-const CONNECTED_TO_ALL: usize = 64;
+const FULLY_CONNECTED_CLIENTS: usize = 64;
 
 /// A failed attempt, with the replica's response.
 #[derive(Debug)]
@@ -176,7 +176,7 @@ impl Caller {
     pub(super) async fn connect(&self) {
         let routes = &self.routes;
         let client = self.client;
-        let operations_ahead = if client < CONNECTED_TO_ALL {
+        let operations_ahead = if client < FULLY_CONNECTED_CLIENTS {
             routes.count()
         } else {
             1
@@ -230,7 +230,8 @@ impl Caller {
             };
             // A write without a body opens a session or adds a member, and is safe to repeat. Any
             // other write without a key is not.
-            if failed.maybe && request.body.is_some() && request.key.is_none() {
+            let is_repeatable = request.body.is_none() || request.key.is_some();
+            if failed.maybe && !is_repeatable {
                 // The next operation must not go to the same replica.
                 self.routes.after_failure(replica, names_leader);
                 return Err(failed);

@@ -104,7 +104,7 @@ fn id_between(path: &str, prefix: &str, suffix: &str) -> Option<u64> {
 /// A request that can also be sent on a WebSocket.
 #[derive(Debug)]
 pub(super) struct Operation<'a> {
-    /// The text of the frame between its id and the id of its room or user.
+    /// The JSON fragment that precedes `subject_id`, such as `,"op":"send","room_id":`.
     op: &'static str,
     /// The id of the room or user.
     subject_id: u64,
@@ -209,12 +209,15 @@ mod tests {
         assert_eq!(head(r#"{"id":7,"status":201,"seq":1}"#), Ok((7, 201, None)));
         assert_eq!(head(r#"{"id":7,"status":204}"#), Ok((7, 204, None)));
         assert_eq!(head(r#"{ "status": 201, "id": 7 }"#), Ok((7, 201, None)));
-        let named = |status| Ok((7, status, Some("x".to_owned())));
+        let with_leader = |status| Ok((7, status, Some("x".to_owned())));
         assert_eq!(
             head(r#"{"id":7,"status":201,"leader":"x","seq":1}"#),
-            named(201)
+            with_leader(201)
         );
-        assert_eq!(head(r#"{"id":7,"leader":"x","status":503}"#), named(503));
+        assert_eq!(
+            head(r#"{"id":7,"leader":"x","status":503}"#),
+            with_leader(503)
+        );
         assert_eq!(
             head(r#"{"id":null,"status":201,"seq":1}"#),
             Err(Trouble::Malformed)

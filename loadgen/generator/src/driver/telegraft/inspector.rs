@@ -98,7 +98,11 @@ impl Inspector {
     /// Asks a replica of Telegraft for the members of its cluster, if it leads.
     pub(super) async fn members(&self, number: u64) -> Option<Vec<MemberStatus>> {
         let status = self.client.status(self.url(number)).await.ok()?;
-        (status.role == "leader").then_some(status.members)
+        if status.role == "leader" {
+            Some(status.members)
+        } else {
+            None
+        }
     }
 
     /// Asks some replicas for their digests at a log index. Replicas that do not have it are left

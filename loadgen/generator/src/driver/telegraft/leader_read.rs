@@ -14,7 +14,7 @@ use crate::driver::{ATTEMPT_LIMIT, Driver};
 
 /// How long the replicas get to catch up by themselves, before the first read and between two
 /// attempts.
-const GRACE: Duration = Duration::from_millis(500);
+const GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// Makes one successful read at the leader in each term, while the caller waits for the replicas to
 /// catch up.
@@ -24,8 +24,8 @@ pub struct LeaderRead {
     /// The room to read; `None` if the system has no such route.
     room_id: Option<u64>,
     next_attempt: Instant,
-    /// The leader and the term of the last successful read. A program without terms reports a
-    /// constant.
+    /// The leader's number and term at the last successful read. The term alone is not enough,
+    /// because a user's program without terms always reports the same one.
     last_success: Option<(u64, u64)>,
 }
 
@@ -40,7 +40,7 @@ impl LeaderRead {
         LeaderRead {
             inspector: Inspector::new(urls),
             room_id,
-            next_attempt: Instant::now() + GRACE,
+            next_attempt: Instant::now() + GRACE_PERIOD,
             last_success: None,
         }
     }
@@ -64,7 +64,7 @@ impl LeaderRead {
                 self.last_success = Some((number, term));
             }
         }
-        self.next_attempt = Instant::now() + GRACE;
+        self.next_attempt = Instant::now() + GRACE_PERIOD;
     }
 
     /// Whether a leader has answered. The read is linearizable, so that leader claims to have every

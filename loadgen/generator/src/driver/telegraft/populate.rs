@@ -53,9 +53,9 @@ pub(in crate::driver) async fn populate(
         unused_room = None;
     } else {
         users = (1..=params.people.users() as u64).collect();
-        let last = used_rooms + params.people.rooms() as u64;
-        rooms = (used_rooms + 1..=last).collect();
-        unused_room = Some(last + 1);
+        let last_room_id = used_rooms + params.people.rooms() as u64;
+        rooms = (used_rooms + 1..=last_room_id).collect();
+        unused_room = Some(last_room_id + 1);
     }
 
     builders.extend(idle);

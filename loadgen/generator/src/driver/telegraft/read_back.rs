@@ -93,7 +93,7 @@ pub(in crate::driver) async fn read_back(
         source.successors = &[];
         consistency_query = format!("&consistency=local&min_index={index}");
     }
-    // Earlier versions drop nothing, and do not have this metric.
+    // Earlier Telegraft versions have no retention, and lack this metric.
     let request_metric = |url| client.metric(url, "telegraft_kept_from_index");
     if promises.has(Promise::Metrics)
         && let Some(kept_from) = source.retry(sink, request_metric).await?

@@ -219,10 +219,10 @@ mod tests {
         any.learn(0, b"http://h:3");
         let replicas: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();
         assert_eq!(replicas, [0, 1, 2, 0, 1, 2]);
-        let round = routes(Targets::RoundRobin);
-        let replicas: Vec<ReplicaIndex> = (0..6).map(|nth| round.first(1, nth)).collect();
+        let round_robin = routes(Targets::RoundRobin);
+        let replicas: Vec<ReplicaIndex> = (0..6).map(|nth| round_robin.first(1, nth)).collect();
         assert_eq!(replicas, [1, 2, 0, 1, 2, 0]);
-        assert_eq!(round.after_failure(2, true), 0);
+        assert_eq!(round_robin.after_failure(2, true), 0);
         assert!(Routes::new(&[], Targets::Any).is_err());
         assert!(Routes::new(&["nonsense".to_owned()], Targets::Any).is_err());
     }

@@ -29,7 +29,7 @@ pub struct HttpSession {
     /// without accounts, whose rooms need not be created.
     pub(super) unused_room: Option<u64>,
     /// The part of a read's URL that asks for the consistency.
-    consistency: &'static str,
+    consistency_query: &'static str,
     uses_reqwest: bool,
     /// The replica of the last attempt.
     last_replica: ReplicaIndex,
@@ -45,7 +45,7 @@ impl HttpSession {
             unused_room: None,
             uses_reqwest: false,
             last_replica: 0,
-            consistency: match consistency {
+            consistency_query: match consistency {
                 Consistency::Linearizable => "",
                 Consistency::Lease => "&consistency=lease",
                 Consistency::Local => "&consistency=local",
@@ -144,7 +144,7 @@ impl Session for HttpSession {
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
         Box::pin(async move {
             let Page { room_id, limit, .. } = page;
-            let consistency = self.consistency;
+            let consistency = self.consistency_query;
             let mut path = format!("/v1/rooms/{room_id}/messages?limit={limit}{consistency}");
             if let Some(after) = page.after {
                 path.push_str("&after=");
@@ -194,7 +194,7 @@ impl Session for HttpSession {
         Box::pin(async move {
             let mut path = format!(
                 "/v1/users/{user_id}/inbox?limit={limit}{}",
-                self.consistency
+                self.consistency_query
             );
             if let Some(cursor) = cursor {
                 path.push_str("&after=");

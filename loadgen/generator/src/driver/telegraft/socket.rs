@@ -38,8 +38,8 @@ const MAX_UNWRITTEN_BYTES: usize = CLIENTS_PER_SOCKET * (64 << 10);
 /// How much of the responses is read at once, in bytes. The WebSocket crate zeroes this many bytes
 /// before each read.
 const READ_BYTES: usize = 16 << 10;
-/// A request's id modulo this number is its key in [`Socket::open`]. Each client has only a few
-/// requests in flight, so keys stay below it.
+/// A request's id modulo this number is its key in [`Socket::pending`]. Each client has only a few
+/// requests in flight, so keys stay below this number.
 const KEY_MODULUS: u64 = 100_000;
 
 pub(super) type Stream = WebSocketStream<Box<dyn env::Stream>>;
@@ -181,8 +181,8 @@ async fn start(
     let socket = Arc::new(Mutex::new(Socket {
         has_ended: false,
         unwritten: BytesMut::new(),
-        lengths: VecDeque::new(),
-        open: Slab::new(),
+        unwritten_lengths: VecDeque::new(),
+        pending: Slab::new(),
         sent: 0,
         next_timeout: Instant::now(),
         task_waker: None,
@@ -210,7 +210,7 @@ impl Drop for CloseGuard {
     fn drop(&mut self) {
         let mut socket = locked(&self.0);
         socket.has_ended = true;
-        for (_, request) in &mut socket.open {
+        for (_, request) in &mut socket.pending {
             request.end(Err(Trouble::Reset));
         }
     }
@@ -243,7 +243,7 @@ impl Future for PendingResponse {
     type Output = Result<Response, Trouble>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let request = &mut locked(&self.socket).open[self.key];
+        let request = &mut locked(&self.socket).pending[self.key];
         if request.response.is_none() {
             request.client_waker = Some(context.waker().clone());
         }
@@ -253,7 +253,7 @@ impl Future for PendingResponse {
 
 impl Drop for PendingResponse {
     fn drop(&mut self) {
-        locked(&self.socket).open.remove(self.key);
+        locked(&self.socket).pending.remove(self.key);
     }
 }
 
@@ -263,8 +263,8 @@ struct Socket {
     has_ended: bool,
     /// The texts of the requests that the WebSocket has not taken yet, and the length of each.
     unwritten: BytesMut,
-    lengths: VecDeque<usize>,
-    open: Slab<OpenRequest>,
+    unwritten_lengths: VecDeque<usize>,
+    pending: Slab<OpenRequest>,
     /// The number of requests so far. It is part of each id, so that a late response cannot match a
     /// later request.
     sent: u64,
@@ -275,19 +275,20 @@ struct Socket {
 }
 
 impl Socket {
-    /// Writes a request into the buffer, and returns its key in `open`.
+    /// Writes a request into the buffer, and returns its key in `pending`.
     fn send(&mut self, operation: &Operation<'_>, deadline: Instant) -> Result<usize, Trouble> {
-        let before = self.unwritten.len();
-        if self.has_ended || before >= MAX_UNWRITTEN_BYTES {
+        let start_offset = self.unwritten.len();
+        if self.has_ended || start_offset >= MAX_UNWRITTEN_BYTES {
             return Err(Trouble::Refused);
         }
         self.sent += 1;
-        let id = self.sent * KEY_MODULUS + self.open.vacant_key() as u64;
+        let id = self.sent * KEY_MODULUS + self.pending.vacant_key() as u64;
         operation.write(id, &mut self.unwritten);
-        self.lengths.push_back(self.unwritten.len() - before);
+        self.unwritten_lengths
+            .push_back(self.unwritten.len() - start_offset);
         wake(&mut self.task_waker);
         self.next_timeout = self.next_timeout.min(deadline);
-        Ok(self.open.insert(OpenRequest {
+        Ok(self.pending.insert(OpenRequest {
             id,
             deadline,
             response: None,
@@ -306,14 +307,14 @@ impl Socket {
         while let Poll::Ready(frame) = stream.poll_next_unpin(context) {
             // The client may have given up.
             if let Some(response) = Response::parse(frame).ok()?
-                && let Some(request) = self.open.get_mut((response.id % KEY_MODULUS) as usize)
+                && let Some(request) = self.pending.get_mut((response.id % KEY_MODULUS) as usize)
                 && request.id == response.id
             {
                 request.end(Ok(response));
             }
         }
         while let Poll::Ready(ready) = stream.poll_ready_unpin(context)
-            && let Some(length) = self.lengths.pop_front()
+            && let Some(length) = self.unwritten_lengths.pop_front()
         {
             ready.ok()?;
             let text = self.unwritten.split_to(length).freeze();
@@ -339,7 +340,7 @@ impl Socket {
     fn time_out(&mut self) {
         let now = Instant::now();
         self.next_timeout = now + OPERATION_DEADLINE;
-        for (_, request) in &mut self.open {
+        for (_, request) in &mut self.pending {
             if request.deadline <= now {
                 request.end(Err(Trouble::Timeout));
             } else {
@@ -394,8 +395,8 @@ mod tests {
             sent.unwrap().await.map(|response| response.status)
         };
 
-        let (patient, mut replica) = tokio::join!(send(600_000), accept(&listener));
-        let patient_id = next_id(&mut replica).await;
+        let (long_lived, mut replica) = tokio::join!(send(600_000), accept(&listener));
+        let long_lived_id = next_id(&mut replica).await;
         assert_eq!(status(send(5).await).await, Err(Trouble::Timeout));
         let late_id = next_id(&mut replica).await;
 
@@ -404,9 +405,9 @@ mod tests {
         let id = next_id(&mut replica).await;
         respond(&mut replica, late_id, 500).await;
         respond(&mut replica, id, 200).await;
-        respond(&mut replica, patient_id, 404).await;
+        respond(&mut replica, long_lived_id, 404).await;
         assert_eq!(status(next).await, Ok(200));
-        assert_eq!(status(patient).await, Ok(404));
+        assert_eq!(status(long_lived).await, Ok(404));
 
         let broken = send(600_000).await;
         drop(replica);

@@ -5,18 +5,18 @@ use crate::plan::draw::Draws;
 
 /// The due times of a constant rate for `seconds`.
 fn constant(rate: f64, seconds: f64) -> Vec<f64> {
-    let dues = (0..).map(|nth| f64::from(nth) / rate);
-    dues.take_while(|due| *due < seconds).collect()
+    let due_times = (0..).map(|nth| f64::from(nth) / rate);
+    due_times.take_while(|due| *due < seconds).collect()
 }
 
 fn poisson(rate: f64, seconds: f64, seed: u64) -> Vec<f64> {
     let mut draws = Draws::new(seed, 0, 0);
     let mut due = 0.0;
-    let dues = std::iter::repeat_with(|| {
+    let due_times = std::iter::repeat_with(|| {
         due += draws.exponential() / rate;
         due
     });
-    dues.take_while(|due| *due < seconds).collect()
+    due_times.take_while(|due| *due < seconds).collect()
 }
 
 /// A server that does one operation after the other, and refuses those that would wait for more
@@ -43,7 +43,7 @@ struct Verdict {
 /// Runs an open loop. `server` maps a due time to the time of the success, or to `None` for a
 /// refusal. All times are in seconds.
 fn simulate(
-    dues: &[f64],
+    due_times: &[f64],
     warmup: f64,
     duration: f64,
     is_random: bool,
@@ -58,7 +58,7 @@ fn simulate(
     let mut backlog = Backlog::for_load(start, window, None);
     let mut total = ByKind::default();
     let counts = &mut total[Kind::Send.index()];
-    for &due_s in dues {
+    for &due_s in due_times {
         let due = at(due_s);
         if let Some(done) = server(due_s).map(at) {
             backlog.succeeded(
@@ -94,8 +94,14 @@ fn a_load_above_the_capacity_is_overloaded_and_completes_the_capacity() {
             (1.0, 0.0, 0.02),
         ] {
             let mut server = serial(200.0, max_wait);
-            let far = |due| Some(server(due)? + latency);
-            let verdict = simulate(&constant(rate, warmup + 3.0), warmup, 3.0, false, far);
+            let delayed_server = |due| Some(server(due)? + latency);
+            let verdict = simulate(
+                &constant(rate, warmup + 3.0),
+                warmup,
+                3.0,
+                false,
+                delayed_server,
+            );
             let is_right = verdict.ends_behind
                 && verdict.is_overloaded
                 && (verdict.ok_per_s - 200.0).abs() < 2.0;
@@ -132,9 +138,9 @@ fn wan_latency_ticks_and_ramps_cause_no_backlog_even_without_a_warm_up() {
         let ramp = constant(1_000.0, seconds)
             .into_iter()
             .map(|due| (due * seconds).sqrt());
-        for dues in [constant(400.0, seconds), ramp.collect()] {
+        for due_times in [constant(400.0, seconds), ramp.collect()] {
             let assert_keeps_up = |name: &str, server: &mut dyn FnMut(f64) -> Option<f64>| {
-                let verdict = simulate(&dues, 0.0, seconds, false, server);
+                let verdict = simulate(&due_times, 0.0, seconds, false, server);
                 assert!(
                     !verdict.ends_behind && !verdict.is_overloaded,
                     "{name}, {seconds} s: {verdict:?}"
@@ -192,8 +198,8 @@ fn assert_overloaded(
     duration: f64,
     server: impl FnMut(f64) -> Option<f64>,
 ) {
-    let dues = constant(rate, warmup + duration);
-    let verdict = simulate(&dues, warmup, duration, false, server);
+    let due_times = constant(rate, warmup + duration);
+    let verdict = simulate(&due_times, warmup, duration, false, server);
     assert!(
         verdict.ends_behind && verdict.is_overloaded,
         "{name}: {verdict:?}"

@@ -35,14 +35,15 @@ impl Client {
     ) -> Result<u64, Failed> {
         match self.world.checks {
             Checks::Ascending { fresh } => {
-                self.check_ascending(page, if fresh { seen } else { 0 }, seqs)
+                let known_seq = if fresh { seen } else { 0 };
+                self.check_ascending(page, known_seq, seqs)
             }
             _ => self.check_gapless(page, seen, seqs),
         }
     }
 
-    /// Checks a page whose `seqs` may have gaps. `known` is a `seq` that the room must have, or 0.
-    fn check_ascending(&mut self, page: Page, known: u64, seqs: &[u64]) -> Result<u64, Failed> {
+    /// Checks a page whose `seqs` may have gaps. The room must have `known_seq`, unless it is 0.
+    fn check_ascending(&mut self, page: Page, known_seq: u64, seqs: &[u64]) -> Result<u64, Failed> {
         let Page { room_id, limit, .. } = page;
         let after = page.after.unwrap_or(0);
         let ascends = std::iter::once(&after)
@@ -53,9 +54,9 @@ impl Client {
                 "a page of room {room_id} is out of order, or has more than {limit} messages"
             )));
         }
-        if seqs.is_empty() && known > after {
+        if seqs.is_empty() && known_seq > after {
             return Err(self.report_wrong(format!(
-                "room {room_id} has nothing after seq {after}, but a client had already seen seq {known}"
+                "room {room_id} has nothing after seq {after}, but a client had already seen seq {known_seq}"
             )));
         }
         Ok(seqs.last().copied().unwrap_or(after))
@@ -70,7 +71,8 @@ impl Client {
         } = page;
         let count = seqs.len();
         let first = seqs.first().copied();
-        if count > limit || !seqs.is_sorted_by(|one, next| one.checked_add(1) == Some(*next)) {
+        let is_consecutive = seqs.is_sorted_by(|one, next| one.checked_add(1) == Some(*next));
+        if count > limit || !is_consecutive {
             return Err(self.report_wrong(format!(
                 "a page of room {room_id} has a gap or more than {limit} messages"
             )));

@@ -54,7 +54,7 @@ pub struct Client {
     /// Whether a read of an inbox continues until it gets a page that is not full.
     pub catches_up: bool,
     /// The number of rooms that it began to create.
-    creations: u32,
+    room_creations: u32,
     /// The number of the message that is being sent.
     in_flight: Option<u32>,
 }
@@ -72,7 +72,7 @@ impl Client {
             created: Vec::new(),
             due: None,
             catches_up: false,
-            creations: 0,
+            room_creations: 0,
             in_flight: None,
         }
     }
@@ -312,7 +312,7 @@ impl Client {
             }
         }
         let mut state = world.state(user);
-        // If another of the user's clients has read on in the meantime, keep its state.
+        // If another client of this user has advanced the cursor meanwhile, keep the newer state.
         if state.cursor == cursor {
             state.cursor = Some(page.cursor);
             state.inbox = inbox.last_seqs;
@@ -347,9 +347,9 @@ impl Client {
     pub async fn create_room(&mut self, user: u32) -> Result<u64, Failed> {
         let name = format!(
             "{}-new-{}-{}",
-            self.world.nonce, self.number, self.creations
+            self.world.nonce, self.number, self.room_creations
         );
-        self.creations += 1;
+        self.room_creations += 1;
         let creator = self.world.users[user as usize];
         let room_id = self
             .session

@@ -162,7 +162,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         .iter()
         .filter(|served| window.contains(&served.due))
         .count();
-    let factor = match server.load {
+    let load_factor = match server.load {
         Load::Closed { .. } => None,
         Load::Open { factor, .. } => Some(factor),
     };
@@ -173,11 +173,11 @@ fn claims(server: &Server) -> Vec<Claim> {
         .pause
         .as_ref()
         .is_some_and(|pause| pause.contains(&window.end));
-    let keeps_up = factor.is_some_and(|factor| factor < 1.0) && !ends_paused;
+    let keeps_up = load_factor.is_some_and(|factor| factor < 1.0) && !ends_paused;
     let successes = log
         .iter()
         .filter(|served| window.contains(&served.due) && served.trouble.is_none());
-    let is_right = is_near(truth) || (keeps_up && is_near(successes.count() as f64));
+    let is_rate_correct = is_near(truth) || (keeps_up && is_near(successes.count() as f64));
     let warns = reported.unsteady.is_some() || reported.is_overloaded;
     let outage_ms = reported
         .writes
@@ -191,7 +191,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         Claim::new(
             "the rate is within 5 %, or the run says why not",
             99,
-            is_right || warns,
+            is_rate_correct || warns,
         ),
         Claim::new(
             "the outage is within 2 ms",
@@ -200,7 +200,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         ),
     ];
     let is_long_enough = window.start >= 2.0 * server.response && duration >= 5.0 * server.response;
-    let has_headroom = factor.is_none_or(|factor| factor <= 0.8);
+    let has_headroom = load_factor.is_none_or(|factor| factor <= 0.8);
     if is_long_enough && has_headroom && server.pause.is_none() && server.slow_start.is_none() {
         claims.push(Claim::new("a steady server gets no warning", 95, !warns));
     }
@@ -208,7 +208,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         && duration >= 50.0 * server.response
         && server.shape != Shape::HeavyTail
         && server.pause.is_none();
-    match (factor, is_long_run) {
+    match (load_factor, is_long_run) {
         (Some(1.15..), true) => claims.push(Claim::new(
             "overload is named from 1.15 on",
             99,
@@ -235,7 +235,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         claims.push(Claim::new(
             "the rate of a long run is within 5 %, warning or not",
             99,
-            is_right,
+            is_rate_correct,
         ));
     }
     if server.slow_start.is_some() && operations >= 500 && duration >= 1.0 {
@@ -278,12 +278,12 @@ fn the_results_are_correct_for_drawn_servers() {
     let mut failing = BTreeMap::new();
     for ((claim, min_percent), tally) in tallies {
         let count = tally.servers;
-        let right = count - tally.failing_seeds.len();
+        let passed = count - tally.failing_seeds.len();
         println!(
-            "{claim}: {right} of {count} ({:.1} %)",
-            100.0 * right as f64 / count as f64
+            "{claim}: {passed} of {count} ({:.1} %)",
+            100.0 * passed as f64 / count as f64
         );
-        if 100 * right < min_percent * count {
+        if 100 * passed < min_percent * count {
             failing.insert(claim, tally);
         }
     }

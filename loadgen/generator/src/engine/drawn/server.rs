@@ -88,7 +88,7 @@ fn log_uniform(draws: &mut Draws, min: f64, max: f64) -> f64 {
 }
 
 /// Draws a log-uniform number for one server in five.
-fn sometimes(draws: &mut Draws, min: f64, max: f64) -> Option<f64> {
+fn optional_log_uniform(draws: &mut Draws, min: f64, max: f64) -> Option<f64> {
     (draws.below(5) == 0).then(|| log_uniform(draws, min, max))
 }
 
@@ -119,8 +119,9 @@ impl Server {
         let workers = log_uniform(draws, 1.0, 65.0).floor();
         let service = log_uniform(draws, 1e-4, 3.0);
         let capacity = workers / service;
-        let tick = sometimes(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
-        let latency = sometimes(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
+        let tick = optional_log_uniform(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
+        let latency =
+            optional_log_uniform(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
         let idle_response = service + tick.unwrap_or(0.0) + latency.unwrap_or(0.0);
         let (load, response, rate) = if draws.below(3) == 0 {
             // More clients would wait until their deadline.
@@ -148,12 +149,13 @@ impl Server {
         };
         // Some durations and warm-ups are far too short, on purpose. The upper bounds keep the test
         // quick.
-        let duration = sometimes(draws, 0.3, 20.0)
+        let duration = optional_log_uniform(draws, 0.3, 20.0)
             .unwrap_or_else(|| log_uniform(draws, 20.0, 5_000.0))
             * response;
         let duration = (duration.min(5_000.0 / rate).min(200.0) * 1e3).ceil() / 1e3;
-        let warmup =
-            sometimes(draws, 0.01, 2.0).unwrap_or_else(|| log_uniform(draws, 2.0, 20.0)) * response;
+        let warmup = optional_log_uniform(draws, 0.01, 2.0)
+            .unwrap_or_else(|| log_uniform(draws, 2.0, 20.0))
+            * response;
         let paused_at = (warmup + duration) * draws.unit();
         Server {
             seed,
@@ -167,15 +169,16 @@ impl Server {
             ][draws.place(4)],
             tick,
             latency: latency.unwrap_or(0.0),
-            outlier: sometimes(draws, 1.0, 500.0).map(|nth| Outlier {
+            outlier: optional_log_uniform(draws, 1.0, 500.0).map(|nth| Outlier {
                 operation: nth as usize - 1,
                 response: [1e-6, 3.0][draws.place(2)],
             }),
-            pause: sometimes(draws, 0.01, 0.4).map(|share| paused_at..paused_at + share * duration),
-            error_rate: sometimes(draws, 0.001, 0.3).unwrap_or(0.0),
-            max_wait: sometimes(draws, 30.0, 300.0)
+            pause: optional_log_uniform(draws, 0.01, 0.4)
+                .map(|share| paused_at..paused_at + share * duration),
+            error_rate: optional_log_uniform(draws, 0.001, 0.3).unwrap_or(0.0),
+            max_wait: optional_log_uniform(draws, 30.0, 300.0)
                 .map_or(f64::INFINITY, |factor| factor * response),
-            slow_start: sometimes(draws, 0.02, 0.4).map(|share| SlowStart {
+            slow_start: optional_log_uniform(draws, 0.02, 0.4).map(|share| SlowStart {
                 until: share * (warmup + duration),
                 factor: log_uniform(draws, 2.0, 10.0),
             }),
@@ -186,7 +189,7 @@ impl Server {
     }
 
     /// Returns when a worker finishes an operation that it has `begun`.
-    fn finish(&self, draws: &mut Draws, begun: f64) -> f64 {
+    fn finish_time(&self, draws: &mut Draws, begun: f64) -> f64 {
         // Each distribution is scaled to a mean of 1.
         let factor = match self.shape {
             Shape::Constant => 1.0,
@@ -245,7 +248,7 @@ impl Server {
                 done = sent + outlier.response;
                 trouble = None;
             } else if begun - sent <= self.max_wait {
-                let end = self.finish(draws, begun);
+                let end = self.finish_time(draws, begun);
                 workers.occupy_first(end);
                 done = self.tick.map_or(end, |tick| (end / tick).ceil() * tick) + self.latency;
                 trouble = (draws.unit() < self.error_rate).then_some(Trouble::Status(500));

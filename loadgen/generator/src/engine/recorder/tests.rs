@@ -45,25 +45,25 @@ fn an_operation_counts_when_it_was_due_in_the_window() {
         to: from + millis(1_500),
     };
     let mut recorder = Recorder::new(window, Stop::default(), None);
-    let once = Tries {
+    let one_attempt = Tries {
         attempts: 1,
         troubles: Vec::new(),
     };
-    let thrice = Tries {
+    let three_attempts = Tries {
         attempts: 3,
         troubles: vec![Trouble::Refused, Trouble::Status(503)],
     };
     let mut record = |kind, due, done_ms, outcome, tries: &Tries| {
         recorder.record(kind, times(due, from + millis(done_ms)), outcome, tries);
     };
-    record(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
-    record(Kind::Send, from, 20, Ending::Ok, &once);
-    record(Kind::Send, from, 1_100, Ending::Ok, &thrice);
+    record(Kind::Send, from - millis(5), 10, Ending::Ok, &one_attempt);
+    record(Kind::Send, from, 20, Ending::Ok, &one_attempt);
+    record(Kind::Send, from, 1_100, Ending::Ok, &three_attempts);
     let late = from + millis(1_499);
-    record(Kind::Send, late, 1_499, Ending::Unknown, &once);
-    record(Kind::Read, window.to, 1_600, Ending::Ok, &once);
-    record(Kind::Read, late, 9_000, Ending::Ok, &once);
-    recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &thrice);
+    record(Kind::Send, late, 1_499, Ending::Unknown, &one_attempt);
+    record(Kind::Read, window.to, 1_600, Ending::Ok, &one_attempt);
+    record(Kind::Read, late, 9_000, Ending::Ok, &one_attempt);
+    recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &three_attempts);
     recorder.finish();
     let seconds = finished_seconds(&mut recorder);
 
@@ -184,17 +184,17 @@ fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
     let due = Instant::now();
     let mut recorder = closed_recorder(due, 100, 450);
     let late = due + millis(9_000);
-    let once = Tries::default();
+    let tries = Tries::default();
     for done in [due + millis(50), late] {
         recorder.record_closed(
             &mut None,
             Kind::Send,
             times(due, done),
             Ending::Unknown,
-            &once,
+            &tries,
         );
     }
-    recorder.unfinished(Kind::Send, due, late, &once);
+    recorder.unfinished(Kind::Send, due, late, &tries);
     recorder.finish();
     let [send, ..] = total(&finished_seconds(&mut recorder));
     assert_eq!((send.ok, send.unknown, send.unfinished), (0, 1, 1));
@@ -230,14 +230,14 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         from,
         to: from + millis(9_000),
     };
-    let once = Tries::default();
+    let tries = Tries::default();
     let stop = Stop::default();
     let mut recorder = Recorder::new(window, stop.clone(), None);
     recorder.record(
         Kind::Read,
         times(from, from + millis(500)),
         Ending::Ok,
-        &once,
+        &tries,
     );
     recorder.pass(from + millis(999), 7);
     assert!(finished_seconds(&mut recorder).is_empty());
@@ -245,7 +245,7 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         Kind::Read,
         times(from, from + millis(2_500)),
         Ending::Ok,
-        &once,
+        &tries,
     );
     recorder.pass(from + millis(3_000), 7);
     let finished = finished_seconds(&mut recorder);
@@ -261,7 +261,7 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         Kind::Read,
         times(from, from + millis(8_500)),
         Ending::Ok,
-        &once,
+        &tries,
     );
     recorder.finish();
     let rest = finished_seconds(&mut recorder);

@@ -6,7 +6,7 @@ use std::f64::consts::TAU;
 /// number.
 const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 /// 2^-53: the distance of the evenly spaced numbers in [0, 1) that an `f64` can hold.
-const STEP: f64 = 1.0 / (1_u64 << 53) as f64;
+const UNIT_SPACING: f64 = 1.0 / (1_u64 << 53) as f64;
 /// The variance of the number of arrivals in bursts, relative to that of a Poisson process. It was
 /// counted in the messages of a public channel; see `workloads/community.toml`.
 pub const BURSTINESS: f64 = 2.4;
@@ -44,13 +44,13 @@ impl Draws {
 
     /// Returns a number in [0, 1), uniformly distributed, with 53 random bits.
     pub fn unit(&mut self) -> f64 {
-        (self.u64() >> 11) as f64 * STEP
+        (self.u64() >> 11) as f64 * UNIT_SPACING
     }
 
     /// Returns a number in (0, 1], uniformly distributed, with 53 random bits. Its logarithm is
     /// finite.
     pub fn open_unit(&mut self) -> f64 {
-        ((self.u64() >> 11) + 1) as f64 * STEP
+        ((self.u64() >> 11) + 1) as f64 * UNIT_SPACING
     }
 
     /// Returns one of 0, 1, … `n` − 1, each with exactly the same probability (Lemire, "Fast random
@@ -189,8 +189,8 @@ mod tests {
     #[test]
     fn units_stay_in_their_intervals() {
         // The largest results of `unit` and `open_unit`.
-        assert_eq!((u64::MAX >> 11) as f64 * STEP, 1.0 - STEP);
-        assert_eq!(((u64::MAX >> 11) + 1) as f64 * STEP, 1.0);
+        assert_eq!((u64::MAX >> 11) as f64 * UNIT_SPACING, 1.0 - UNIT_SPACING);
+        assert_eq!(((u64::MAX >> 11) + 1) as f64 * UNIT_SPACING, 1.0);
         let mut draws = Draws::new(1, 2, 3);
         for _ in 0..100_000 {
             assert!((0.0..1.0).contains(&draws.unit()));

@@ -19,7 +19,7 @@ pub struct Weighted {
 #[derive(Clone, Copy, Debug)]
 struct Column {
     /// The probability that this column yields its own item.
-    own: f64,
+    own_probability: f64,
     /// The item that the column yields otherwise.
     alias: u32,
 }
@@ -54,12 +54,12 @@ impl Weighted {
 
     /// Draws the index of one item.
     pub fn pick(&self, draws: &mut Draws) -> usize {
-        let own = draws.place(self.columns.len());
-        let column = self.columns[own];
+        let item = draws.place(self.columns.len());
+        let column = self.columns[item];
         // The draw is in [0, 1), so a column with probability 0 never yields its own item, and one
         // with 1 always does.
-        if draws.unit() < column.own {
-            own
+        if draws.unit() < column.own_probability {
+            item
         } else {
             column.alias as usize
         }
@@ -74,7 +74,7 @@ fn columns(weights: &[f64], total: f64) -> Vec<Column> {
         .map(|weight| weight / total * n as f64)
         .collect();
     let full_column = |item: usize| Column {
-        own: 1.0,
+        own_probability: 1.0,
         alias: u32::try_from(item).expect("new() has checked the number of items"),
     };
     let mut columns: Vec<Column> = (0..n).map(full_column).collect();
@@ -82,7 +82,7 @@ fn columns(weights: &[f64], total: f64) -> Vec<Column> {
         (0..n).partition(|item| remaining[*item] < 1.0);
     while let (Some(item), Some(donor)) = (small.pop(), large.last().copied()) {
         columns[item] = Column {
-            own: remaining[item],
+            own_probability: remaining[item],
             ..full_column(donor)
         };
         remaining[donor] -= 1.0 - remaining[item];
@@ -195,9 +195,9 @@ mod tests {
     fn probabilities(weighted: &Weighted) -> Vec<f64> {
         let n = weighted.columns.len();
         let mut sums = vec![0.0; n];
-        for (own, column) in weighted.columns.iter().enumerate() {
-            sums[own] += column.own / n as f64;
-            sums[column.alias as usize] += (1.0 - column.own) / n as f64;
+        for (item, column) in weighted.columns.iter().enumerate() {
+            sums[item] += column.own_probability / n as f64;
+            sums[column.alias as usize] += (1.0 - column.own_probability) / n as f64;
         }
         sums
     }

@@ -87,9 +87,9 @@ impl Scripted {
                 let log = Arc::clone(&log);
                 tokio::spawn(async move {
                     // The client may close the connection at any time; ignore the error.
-                    let _ = serve(stream, |seen| {
-                        log.lock().unwrap().push(seen.clone());
-                        (script.lock().unwrap())(seen)
+                    let _ = serve(stream, |request| {
+                        log.lock().unwrap().push(request.clone());
+                        (script.lock().unwrap())(request)
                     })
                     .await;
                 });
@@ -150,14 +150,14 @@ async fn serve(
                 return Ok(());
             }
         }
-        let seen = ReceivedRequest {
+        let request = ReceivedRequest {
             method,
             path,
             key: header("idempotency-key"),
             body: String::from_utf8_lossy(&bytes[head_len..head_len + length]).into_owned(),
         };
         bytes.drain(..head_len + length);
-        let mut reply = reply(&seen);
+        let mut reply = reply(&request);
         while let Reply::Later(later) = reply {
             reply = later.await.unwrap_or(Reply::Reset);
         }

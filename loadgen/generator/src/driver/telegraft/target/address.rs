@@ -53,12 +53,12 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
     if !matches!(scheme, "http" | "https") {
         return Err(AddressError::NotHttp(text.to_owned()));
     }
-    let bare = url.path() == "/"
+    let is_bare = url.path() == "/"
         && url.query().is_none()
         && url.fragment().is_none()
         && url.username().is_empty()
         && url.password().is_none();
-    if !bare {
+    if !is_bare {
         return Err(AddressError::NotBare(text.to_owned()));
     }
     // The address always has its port, so that messages show which one was tried.

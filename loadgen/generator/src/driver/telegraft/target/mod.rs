@@ -40,10 +40,7 @@ pub enum TargetError {
     #[error("the null system is one server: name one --target")]
     SeveralNulls,
     /// The targets belong to different clusters.
-    #[error(
-        "the targets belong to different clusters: {} belongs to {}, {} to {}",
-        .0[0].0, .0[0].1, .0[1].0, .0[1].1
-    )]
+    #[error("the targets belong to different clusters: {}", describe_clusters(.0))]
     DifferentClusters(
         /// Two targets, each with the id of its cluster.
         Box<[(String, String); 2]>,
@@ -61,7 +58,7 @@ pub enum TargetError {
     /// The target is the null system, and the user wants to measure a cluster.
     #[error("{0} is the null system, which stores no messages: use --system null to measure it")]
     IsNull(String),
-    /// Another system cannot be a target.
+    /// A third-party system, such as etcd, cannot be a target.
     #[error("{0} can be measured only by `telegraft bench`, which starts its cluster")]
     Other(System),
     /// The target is a replica, and the user wants to measure the null system.
@@ -87,6 +84,11 @@ pub enum StatusError {
     NotReplica,
 }
 
+fn describe_clusters(targets: &[(String, String); 2]) -> String {
+    let [(url, cluster), (other_url, other_cluster)] = targets;
+    format!("{url} belongs to {cluster}, {other_url} to {other_cluster}")
+}
+
 fn describe_failure(error: &AskError) -> String {
     match (error.problem(), error.status()) {
         (Some(problem), Some(400 | 401)) => problem.detail,
@@ -105,7 +107,7 @@ pub struct TargetCluster {
     /// The number of replicas in the cluster; 0 for the null system.
     pub replicas: usize,
     /// The addresses of the other replicas, as far as the targets know them.
-    others: Vec<String>,
+    non_targets: Vec<String>,
     /// The leader, if it is not a target.
     outside_leader: Option<LeaderInfo>,
     /// The URL of the target with the lowest id. Its clock serves as the cluster's clock.
@@ -151,7 +153,7 @@ impl TargetCluster {
         });
         let highest_term = statuses.iter().max_by_key(|(_, status)| status.term);
         let leader = highest_term.and_then(|(_, status)| status.leader.clone());
-        let others = first.members.iter().filter(|member| !is_target(member.id));
+        let non_targets = first.members.iter().filter(|member| !is_target(member.id));
         let lowest_id = statuses.iter().min_by_key(|(_, status)| status.id);
         let (clock_url, _) = lowest_id.expect("there is a target");
         Ok(TargetCluster {
@@ -163,7 +165,7 @@ impl TargetCluster {
             } else {
                 0
             },
-            others: others
+            non_targets: non_targets
                 .filter_map(|member| advertised_url(statuses, member.id))
                 .collect(),
             outside_leader: leader.filter(|leader| !is_target(leader.id)),
@@ -207,9 +209,9 @@ impl TargetCluster {
         if audited {
             text.push_str(&format!(". The audit reads {targets} of {}", self.replicas));
         }
-        if targets + self.others.len() == self.replicas {
+        if targets + self.non_targets.len() == self.replicas {
             let named = self.endpoints.iter().map(|endpoint| &endpoint.url);
-            let all: Vec<&str> = named.chain(&self.others).map(String::as_str).collect();
+            let all: Vec<&str> = named.chain(&self.non_targets).map(String::as_str).collect();
             text.push_str(&format!(". For all of them: --target {}", all.join(",")));
         }
         Some(text)
