@@ -1,5 +1,4 @@
-//! The report of figures that another program has measured: a user's table, or criterion's
-//! directory.
+//! Reports results that another program has measured: a user's table, or criterion's directory.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,7 +20,7 @@ pub struct ForeignReport {
     inputs: Vec<PathBuf>,
     document: Document,
     /// What a terminal shows.
-    printed: Vec<Block>,
+    terminal_blocks: Vec<Block>,
     with_png: bool,
 }
 
@@ -58,7 +57,7 @@ impl ForeignReport {
 
     fn new(
         paths: &[PathBuf],
-        (document, printed): (Document, Vec<Block>),
+        (document, terminal_blocks): (Document, Vec<Block>),
     ) -> Result<ForeignReport, AnalysisError> {
         let inputs = paths
             .iter()
@@ -66,7 +65,7 @@ impl ForeignReport {
         Ok(ForeignReport {
             inputs: inputs.collect::<Result<_, _>>()?,
             document,
-            printed,
+            terminal_blocks,
             with_png: false,
         })
     }
@@ -84,13 +83,13 @@ impl ForeignReport {
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
         let tables = out.join("tables").canonicalize();
         let existing = out.ancestors().find_map(|path| path.canonicalize().ok());
-        let is_in_the_way = |input: &&PathBuf| {
+        let overlaps_output = |input: &&PathBuf| {
             existing.as_ref().is_some_and(|out| out.starts_with(input))
                 || tables
                     .as_ref()
                     .is_ok_and(|tables| input.starts_with(tables))
         };
-        if let Some(input) = self.inputs.iter().find(is_in_the_way) {
+        if let Some(input) = self.inputs.iter().find(overlaps_output) {
             let reason =
                 "the report could overwrite this input: choose another directory with --out";
             return Err(unreadable(input, reason.to_owned()).into());
@@ -111,7 +110,7 @@ impl ForeignReport {
 
     /// Returns the summary for a terminal with 80 columns, with the escape sequences of its styles.
     pub fn terminal(&self) -> String {
-        styled_blocks(&self.printed)
+        styled_blocks(&self.terminal_blocks)
     }
 
     /// Returns the sentences of the summary and the tables as JSON, in one line.

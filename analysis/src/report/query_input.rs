@@ -47,7 +47,7 @@ impl Query {
         self.select(split, |selection| plot::sweep::draw(selection, layout))
     }
 
-    /// Returns the rows that the filters and the settings of a layout need.
+    /// Decides how configurations are split into rows, from the dimensions that the query names.
     fn split(&self, in_layout: &[String]) -> Split {
         let filters = self.filters.iter().chain(&self.relative_to);
         let names = filters.map(|filter| &filter.setting).chain(in_layout);

@@ -9,7 +9,7 @@ impl Table {
     pub(crate) fn brief(&self) -> Table {
         let mut table = self.clone();
         table.usual_rows.clear();
-        for at in std::mem::take(&mut table.set_rates) {
+        for at in std::mem::take(&mut table.fixed_rate_rows) {
             let cells = self.columns.iter().zip(&mut table.rows[at]);
             for (column, cell) in cells {
                 if column.key.contains("per_s") && column.kind == ColumnKind::Interval {
@@ -19,9 +19,10 @@ impl Table {
         }
         table.keep_total_rows();
         table.for_readers().without_columns(|column, cells| {
-            column.file_only
-                || column.kind == ColumnKind::Interval && are_unknown(cells)
-                || column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL))
+            let is_empty_interval = column.kind == ColumnKind::Interval && are_unknown(cells);
+            let has_only_totals =
+                column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL));
+            column.file_only || is_empty_interval || has_only_totals
         })
     }
 

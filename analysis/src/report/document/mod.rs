@@ -127,7 +127,7 @@ impl Figure {
     }
 
     /// Appends to the notes.
-    pub(crate) fn noting(mut self, note: Text) -> Figure {
+    pub(crate) fn with_note(mut self, note: Text) -> Figure {
         self.notes = self.notes.then(note);
         self
     }

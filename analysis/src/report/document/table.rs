@@ -31,7 +31,7 @@ pub(crate) struct Table {
     pub(crate) usual_rows: Vec<usize>,
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
-    pub(crate) set_rates: Vec<usize>,
+    pub(crate) fixed_rate_rows: Vec<usize>,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
 }
@@ -289,7 +289,7 @@ impl Table {
             notes: Vec::new(),
             caveats: Vec::new(),
             usual_rows: Vec::new(),
-            set_rates: Vec::new(),
+            fixed_rate_rows: Vec::new(),
             command: String::new(),
         }
     }

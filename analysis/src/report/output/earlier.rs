@@ -27,10 +27,10 @@ pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> 
     let Some(problem) = data.problems.iter().find(is_in_runs_csv) else {
         return Ok(());
     };
-    let whole = data.runs.iter().filter(|run| run.is_complete());
-    let whole: BTreeSet<&String> = whole.map(|run| &run.name).collect();
-    let mut lost = reported(out);
-    lost.retain(|run| !whole.contains(run));
+    let complete = data.runs.iter().filter(|run| run.is_complete());
+    let complete: BTreeSet<&String> = complete.map(|run| &run.name).collect();
+    let mut lost = reported_runs(out);
+    lost.retain(|run| !complete.contains(run));
     if lost.is_empty() {
         return Ok(());
     }
@@ -47,7 +47,7 @@ pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> 
 }
 
 /// Returns the complete runs of the report in `out`.
-fn reported(out: &Path) -> Vec<String> {
+fn reported_runs(out: &Path) -> Vec<String> {
     let path = out.join("tables/every-run.csv");
     if !own_files::is_table(&path) {
         return Vec::new();
@@ -57,7 +57,8 @@ fn reported(out: &Path) -> Vec<String> {
     };
     // The first two columns are the run and its verdict.
     let complete_run = |row: csv::StringRecord| {
-        let (run, verdict) = (row.get(0)?, row.get(1)?);
+        let run = row.get(0)?;
+        let verdict = row.get(1)?;
         let run = run.trim_start_matches(MARK).trim_start();
         (!verdict.contains(INCOMPLETE)).then(|| run.to_owned())
     };

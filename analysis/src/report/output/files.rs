@@ -23,7 +23,7 @@ pub(super) const PLOTS: &str = "plots";
 const VALUES: &str = "values";
 
 /// The extensions of a table's files.
-const TABLE_ENDINGS: [&str; 3] = ["md", "tex", "csv"];
+const TABLE_EXTENSIONS: [&str; 3] = ["md", "tex", "csv"];
 
 /// The report as Markdown.
 pub(super) const MARKDOWN: &str = "report.md";
@@ -60,13 +60,13 @@ pub(crate) fn write(
     }
     for (name, _) in &files {
         let path = out.join(name);
-        let ours = match name.as_str() {
+        let is_ours = match name.as_str() {
             MARKDOWN => own_files::is_markdown(&path),
             PAGE => own_files::is_page(&path),
             _ if name.starts_with(PLOTS) => own_files::is_plot(&path),
             _ => own_files::is_table(&path),
         };
-        if !ours && fs::symlink_metadata(&path).is_ok() {
+        if !is_ours && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
         }
     }
@@ -95,8 +95,8 @@ pub(crate) fn write(
     }
     let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
-    remove_others(out, TABLES, &written, is_table)?;
-    remove_others(out, PLOTS, &written, own_files::is_plot)
+    remove_stale(out, TABLES, &written, is_table)?;
+    remove_stale(out, PLOTS, &written, own_files::is_plot)
 }
 
 /// Returns the name and content of each file.
@@ -109,7 +109,7 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
         ),
     ];
     for figure in document.figures() {
-        let name = |ending| format!("{PLOTS}/{}.{ending}", figure.name);
+        let name = |extension| format!("{PLOTS}/{}.{extension}", figure.name);
         files.push((name("svg"), Cow::Borrowed(figure.svg.as_bytes())));
         files.push((name("pdf"), Cow::Borrowed(&figure.pdf)));
     }
@@ -124,7 +124,7 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
 
 /// Removes the files of earlier reports in `directory` below `out`, except those that were just
 /// `written`.
-fn remove_others(
+fn remove_stale(
     out: &Path,
     directory: &str,
     written: &BTreeSet<&str>,
@@ -148,12 +148,13 @@ fn remove_others(
 
 /// Whether a report can have a table with this name.
 fn has_table_name(path: &Path) -> bool {
-    let has_ending = |extension: &&str| path.extension() == Some(extension.as_ref());
+    let has_extension = |extension: &&str| path.extension() == Some(extension.as_ref());
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     // Only a report on criterion's groups has such tables, and it has an overview too.
-    let is_part = stem.starts_with(PART_PREFIX) && path.with_file_name("parts.tex").exists();
-    let has_name = is_part || stem == VALUES || stem.parse::<TableId>().is_ok();
-    has_name && TABLE_ENDINGS.iter().any(has_ending)
+    let is_microbenchmark =
+        stem.starts_with(PART_PREFIX) && path.with_file_name("parts.tex").exists();
+    let has_name = is_microbenchmark || stem == VALUES || stem.parse::<TableId>().is_ok();
+    has_name && TABLE_EXTENSIONS.iter().any(has_extension)
 }
 
 #[cfg(test)]
@@ -219,7 +220,8 @@ mod tests {
     #[test]
     fn only_files_of_earlier_reports_are_removed() {
         let out = tempfile::tempdir().expect("there is a directory");
-        let (tables, plots) = (out.path().join(TABLES), out.path().join(PLOTS));
+        let tables = out.path().join(TABLES);
+        let plots = out.path().join(PLOTS);
         report("slos", "old", out.path()).expect("it can be written");
         assert_eq!(names(&tables), ["slos.csv", "slos.md", "slos.tex"]);
         assert_eq!(names(&plots), ["old.pdf", "old.svg"]);

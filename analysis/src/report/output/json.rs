@@ -128,9 +128,9 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         summary,
         peaks: peaks(groups)
             .iter()
-            .map(|found| peak(found, groups))
+            .map(|peak| peak_json(peak, groups))
             .collect(),
-        effects: effects.map(|found| effect(&found, groups)).collect(),
+        effects: effects.map(|effect| effect_json(&effect, groups)).collect(),
         findings: OrderedMap(findings.collect()),
         tables: OrderedMap(
             tables
@@ -145,14 +145,14 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
     text.expect("its keys are strings, and nothing in it fails") + "\n"
 }
 
-fn peak(peak: &Peak<'_>, groups: &[Group<'_>]) -> Value {
+fn peak_json(peak: &Peak<'_>, groups: &[Group<'_>]) -> Value {
     json!({
         "configuration": groups.iter().position(|group| group == peak.group),
         "ops_per_s": peak.throughput.value,
     })
 }
 
-fn effect(effect: &Effect<'_>, groups: &[Group<'_>]) -> Value {
+fn effect_json(effect: &Effect<'_>, groups: &[Group<'_>]) -> Value {
     let step = |step: &Step<'_>| {
         json!({
             "from": groups.iter().position(|group| group == step.from),

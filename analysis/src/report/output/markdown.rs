@@ -14,33 +14,33 @@ pub(crate) fn markdown(document: &Document) -> String {
     )
 }
 
-/// Returns a document with `mark` below its title. The links to its plots begin with `plots`.
-pub(crate) fn page(document: &Document, mark: &str, plots: &str) -> String {
+/// Returns a document with `mark` below its title. The links to its plots begin with `plot_prefix`.
+pub(crate) fn page(document: &Document, mark: &str, plot_prefix: &str) -> String {
     let mut text = format!("# {}\n{mark}", escape(&document.title));
     if let Some(headline) = &document.headline {
         text += &format!("\nMeasured: {}.\n", escape(headline));
     }
     for block in &document.lead {
-        text += &format!("\n{}", write_block(block, plots));
+        text += &format!("\n{}", write_block(block, plot_prefix));
     }
     for section in &document.sections {
-        write_section(section, 2, plots, &mut text);
+        write_section(section, 2, plot_prefix, &mut text);
     }
     text
 }
 
-fn write_section(section: &Section, level: usize, plots: &str, text: &mut String) {
-    let marks = "#".repeat(level);
-    *text += &format!("\n{marks} {}\n", escape(&section.title));
+fn write_section(section: &Section, level: usize, plot_prefix: &str, text: &mut String) {
+    let hashes = "#".repeat(level);
+    *text += &format!("\n{hashes} {}\n", escape(&section.title));
     for block in &section.blocks {
-        *text += &format!("\n{}", write_block(block, plots));
+        *text += &format!("\n{}", write_block(block, plot_prefix));
     }
     for inner in &section.sections {
-        write_section(inner, level + 1, plots, text);
+        write_section(inner, level + 1, plot_prefix, text);
     }
 }
 
-fn write_block(block: &Block, plots: &str) -> String {
+fn write_block(block: &Block, plot_prefix: &str) -> String {
     match block {
         Block::Answer(text) => format!("**{}**\n", text.markdown()),
         Block::Paragraph(text) => format!("{}\n", text.markdown()),
@@ -49,7 +49,7 @@ fn write_block(block: &Block, plots: &str) -> String {
         Block::Facts(facts) => facts.iter().map(fact).collect(),
         Block::Table(table) => table.brief().markdown_with_caption() + &command(&table.command),
         Block::Filed(table) => format!("{}\n", table.reference().markdown()),
-        Block::Figure(figure) => write_figure(figure, &figure.caption, plots),
+        Block::Figure(figure) => write_figure(figure, &figure.caption, plot_prefix),
         Block::Picture(picture) => {
             let text = Text::parse("Diagram: ").then(Text::code(&picture.file));
             format!("{}\n", text.markdown())
@@ -61,9 +61,9 @@ fn write_block(block: &Block, plots: &str) -> String {
                 (Some(Block::Figure(last)), Block::Figure(figure))
                     if last.caption == figure.caption =>
                 {
-                    write_figure(figure, &Text::plain("As above."), plots)
+                    write_figure(figure, &Text::plain("As above."), plot_prefix)
                 }
-                _ => write_block(block, plots),
+                _ => write_block(block, plot_prefix),
             };
             let blocks: Vec<String> = blocks.iter().enumerate().map(write).collect();
             format!(
@@ -111,13 +111,13 @@ fn fact((label, text): &(String, Text)) -> String {
     format!("- **{}:** {}\n", escape(label), text.markdown())
 }
 
-fn write_figure(figure: &Figure, caption: &Text, plots: &str) -> String {
+fn write_figure(figure: &Figure, caption: &Text, plot_prefix: &str) -> String {
     // A bracket would end the alt text.
     let alt = first_sentence(&figure.alt)
         .replace('[', "(")
         .replace(']', ")");
     format!(
-        "![{}]({plots}{}.svg)\n\n*{}:* {}\n",
+        "![{}]({plot_prefix}{}.svg)\n\n*{}:* {}\n",
         escape(&alt),
         figure.name,
         escape(&figure.title),

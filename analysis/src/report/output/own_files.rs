@@ -52,25 +52,25 @@ pub(super) fn is_markdown(path: &Path) -> bool {
 /// Whether the file is the `report.html` of a report.
 pub(super) fn is_page(path: &Path) -> bool {
     head(path).is_some_and(|head| {
-        let older = head.contains("<title>Telegraft")
+        let is_legacy_page = head.contains("<title>Telegraft")
             && head.contains("<meta http-equiv=\"Content-Security-Policy\"");
-        head.contains(PAGE_MARK) || older
+        head.contains(PAGE_MARK) || is_legacy_page
     })
 }
 
 /// Whether the file is a plot of a report: the first element of an SVG has the plots' class, and
 /// the head of a PDF or PNG names their producer.
 pub(crate) fn is_plot(path: &Path) -> bool {
-    let ending = path.extension().and_then(|ending| ending.to_str());
-    let begins_with = |start: &str, mark: String, end: &str| {
+    let extension = path.extension().and_then(|extension| extension.to_str());
+    let header_has_mark = |start: &str, mark: String, end: &str| {
         let head = head(path).unwrap_or_default();
-        let first = head.split(end).next().unwrap_or_default();
-        first.starts_with(start) && first.contains(&mark)
+        let header = head.split(end).next().unwrap_or_default();
+        header.starts_with(start) && header.contains(&mark)
     };
-    match ending {
-        Some("svg") => begins_with("<svg ", format!("class=\"{SVG_CLASS}\""), ">"),
-        Some("pdf") => begins_with("%PDF-", format!("/Producer ({REPORT_PRODUCER})"), "endobj"),
-        Some("png") => begins_with(
+    match extension {
+        Some("svg") => header_has_mark("<svg ", format!("class=\"{SVG_CLASS}\""), ">"),
+        Some("pdf") => header_has_mark("%PDF-", format!("/Producer ({REPORT_PRODUCER})"), "endobj"),
+        Some("png") => header_has_mark(
             "\u{fffd}PNG",
             format!("Software\0{REPORT_PRODUCER}"),
             "IDAT",

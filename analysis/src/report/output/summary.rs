@@ -305,8 +305,8 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
 fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     let mut columns = Vec::new();
     if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
-        let seen = |row: &Row| latency(row.seen_p50).shown();
-        columns.push(TextColumn::numbers("delivery p50 ms", rows, seen));
+        let delivery_p50 = |row: &Row| latency(row.seen_p50).shown();
+        columns.push(TextColumn::numbers("delivery p50 ms", rows, delivery_p50));
     }
     columns.push(TextColumn::numbers("ops/s", rows, rate));
     if rows.iter().any(|row| row.of_ceiling.is_some()) {

@@ -4,7 +4,7 @@ use crate::report::document::text::one_line;
 use crate::report::document::{Document, MARK, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
-use crate::report::wording::cells::{marked, why_not};
+use crate::report::wording::cells::{invalid_reason, marked};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 
@@ -61,7 +61,7 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         push_paragraph(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::marked_sentences(context);
-    findings.extend(disturbed::harmless(context).map(Text::plain));
+    findings.extend(disturbed::noise_note(context).map(Text::plain));
     findings.extend(consistency::findings(context));
     let sections = document
         .sections
@@ -70,9 +70,9 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     findings.extend(sections.flat_map(|section| section.sentences().cloned()));
     push_paragraph(bullets(findings.iter().map(Text::terminal)));
     let invalid = context.data.runs.iter().filter(|run| !run.valid());
-    push_paragraph(bullets(
-        invalid.map(|run| one_line(&format!("{}: {}", marked(run), why_not(run)))),
-    ));
+    push_paragraph(bullets(invalid.map(|run| {
+        one_line(&format!("{}: {}", marked(run), invalid_reason(run)))
+    })));
     let problems = context.data.problems.iter();
     push_paragraph(bullets(
         problems.map(|problem| one_line(&format!("{MARK} {problem}"))),

@@ -24,7 +24,7 @@ use crate::report::wording::cells::{estimate, latency, measurement, percent_of_c
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::main_op;
 
-const HEAD: &str = "% Needs \\usepackage{siunitx} (siunitx 3).
+const FILE_HEADER: &str = "% Needs \\usepackage{siunitx} (siunitx 3).
 % The main numbers. Write {} after a \
 name if a space follows: \\Name{} operations.
 % Throughput: operations per second. Interval: the 95 % \
@@ -66,7 +66,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     if text.is_empty() {
         text
     } else {
-        HEAD.to_owned() + &text
+        FILE_HEADER.to_owned() + &text
     }
 }
 
@@ -110,11 +110,11 @@ fn define_rows(
 /// Returns the beginning of the names of a configuration's macros. `change` is the id of a change
 /// to it, or empty.
 fn stem(group: &Group<'_>, change: &str) -> String {
-    // Macro names must stay stable, and they have never included "as needed".
+    // Macro names must stay stable, so the client count "as needed" is not part of them.
     let label = group.label.replace(" as needed", "");
     let row = group.config();
     let words = format!("{} {label} {change}", row.workload).replace(',', "");
-    cluster_name(row.system.as_str(), row.replicas) + &letters(&words)
+    cluster_name(row.system.as_str(), row.replicas) + &camel_case(&words)
 }
 
 fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
@@ -149,7 +149,7 @@ fn summary_macros(summary: &Summary) -> String {
         ];
         let macros = macros.map(|(quantity, cell)| (format!("{name}{quantity}"), cell));
         let percentiles = row.percentiles.iter().map(|(percentile, us)| {
-            let quantity = letters(&percentile.name().replace('.', " point "));
+            let quantity = camel_case(&percentile.name().replace('.', " point "));
             (format!("{name}{quantity}"), latency(*us))
         });
         let macros = macros.into_iter().chain(percentiles).collect();
@@ -203,7 +203,7 @@ fn names(rows: &[Row]) -> Vec<String> {
 fn cluster_name(system: &str, replicas: usize) -> String {
     let mut name = String::new();
     if system != System::default().to_string() {
-        name += &letters(system);
+        name += &camel_case(system);
     }
     name + &match replicas {
         0 => String::new(),
@@ -217,29 +217,29 @@ fn name(row: &Row) -> String {
     let named = row.settings.iter().filter(|setting| setting.is_named);
     let settings = named.fold(String::new(), |ids, setting| ids + " " + &setting.id);
     // The comma between thousands does not end a number.
-    name + &letters(&row.workload) + &letters(&settings.replace(',', ""))
+    name + &camel_case(&row.workload) + &camel_case(&settings.replace(',', ""))
 }
 
 /// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for
 /// `rate-2k`.
-fn letters(text: &str) -> String {
-    let mut letters = String::new();
+fn camel_case(text: &str) -> String {
+    let mut camel_case = String::new();
     for word in text.split(|c: char| !c.is_ascii_alphanumeric()) {
         let mut rest = word;
         while let Some(first) = rest.chars().next() {
-            let digits = first.is_ascii_digit();
-            let end = rest.find(|c: char| c.is_ascii_digit() != digits);
+            let is_number = first.is_ascii_digit();
+            let end = rest.find(|c: char| c.is_ascii_digit() != is_number);
             let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
-            if digits {
-                letters += &number_in_words(part);
+            if is_number {
+                camel_case += &number_in_words(part);
             } else {
-                letters.push(first.to_ascii_uppercase());
-                letters += &part[1..];
+                camel_case.push(first.to_ascii_uppercase());
+                camel_case += &part[1..];
             }
             rest = after;
         }
     }
-    letters
+    camel_case
 }
 
 /// Returns digits as words: numbers below 100 as usual, others digit by digit.

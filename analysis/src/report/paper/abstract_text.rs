@@ -50,25 +50,28 @@ pub(super) fn paragraphs(
         on_replicas(context),
         on_actor_design(context),
     ];
-    let has_caveats = lessons
+    let has_lesson_caveats = lessons
         .iter()
         .flatten()
-        .any(|conclusion| !conclusion.caveats.is_empty())
+        .any(|conclusion| !conclusion.caveats.is_empty());
+    let has_invalid_runs = covered
+        .iter()
+        .any(|group| group.valid_runs.len() < group.runs.len());
+    let has_version_caveats = versions.is_some_and(|versions| !versions.caveats().is_empty());
+    let has_caveats = has_lesson_caveats
+        || has_invalid_runs
+        || has_version_caveats
         || !caveats::sentences(context, &covered).is_empty()
-        || covered
-            .iter()
-            .any(|group| group.valid_runs.len() < group.runs.len())
-        || caveats::delayed_ack(&context.all()).is_some()
-        || versions.is_some_and(|versions| !versions.caveats().is_empty());
+        || caveats::delayed_ack(&context.all()).is_some();
     let [consensus, replicas, actor_design] = lessons;
-    let mut first = format!("This report evaluates {subject}.");
+    let mut opening = format!("This report evaluates {subject}.");
     let mut set_up = None;
     if consensus.is_some() || replicas.is_some() {
-        first.insert_str(0, "What does consensus cost a chat service? ");
+        opening.insert_str(0, "What does consensus cost a chat service? ");
     } else {
         set_up = sweep::set_up(context);
     }
-    // No single configuration stands for a sweep.
+    // A sweep has no main configuration whose values the abstract could quote.
     let mut speed = None;
     let mut outage = None;
     if !context.is_sweep() {
@@ -78,7 +81,7 @@ pub(super) fn paragraphs(
     let gaps = conclusions::on_gaps(context);
     let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
     [
-        paragraph(present([warnings::draft(context), Some(first), site])),
+        paragraph(present([warnings::draft(context), Some(opening), site])),
         paragraph(present([
             set_up,
             speed,

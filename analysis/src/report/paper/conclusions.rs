@@ -1,5 +1,4 @@
-//! The conclusions of the paper. Each is a lesson that the data select, with its conditions, its
-//! reason and its caveats.
+//! Draws the paper's conclusions from the results, each with its conditions, evidence and caveats.
 
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
@@ -33,7 +32,7 @@ const IMMEDIATE_MS: f64 = 100.0;
 /// A time is much longer than another from this factor on.
 const MUCH_LONGER: f64 = 1.5;
 
-/// What the cluster has, and its ceiling lacks.
+/// The difference between the cluster and the `null` system, as the subject of a sentence.
 const CONSENSUS: &str = "adding a log and consensus";
 
 /// What the results teach on a topic.
@@ -121,33 +120,33 @@ pub(super) fn verdict(summary: &Summary) -> String {
 }
 
 fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
-    let lesson = match (summary.consistent, !has_faults(context)) {
+    let lesson = match (summary.consistent, has_faults(context)) {
         (None, _) if consistency::passed_checks(context).is_some() => {
             "No check found a violation, but some checks could not be completed."
         }
         (None, _) => "These runs do not show whether the replicas are consistent.",
         (Some(false), _) => "The cluster violates its guarantees.",
-        (Some(true), true) => {
+        (Some(true), false) => {
             "Post-run audits found all acknowledged messages, but no stress run has checked consistency under load."
         }
-        (Some(true), false) => "No consistency violation was found under the injected faults.",
+        (Some(true), true) => "No consistency violation was found under the injected faults.",
     };
     let reasons = [Some(verdict(summary)), on_gaps(context)];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
 /// Says by how much something moves the throughput.
-fn throughput_change(found: Difference) -> String {
-    let percent = percent_off(found.ratio.value);
-    let verb = if found.ratio.value < 1.0 {
+fn throughput_change(comparison: Difference) -> String {
+    let percent = percent_off(comparison.ratio.value);
+    let verb = if comparison.ratio.value < 1.0 {
         "lowers"
     } else {
         "raises"
     };
-    match found.change() {
+    match comparison.change() {
         Change::Inconclusive(range) => format!(
             "changes throughput by an estimated {} % (inconclusive, 95 % CI {})",
-            signed_percent(found.ratio.value),
+            signed_percent(comparison.ratio.value),
             range.as_changes()
         ),
         Change::Small(range) | Change::Negligible(range) => format!(
@@ -161,9 +160,14 @@ fn throughput_change(found: Difference) -> String {
 }
 
 /// Says where, under which load and by how much a change moves the throughput of `group`.
-fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
-    let effect = throughput_change(found);
-    let place = match group.config() {
+fn effect(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    change: &str,
+    comparison: Difference,
+) -> String {
+    let effect = throughput_change(comparison);
+    let set_up = match group.config() {
         row if row.cpus().is_some() => {
             format!("With {} and", phrases::setting(Setting::Cpus, row))
         }
@@ -180,26 +184,26 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
     load.retain(|setting| *setting != clients(group));
     load.insert(0, phrases::mix(context, group));
     format!(
-        "{place} {} {} ({}), {change} {effect}{}{}.",
+        "{set_up} {} {} ({}), {change} {effect}{}{}.",
         clients(group),
         phrases::over_transport(group),
         load.join(", "),
-        phrases::basis(found),
-        phrases::limits(&[found])
+        phrases::basis(comparison),
+        phrases::limits(&[comparison])
     )
 }
 
 /// Returns the usual cluster, with its share of the ceiling.
-fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
+fn main_share_of_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
     let group = usual(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
     Some((group, share_of_ceiling(group, main_op(group), context)?))
 }
 
 /// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
-    let (group, found) = beside_ceiling(context)?;
-    let loss = effect_for_abstract(context, group, CONSENSUS, found);
-    Some(present([Some(loss), other_causes(context, group, found)]).join(" "))
+    let (group, comparison) = main_share_of_ceiling(context)?;
+    let loss = effect_for_abstract(context, group, CONSENSUS, comparison);
+    Some(present([Some(loss), other_causes(context, group, comparison)]).join(" "))
 }
 
 /// Names the parts of the `loss` against the ceiling that consensus does not cause.
@@ -214,12 +218,19 @@ fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> O
 /// Gives the cost of the largest cluster, for the abstract.
 pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
-    let (change, found) = more_replicas(context, &sizes)?;
-    let own = effect_for_abstract(context, sizes[0], &change, found);
-    let capped = caveats::waits_for_ack(sizes[0]).then(|| {
+    let (change, comparison) = more_replicas(context, &sizes)?;
+    let cost = effect_for_abstract(context, sizes[0], &change, comparison);
+    let ack_caveat = caveats::waits_for_ack(sizes[0]).then(|| {
         "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.".to_owned()
     });
-    Some(present([Some(own), replicas::by_other_loads(context, &sizes), capped]).join(" "))
+    Some(
+        present([
+            Some(cost),
+            replicas::by_other_loads(context, &sizes),
+            ack_caveat,
+        ])
+        .join(" "),
+    )
 }
 
 /// Like [`effect`], with fewer numbers.
@@ -227,7 +238,7 @@ fn effect_for_abstract(
     context: &Context<'_>,
     group: &Group<'_>,
     change: &str,
-    found: Difference,
+    comparison: Difference,
 ) -> String {
     let load = [
         vec![mostly(context, group)],
@@ -235,31 +246,35 @@ fn effect_for_abstract(
     ]
     .concat();
     let load = listed(&load, "and");
-    let untested = phrases::limits(&[found]);
+    let untested = phrases::limits(&[comparison]);
     format!(
         "With {load}, {change} {}{untested}.",
-        throughput_change(found)
+        throughput_change(comparison)
     )
 }
 
 /// Compares the usual cluster with its ceiling, and divides the loss between the log and the
 /// replication.
 pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
-    let (group, found) = beside_ceiling(context)?;
-    let [with, without] = found.figures.map(sig3);
+    let (group, comparison) = main_share_of_ceiling(context)?;
+    let [with, without] = comparison.figures.map(sig3);
     let rates = format!(
         "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
         phrases::mix(context, group)
     );
-    let single = single_replica_loss(context, group, found);
+    let single = single_replica_loss(context, group, comparison);
     let (mut others, losses) = other_losses(context, group);
-    let lesson = effect(context, group, CONSENSUS, found) + &losses;
+    let lesson = effect(context, group, CONSENSUS, comparison) + &losses;
     others.push(group);
     Conclusion::new(
         context,
         &others,
         lesson,
-        [Some(rates), other_causes(context, group, found), single],
+        [
+            Some(rates),
+            other_causes(context, group, comparison),
+            single,
+        ],
     )
 }
 
@@ -294,11 +309,11 @@ fn other_losses<'c, 'a>(
     let mut others = transports::with_ceilings(context);
     others.retain(|group| *group != usual && Claim::ReplicationCost.is_allowed(context, group));
     let loss = |group: &&Group<'_>| {
-        let found = share_of_ceiling(group, main_op(group), context)?;
+        let comparison = share_of_ceiling(group, main_op(group), context)?;
         let mix = phrases::mix(context, group);
         let transport = phrases::over_transport(group);
-        let percent = percent_off(found.ratio.value);
-        (found.is_significant() && found.ratio.value < 1.0)
+        let percent = percent_off(comparison.ratio.value);
+        (comparison.is_significant() && comparison.ratio.value < 1.0)
             .then(|| format!("{percent} % with {mix} {transport}"))
     };
     let losses: Vec<String> = others.iter().filter_map(loss).collect();
@@ -315,7 +330,7 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
     if !Claim::PerceivedLatency.is_allowed(context, group) {
         return None;
     }
-    let place = match group.runs[0] {
+    let set_up = match group.runs[0] {
         run if site::is_simulated(run) => "With the emulated delays",
         run if site::is_local(run) => "Over loopback",
         _ => "In this set-up",
@@ -325,7 +340,7 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
         LatencyUs::None => return None,
         _ => "notice the tail latency",
     };
-    let mut lesson = format!("{place}, users would {notice}.");
+    let mut lesson = format!("{set_up}, users would {notice}.");
     let evidence = dominant_delay(context);
     if evidence.is_some() {
         lesson += " A slow network or disk matters more than the software.";
@@ -343,7 +358,9 @@ fn dominant_delay(context: &Context<'_>) -> Option<String> {
     let unreliable = floor::unreliable_directories(context);
     bounds.retain(|(group, _)| !unreliable.contains(&group.directory()));
     bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));
-    let (group, bound_ms) = bounds.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
+    let (group, bound_ms) = bounds
+        .into_iter()
+        .max_by(|(_, one_ms), (_, other_ms)| one_ms.total_cmp(other_ms))?;
     let p50_ms = floor::p50_ms(group)?;
     (bound_ms..bound_ms * MUCH_LONGER).contains(&p50_ms).then(|| {
         format!(
@@ -364,7 +381,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     }
     let ms = failover::outage_ms(group)?.value;
     let is_long =
-        failover::election_ms(group.config()).map(|[_, most]| ms > most.value * MUCH_LONGER);
+        failover::election_ms(group.config()).map(|[_, longest]| ms > longest.value * MUCH_LONGER);
     let effect = match is_long {
         _ if failover::unended(group) > 0 => "did not always resume within the trial",
         _ if !failover::is_outage(group) => "continue without an outage",
@@ -375,7 +392,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
         Some(true) => "stop for much longer than an election timeout",
         Some(false) => "resume within about one election timeout",
     };
-    let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
+    let stress_outage = stress::longest_outage(&context.data.stress).map(|longest| {
         format!("Under the faults of the stress test, which may include a loss of quorum, writes were unavailable for up to {longest}.")
     });
     let lesson = format!(
@@ -383,7 +400,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
         failover::scenario(context, group)
     );
     let outage = failover::answer(context);
-    Conclusion::new(context, &[group], lesson, [outage, stressed])
+    Conclusion::new(context, &[group], lesson, [outage, stress_outage])
 }
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
@@ -393,9 +410,9 @@ fn more_replicas(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String,
     if !Claim::ReplicationCost.is_allowed(context, large) {
         return None;
     }
-    let found = difference(large, small, main_op(large), Metric::OkPerS)?;
+    let comparison = difference(large, small, main_op(large), Metric::OkPerS)?;
     let [from, to] = [small, large].map(|group| group.config().replicas);
-    Some((format!("going from {from} to {to} replicas"), found))
+    Some((format!("going from {from} to {to} replicas"), comparison))
 }
 
 /// Compares the largest cluster with the smallest.
@@ -403,12 +420,12 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let [small, .., large] = replicas::curves(context).first()?[..] else {
         return None;
     };
-    let (change, found) = more_replicas(context, &[small, large])?;
+    let (change, comparison) = more_replicas(context, &[small, large])?;
     let size = large.config().replicas;
-    let is_cpu_cost = found.is_significant()
-        && found.ratio.value < 1.0
+    let is_cpu_cost = comparison.is_significant()
+        && comparison.ratio.value < 1.0
         && Claim::CpuCost.is_allowed(context, large);
-    let why = match [small, large].map(sharing::leader_us) {
+    let cpu_reason = match [small, large].map(sharing::leader_us) {
         _ if !is_cpu_cost || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
             let [from, to] = [from, to].map(sig3);
@@ -420,12 +437,12 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let fault_tolerance = (tolerated > 0).then(|| {
         format!("A cluster of {size} replicas tolerates the failure of {tolerated} of them.")
     });
-    let lesson = effect(context, large, &change, found);
+    let lesson = effect(context, large, &change, comparison);
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),
-        why,
+        cpu_reason,
         insignificant_steps(context),
-        replicas::on_sharing(context),
+        replicas::contention_finding(context),
         fault_tolerance,
     ];
     Conclusion::new(context, &[small, large], lesson, reasons)

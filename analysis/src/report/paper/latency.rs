@@ -7,9 +7,9 @@ use crate::groups::group::Group;
 use crate::input::run::{P50, P90, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::floor;
-use crate::report::sections::results::latency::{generator_delay, of_load};
+use crate::report::sections::results::latency::{generator_delay, latency_sentence};
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::phrases::mix;
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
@@ -27,7 +27,7 @@ const COLUMNS: [Column; 5] = [
 pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut usual = context.usual_groups();
     usual.retain(|group| !group.valid_runs.is_empty());
-    let mut usual = of_first_directory(usual, |group| group.directory());
+    let mut usual = keep_first_directory(usual, |group| group.directory());
     let is_open_without_faults = |group: &&Group<'_>| group.is_open() && !group.has_faults();
     if usual.iter().any(is_open_without_faults) {
         usual.retain(is_open_without_faults);
@@ -41,7 +41,7 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let mut label = vec![group.config().workload.clone(), mix(context, group)];
     label.dedup();
-    of_load(context, group, &label.join(", "))
+    latency_sentence(context, group, &label.join(", "))
 }
 
 /// Has a row for each operation of each load. A user's program has no table of lower bounds, so
@@ -51,9 +51,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let delayed = floor::by_round_trip(context);
     groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);
-    let shown = context.data.percentiles_or(&[P50, P90, P99]);
+    let percentiles = context.data.percentiles_or(&[P50, P90, P99]);
     let mut columns = COLUMNS.to_vec();
-    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    columns.extend(
+        percentiles
+            .iter()
+            .map(|percentile| Column::percentile("", *percentile)),
+    );
     let mut table = context.table(TableId::Latency, CAPTION, &groups, &columns);
     table.caveats.extend(generator_delay(&groups));
     for group in groups {
@@ -66,11 +70,17 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 Cell::text(Setting::Rtt.amount(group.config())),
                 Cell::number(group.ok_per_s(op)),
             ];
-            row.extend(shown.iter().map(|at| cells::pooled(pooled.as_deref(), *at)));
+            row.extend(
+                percentiles
+                    .iter()
+                    .map(|percentile| cells::pooled(pooled.as_deref(), *percentile)),
+            );
             table.row(row);
         }
     }
-    let is_lacking = table.rows.iter().flatten().any(Cell::is_marked);
-    table.notes.extend(cells::left_out_note(is_lacking));
+    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     table.without_columns(|column, _| column.key == "rtt" && delayed.is_empty())
 }

@@ -28,8 +28,7 @@ pub(super) fn split_off(paths: &[PathBuf]) -> Result<(Option<&Path>, Vec<PathBuf
     }
 }
 
-/// Tells the author how to show more, or how to show the section at all in a `main` from an earlier
-/// version.
+/// Tells the author how to add a benchmark group, or the whole section if `main.tex` lacks it.
 pub(super) fn advice(main: &Path) -> String {
     if fs::read_to_string(main).is_ok_and(|text| !text.contains("generated/parts")) {
         return "main.tex has no section on microbenchmarks. Add \\input{generated/parts} to it."
@@ -55,9 +54,9 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
     );
     let mut files = vec![tex("parts", section)];
     for group in &document.sections {
-        let is_own = |name: &str| name.split('_').next() == Some(&group.anchor);
+        let is_in_group = |name: &str| name.split('_').next() == Some(&group.anchor);
         let mut figures = document.figures();
-        figures.retain(|figure| is_own(&figure.name));
+        figures.retain(|figure| is_in_group(&figure.name));
         let floats: String = figures
             .iter()
             .map(|figure| float(&figure.name, figure))

@@ -43,7 +43,7 @@ const GENERATED: &str = "generated";
 /// The first line of each of these files.
 const MARK: &str = "% Written by `telegraft report --paper`, which replaces this file.\n";
 
-const OUTDATED: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
+const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
 
 /// What was written.
@@ -76,20 +76,20 @@ pub fn write_paper_with(
     out: &Path,
 ) -> Result<Paper, AnalysisError> {
     let (criterion, paths) = microbench::split_off(paths)?;
-    let read = Data::read(&paths)?.with_percentiles(percentiles);
-    read.readable()?;
-    let mut data = read.of_system(&read.subject);
+    let all_data = Data::read(&paths)?.with_percentiles(percentiles);
+    all_data.readable()?;
+    let mut data = all_data.of_system(&all_data.subject);
     // These notes are for the author, so the command prints them.
     data.unused.clear();
     // Only the comparison of systems and the macros see all results.
     let context = Context::new(&data);
-    let all = Context::new(&read);
+    let all_systems = Context::new(&all_data);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
-    let versions = Versions::find(&all);
+    let versions = Versions::find(&all_systems);
     let versions = versions.as_ref();
-    let parts = questions::parts(&context, &summary, &document, &all, versions);
-    let mut notes: Vec<String> = read
+    let parts = questions::parts(&context, &summary, &document, &all_systems, versions);
+    let mut notes: Vec<String> = all_data
         .of_others()
         .map(|other| {
             format!(
@@ -101,11 +101,11 @@ pub fn write_paper_with(
     let values = if notes.is_empty() {
         values::values(&context, &summary)
     } else {
-        let overall = Summary::new(&all);
+        let overall = Summary::new(&all_systems);
         if overall.consistent == Some(false) && overall.verdict != summary.verdict {
             notes.push(format!("The verdict on all systems: {}", overall.verdict));
         }
-        values::values(&all, &overall)
+        values::values(&all_systems, &overall)
     };
     let answered = parts.iter().filter(|part| !part.answer.is_empty());
     let switches = answered.filter_map(|part| Some(define(part.switch?, "")));
@@ -169,21 +169,27 @@ pub fn write_paper_with(
     // The author's file may be older than this section.
     let has_section = fs::read_to_string(&main).is_ok_and(|text| text.contains("versions-"));
     if versions.is_some() && !has_section {
-        notes.push(OUTDATED.to_owned());
+        notes.push(MISSING_VERSIONS_SECTION.to_owned());
     }
     Ok(Paper {
         is_new,
         origin: origin(&data),
-        left_out: [read.failures(), read.unread(), read.unused.clone(), notes].concat(),
+        left_out: [
+            all_data.failures(),
+            all_data.unread(),
+            all_data.unused.clone(),
+            notes,
+        ]
+        .concat(),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }
 
-/// Replaces files in a directory, if all that are there were generated.
+/// Replaces files in a directory. Fails before writing if one of them was not generated.
 fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), AnalysisError> {
     for path in files.iter().map(|(name, _)| directory.join(name)) {
-        let is_text = own_files::head(&path).is_some_and(|head| head.starts_with(MARK.trim_end()));
-        if !is_text && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
+        let has_mark = own_files::head(&path).is_some_and(|head| head.starts_with(MARK.trim_end()));
+        if !has_mark && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
         }
     }
@@ -271,8 +277,8 @@ fn origin(data: &Data) -> String {
 
 /// Returns the macros that tell `main.tex` its subject, and the version of Telegraft.
 fn subject_macros(context: &Context<'_>) -> String {
-    let built = context.data.environments().next();
-    let version = built.map_or("unknown".to_owned(), |environment| {
+    let environment = context.data.environments().next();
+    let version = environment.map_or("unknown".to_owned(), |environment| {
         let revision = environment.git_revision.as_deref().unwrap_or("unknown");
         format!("{}, revision {revision:.12}", environment.version)
     });
@@ -357,7 +363,7 @@ fn method(
 }
 
 fn answer(part: &PaperSection, data: &Data) -> String {
-    let advised = |lack: &str| match part.command(&data.subject) {
+    let with_advice = |lack: &str| match part.command(&data.subject) {
         Some(_) if data.has_failed_runs() => paragraph(&Text::parse(&format!(
             "{lack} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
         ))),
@@ -365,7 +371,7 @@ fn answer(part: &PaperSection, data: &Data) -> String {
         None => paragraph(&Text::parse(lack)),
     };
     if part.answer.is_empty() {
-        return advised("*These results do not answer this question.*");
+        return with_advice("*These results do not answer this question.*");
     }
     let figures: Vec<_> = figures(part)
         .map(|(name, _)| format!("\\ref{{fig:{name}}}"))
@@ -381,18 +387,18 @@ fn answer(part: &PaperSection, data: &Data) -> String {
     };
     let floats =
         present([named("Figure", figures), named("Table", tables.collect())]).join(" and ");
-    let shown = match part.figures.len() + part.tables.len() {
+    let references = match part.figures.len() + part.tables.len() {
         0 => String::new(),
         1 => format!(" {floats} shows the measurements."),
         _ => format!(" {floats} show the measurements."),
     };
     let text: String = part.answer.iter().map(paragraph).collect();
-    let lack = part.lack.map_or(String::new(), advised);
-    let stated = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
+    let lack = part.lack.map_or(String::new(), with_advice);
+    let all_caveats = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
     // A table with more rows may repeat a caveat, and add a sentence to it.
-    let mut caveats = stated.clone();
+    let mut caveats = all_caveats.clone();
     caveats.retain(|caveat| {
-        !stated
+        !all_caveats
             .iter()
             .any(|other| other != caveat && other.starts_with(caveat.as_str()))
     });
@@ -401,7 +407,7 @@ fn answer(part: &PaperSection, data: &Data) -> String {
         all => "\n".to_owned() + &paragraph(&Text::parse("*Caveats.* ").then(Text::plain(all))),
     };
     format!(
-        "{lack}{}{shown}\n{}{caveats}",
+        "{lack}{}{references}\n{}{caveats}",
         text.trim_end(),
         list(&part.details)
     )

@@ -20,7 +20,7 @@ use crate::report::wording::{caveats, english, phrases, site};
 const NO_STRESS: &str =
     "These results do not answer this question, because an audit checks only the final state.";
 
-const ONE_ORDER: &str =
+const TOTAL_ORDER: &str =
     "The checker found a total order of the messages that is consistent with every response.";
 
 const NO_CONDITIONS: &str = "These results include no run with a slower network or disk.";
@@ -28,7 +28,7 @@ const NO_CONDITIONS: &str = "These results include no run with a slower network 
 /// The paper's section on one research question.
 #[derive(Default)]
 pub(super) struct PaperSection {
-    /// The beginning of the names of its files.
+    /// The prefix of its file names.
     pub(super) name: &'static str,
     /// The paragraphs of the answer; none if the results have no answer.
     pub(super) answer: Vec<Text>,
@@ -56,24 +56,25 @@ impl PaperSection {
     }
 }
 
-/// Returns the parts in their order. `all` also has the results of other systems than the subject.
+/// Returns the parts in their order. `all_systems` also has the results of other systems than the
+/// subject.
 pub(super) fn parts(
     context: &Context<'_>,
     summary: &Summary,
     document: &Document,
-    all: &Context<'_>,
+    all_systems: &Context<'_>,
     versions: Option<&Versions<'_, '_>>,
 ) -> [PaperSection; 9] {
     let mut parts = [
         on_actors(context, document),
         on_consistency(context, summary, document),
         on_speed(context, summary, document),
-        on_latency(context, document, all),
+        on_latency(context, document, all_systems),
         on_places(context),
         on_elections(context, document),
         on_replicas(context, summary, document),
-        on_versions(all, versions),
-        on_systems(all, versions),
+        on_versions(all_systems, versions),
+        on_systems(all_systems, versions),
     ];
     if context.is_sweep() {
         sweep::show_only_results(context, document, &mut parts);
@@ -130,7 +131,7 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
     let is_ordered = summary.consistent == Some(true) && outage.is_some();
-    let order = is_ordered.then(|| ONE_ORDER.to_owned());
+    let order = is_ordered.then(|| TOTAL_ORDER.to_owned());
     let kinds = listed(stress::effective_faults(runs), "and");
     let kinds = (!kinds.is_empty()).then(|| format!("The fault types were {kinds}."));
     // The first sentence is a part of the summary's verdict.
@@ -145,10 +146,11 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let situations = table(document, TableId::Situations)
         .map(|table| table.without_columns(|column, _| column.key == "finding"));
     // The text has the values of a single run.
-    let stressed = table(document, TableId::StressStaleness)
+    let stress_table = table(document, TableId::StressStaleness)
         .or_else(|| table(document, TableId::StressRuns))
         .filter(|table| table.rows.len() > 1);
-    let [situations, stressed] = [situations, stressed].map(|table| table.map(without_only_name));
+    let [situations, stress_table] =
+        [situations, stress_table].map(|table| table.map(without_constant_names));
     let lags = table(document, TableId::Consistency)
         .filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
@@ -160,7 +162,7 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
         lack: is_unanswered.then_some(NO_STRESS),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
-        tables: present([situations, stressed.or(lags)]),
+        tables: present([situations, stress_table.or(lags)]),
         ..PaperSection::default()
     }
 }
@@ -178,10 +180,11 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
         }
     };
     let mut throughput = speed::table(context, &in_overview);
-    if let (Some(repeated), Some(next)) =
-        (throughput.take_if(|table| table.is_empty()), &mut overview)
+    // An empty table would only have repeated the overview, which takes over its caveats.
+    if let Some(empty) = throughput.take_if(|table| table.is_empty())
+        && let Some(overview) = &mut overview
     {
-        next.caveats.extend(repeated.caveats);
+        overview.caveats.extend(empty.caveats);
     }
     let mut further = transports::ceilings(context);
     for question in [Question::Workload, Question::Disk, Question::Limit] {
@@ -190,7 +193,7 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     let rates = present([speed::answer(context), speed::peak(context)]);
     let swept = context
         .swept()
-        .find(|varied| varied.is_further() && context.is_sweep());
+        .find(|varied| varied.is_general_setting() && context.is_sweep());
     let plot = |metric| figure(document, &format!("{metric}-{}", swept?.setting.name()));
     let by_clients = present([speed::by_clients(context)]);
     PaperSection {
@@ -209,12 +212,16 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     }
 }
 
-fn on_latency(context: &Context<'_>, document: &Document, all: &Context<'_>) -> PaperSection {
+fn on_latency(
+    context: &Context<'_>,
+    document: &Document,
+    all_systems: &Context<'_>,
+) -> PaperSection {
     let loads = latency::loads(context);
     let sentence = |group: &&Group<'_>| latency::sentence(context, group);
     let mut times: Vec<String> = loads.iter().filter_map(sentence).collect();
     times.extend(present([
-        own_program::delayed_ack(all, Audience::Examiner),
+        own_program::delayed_ack(all_systems, Audience::Examiner),
         results::latency::waits(context),
         results::latency::deliveries(context),
         results::growth::answer(context),
@@ -231,9 +238,10 @@ fn on_latency(context: &Context<'_>, document: &Document, all: &Context<'_>) -> 
     };
     let is_slowed = |group: &Group<'_>| !group.has_elections() && site::is_simulated(group.runs[0]);
     let outages = table(document, TableId::Failover);
+    let has_delays = floors.is_some() || context.groups.iter().any(is_slowed);
     PaperSection {
         name: "latency",
-        lack: (floors.is_none() && !context.groups.iter().any(is_slowed)).then_some(NO_CONDITIONS),
+        lack: (!has_delays).then_some(NO_CONDITIONS),
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
         tables: present([Some(latency::table(context)), floors.or(intervals), outages]),
@@ -258,10 +266,10 @@ fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
         answer: paragraph(present([
             elections::answer(context),
             elections::split_votes(context),
-            elections::beside_outage(context),
+            elections::contrast_with_failover(context),
         ])),
         figures: present([figure(document, "elections")]),
-        tables: present([table(document, TableId::Elections).map(without_p99_of_few)]),
+        tables: present([table(document, TableId::Elections).map(without_redundant_p99)]),
         switch: Some("HasElections"),
         ..PaperSection::default()
     }
@@ -283,8 +291,13 @@ fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) ->
     }
 }
 
-fn on_versions(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
-    let paragraphs = versions.map(|both| [both.sentences(), checks(all, versions)]);
+fn on_versions(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+    let paragraphs = versions.map(|compared| {
+        [
+            compared.sentences(),
+            other_program_verdicts(all_systems, versions),
+        ]
+    });
     PaperSection {
         name: "versions",
         answer: paragraphs.unwrap_or_default().map(paragraph).concat(),
@@ -295,21 +308,21 @@ fn on_versions(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperS
     }
 }
 
-fn on_systems(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+fn on_systems(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
     // The section "Before and after" has the throughput of the versions.
     let is_other = |group: &Group<'_>| {
         let name = group.config().system.as_str();
-        let is_version = versions.is_some_and(|both| both.names().contains(&name));
-        !all.is_subject(group) && !group.is_null_system() && !is_version
+        let is_version = versions.is_some_and(|versions| versions.names().contains(&name));
+        !all_systems.is_subject(group) && !group.is_null_system() && !is_version
     };
-    let rates = if all.groups.iter().any(is_other) {
-        systems::answer(all)
+    let rates = if all_systems.groups.iter().any(is_other) {
+        systems::answer(all_systems)
     } else {
         None
     };
-    let mut sentences = present([rates, failover::comparison(all)]);
+    let mut sentences = present([rates, failover::comparison(all_systems)]);
     if versions.is_none() {
-        sentences.extend(checks(all, None));
+        sentences.extend(other_program_verdicts(all_systems, None));
     }
     PaperSection {
         name: "systems",
@@ -330,7 +343,10 @@ fn with_ack_caveat(context: &Context<'_>, mut tables: Vec<Table>) -> Vec<Table> 
 /// Gives the verdict on each version but the subject, because a faster version may be a wrong one.
 /// A program that fails in every trial has no comparison, so without `versions` this names the
 /// other programs that failed.
-fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String> {
+fn other_program_verdicts(
+    all_systems: &Context<'_>,
+    versions: Option<&Versions<'_, '_>>,
+) -> Vec<String> {
     let check = |data: Data| {
         let context = Context::new(&data);
         let name = data.subject.name();
@@ -344,7 +360,7 @@ fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String>
         let verdict = summary.verdict;
         is_wanted.then(|| format!("The program {name} was checked separately. {verdict}{lack}"))
     };
-    let others = all
+    let others = all_systems
         .data
         .of_others()
         .filter(|other| other.subject.is_program());
@@ -353,10 +369,10 @@ fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String>
 
 /// Returns sentences as one paragraph, or none without sentences.
 fn joined(texts: impl IntoIterator<Item = Text>) -> Vec<Text> {
-    let all = texts
+    let joined = texts
         .into_iter()
         .reduce(|text, more| text.then(Text::plain(" ")).then(more));
-    all.into_iter().collect()
+    joined.into_iter().collect()
 }
 
 fn paragraph(sentences: impl IntoIterator<Item = String>) -> Vec<Text> {
@@ -379,7 +395,7 @@ fn overload(context: &Context<'_>) -> Option<Text> {
 }
 
 /// Drops the p99 if it is the maximum in every row, as it is with fewer than 100 elections.
-fn without_p99_of_few(table: Table) -> Table {
+fn without_redundant_p99(table: Table) -> Table {
     let columns = table.position("p99_ms").zip(table.position("max_ms"));
     let is_max =
         columns.is_some_and(|(p99, max)| table.rows.iter().all(|row| row[p99] == row[max]));
@@ -387,7 +403,7 @@ fn without_p99_of_few(table: Table) -> Table {
 }
 
 /// Drops the column with the names of the runs or systems if they are all the same.
-fn without_only_name(table: Table) -> Table {
+fn without_constant_names(table: Table) -> Table {
     table.without_columns(|column, cells| {
         ["run", "system"].contains(&column.key.as_ref())
             && cells.iter().all(|cell| *cell == cells[0])

@@ -22,7 +22,7 @@ const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: 
     with the smallest cluster. Both come from paired trials. *Messages*: Raft messages of all replicas \
     per operation; a dash means that they were not counted.";
 
-const LEADER: &str = " *Leader*: the leader's CPU time per operation.";
+const LEADER_CAPTION: &str = " *Leader*: the leader's CPU time per operation.";
 
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
@@ -47,24 +47,26 @@ pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
     let sizes = curves.first().filter(|curve| curve.len() > 3)?;
     let limited = text_if(sizes[0].config().cpus().is_some(), " under CPU limits");
     let steps = sizes.windows(2).filter_map(|pair| {
-        let found = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
-        let (outcome, range) = match found.change() {
+        let comparison = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
+        let (outcome, range) = match comparison.change() {
             Change::Inconclusive(range) => ("inconclusive", range),
             Change::Negligible(range) => ("negligible", range),
             Change::Small(range) => ("not significant", range),
             Change::Untested | Change::Significant(_) => return None,
         };
         let [from, to] = [pair[0], pair[1]].map(|group| group.config().replicas);
-        let percent = signed_percent(found.ratio.value);
+        let percent = signed_percent(comparison.ratio.value);
         let range = range.as_changes();
         let step = format!("from {from} to {to} replicas ({percent} %, 95 % CI {range})");
         Some((outcome, step))
     });
-    let sentences = grouped_by(steps, |step| step.0).into_iter().map(|same| {
-        let (outcome, _) = same[0];
-        let steps = listed(same.iter().map(|(_, step)| step), "and");
-        format!("The change in throughput{limited} is {outcome} {steps}.")
-    });
+    let sentences = grouped_by(steps, |(outcome, _)| *outcome)
+        .into_iter()
+        .map(|same_outcome| {
+            let (outcome, _) = same_outcome[0];
+            let steps = listed(same_outcome.iter().map(|(_, step)| step), "and");
+            format!("The change in throughput{limited} is {outcome} {steps}.")
+        });
     Some(join_filled(sentences, " ")).filter(|text| !text.is_empty())
 }
 
@@ -84,8 +86,8 @@ fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 /// loads.
 pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
     let sentence = |curve: &Vec<&Group<'_>>| {
-        let mut counted = curve.iter().filter(|group| !group.valid_runs.is_empty());
-        let ends = [*counted.next()?, *counted.next_back()?];
+        let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
+        let ends = [*valid.next()?, *valid.next_back()?];
         let load = phrases::with_clause(&phrases::load(context, ends[0], &[]));
         speed::change(ends, load.trim(), |group| {
             Setting::Replicas.phrase(group.config())
@@ -114,7 +116,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         sizes.retain(|group| !group.is_open());
     }
     let has_leader = sizes.iter().any(|group| leader_us(group).is_some());
-    let caption = [CAPTION, if has_leader { LEADER } else { "" }].concat();
+    let caption = [CAPTION, if has_leader { LEADER_CAPTION } else { "" }].concat();
     let mut table = context.table(TableId::Replicas, &caption, &sizes, &COLUMNS);
     let has_cpu_limits = sizes.iter().any(|group| group.config().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
@@ -141,7 +143,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             rate,
             ratio,
             interval,
-            total.map_or(Cell::Unknown, |found| Cell::Text(change(found))),
+            total.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison))),
             cells::latency(cells::response(group, op, P50)),
             cells::percentile(group, op, P99),
             Cell::number(leader_us(group)),

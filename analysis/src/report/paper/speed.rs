@@ -42,7 +42,7 @@ pub(super) fn clients(group: &Group<'_>) -> String {
 }
 
 pub(super) fn transport(group: &Group<'_>) -> &'static str {
-    if phrases::is_socket(group) {
+    if phrases::is_websocket(group) {
         "WebSocket"
     } else {
         "HTTP"
@@ -56,9 +56,11 @@ pub(super) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
 
 /// Returns the closed loop with the highest throughput on as many replicas as `usual` has.
 fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<'a> {
-    let place = |group: &Group<'_>| (group.directory(), group.config().replicas);
-    let closed = context
-        .select(|group| place(group) == place(usual) && !group.is_open() && !group.is_stress());
+    let closed = context.select(|group| {
+        let is_same_cluster = group.directory() == usual.directory()
+            && group.config().replicas == usual.config().replicas;
+        is_same_cluster && !group.is_open() && !group.is_stress()
+    });
     let rate = |group: &Group<'_>| group.ok_per_s(main_op(group)).unwrap_or(0.0);
     let fastest = closed
         .into_iter()
@@ -149,18 +151,20 @@ pub(super) fn change(
     ))
 }
 
-/// Has the configurations of the answers above, and all others of the plot by clients. It has only
-/// its caveats if it would just repeat the configurations of the `next` table.
-pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table> {
+/// Tabulates the usual and the fastest configuration, and those of the plot by clients. If the
+/// overview already has them all, the table gets caveats but no rows.
+pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option<Table> {
     let usual = usual(context)?;
     let mut groups = sweep_figures::client_curves(context).concat();
-    for (group, at) in [(fastest(context, usual), groups.len()), (usual, 0)] {
-        if !groups.contains(&group) {
-            groups.insert(at, group);
-        }
+    let fastest = fastest(context, usual);
+    if !groups.contains(&fastest) {
+        groups.push(fastest);
+    }
+    if !groups.contains(&usual) {
+        groups.insert(0, usual);
     }
     let mut table = context.table(TableId::Throughput, CAPTION, &groups, &COLUMNS);
-    if groups.iter().all(|group| next.contains(group)) {
+    if groups.iter().all(|group| in_overview.contains(group)) {
         return Some(table);
     }
     for group in groups {
@@ -181,7 +185,9 @@ pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table>
             cells::pooled(pooled.as_deref(), P99),
         ]);
     }
-    let is_lacking = table.rows.iter().flatten().any(Cell::is_marked);
-    table.notes.extend(cells::left_out_note(is_lacking));
+    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     Some(table.without_empty_columns())
 }

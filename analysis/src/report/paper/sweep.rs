@@ -15,7 +15,7 @@ use crate::report::wording::context::Context;
 const MAX_LISTED: usize = 6;
 
 /// These sections state checks and comparisons that hold for any runs.
-const KEPT: [&str; 3] = ["consistency", "versions", "systems"];
+const UNCHANGED_SECTIONS: [&str; 3] = ["consistency", "versions", "systems"];
 
 /// Says what was varied and what was measured. Returns `None` if nothing was varied.
 pub(super) fn set_up(context: &Context<'_>) -> Option<String> {
@@ -97,7 +97,7 @@ pub(super) fn show_only_results(
         figures.retain(|figure| figure.name != shown.name);
     }
     for section in sections {
-        if KEPT.contains(&section.name) {
+        if UNCHANGED_SECTIONS.contains(&section.name) {
             continue;
         }
         section.lack = None;
@@ -106,9 +106,9 @@ pub(super) fn show_only_results(
         for table in &mut section.tables {
             // The paper's versions of these tables have only selected rows.
             if let Some(id @ (TableId::Throughput | TableId::Latency)) = table.id()
-                && let Some(whole) = document.table(id)
+                && let Some(full_table) = document.table(id)
             {
-                table.clone_from(&whole.brief());
+                table.clone_from(&full_table.brief());
             }
         }
         if section.name == leading_section {

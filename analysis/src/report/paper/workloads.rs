@@ -37,7 +37,9 @@ pub(super) fn chat_first<'c, 'a>(
     mut groups: Vec<&'c Group<'a>>,
 ) -> Vec<&'c Group<'a>> {
     groups.sort_by_key(|group| {
-        !(f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, group))
+        let is_like_chat =
+            (f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, group));
+        !is_like_chat
     });
     groups
 }
@@ -46,23 +48,26 @@ pub(super) fn chat_first<'c, 'a>(
 pub(super) fn table(context: &Context<'_>) -> Table {
     let groups = context.all();
     let mut table = Table::new("workloads", Text::parse(CAPTION), &COLUMNS);
-    for same in groups.chunk_by(|one, other| one.config().workload == other.config().workload) {
-        let workload = context.workload(same[0]);
+    for same_workload in
+        groups.chunk_by(|one, other| one.config().workload == other.config().workload)
+    {
+        let workload = context.workload(same_workload[0]);
         let count = |number: Option<usize>| {
             number.map_or(Cell::Unknown, |number| Cell::count(number as u64))
         };
-        let transports = distinct(same.iter().map(|group| transport(group)));
-        let loops = grouped_by(same.iter().copied(), |group| group.is_open());
-        let has_several_mixes = Setting::Reads.varies(same.iter().map(|group| group.config()));
+        let transports = distinct(same_workload.iter().map(|group| transport(group)));
+        let loops = grouped_by(same_workload.iter().copied(), |group| group.is_open());
+        let has_several_mixes =
+            Setting::Reads.varies(same_workload.iter().map(|group| group.config()));
         let about = match workload.map(|workload| &workload.message_bytes) {
-            Some(Sizes::Fixed(_)) | None if !same[0].is_stress() => "",
+            Some(Sizes::Fixed(_)) | None if !same_workload[0].is_stress() => "",
             _ => "about ",
         };
         table.row(vec![
-            Cell::text(&same[0].config().workload),
+            Cell::text(&same_workload[0].config().workload),
             Cell::text(listed(loops.iter().map(|groups| load(groups)), "or")),
             Cell::text(transports.join(", ")),
-            match same.iter().find_map(|group| mix(context, group)) {
+            match same_workload.iter().find_map(|group| mix(context, group)) {
                 Some(_) if has_several_mixes => Cell::text("several read ratios"),
                 mix => mix.map_or(Cell::Unknown, Cell::Text),
             },
@@ -70,9 +75,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             count(workload.map(|workload| workload.population.rooms)),
             Cell::text(format!(
                 "{about}{}",
-                Setting::MessageBytes.amount(same[0].config())
+                Setting::MessageBytes.amount(same_workload[0].config())
             )),
-            warmup_s(same).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
+            warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
         ]);
     }
     table.without_empty_columns()
@@ -103,7 +108,7 @@ fn load(groups: &[&Group<'_>]) -> String {
     amounts.sort_by(f64::total_cmp);
     let is_one = amounts == [1.0];
     let amounts = match amounts[..] {
-        [least, _, .., most] => format!("{} to {}", all_digits(least), all_digits(most)),
+        [min, _, .., max] => format!("{} to {}", all_digits(min), all_digits(max)),
         _ => listed(amounts.into_iter().map(all_digits), "or"),
     };
     if !groups[0].is_open() {

@@ -22,7 +22,7 @@ pub(crate) trait Dataset {
     /// rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
 
-    /// Names the dimension of the query that rules out other metrics than the listed ones.
+    /// Names the dimension that restricts the metrics, such as `role`, if the query uses one.
     fn metrics_limited_by(&self) -> Option<&'static str> {
         None
     }
@@ -62,8 +62,7 @@ pub(crate) trait Dataset {
 
 /// The latencies of a row.
 pub(crate) struct Distribution {
-    /// Ascending latencies in milliseconds, each with the number of operations that took longer
-    /// than the previous one, and at most so long.
+    /// Histogram buckets in ascending order: the upper bound in milliseconds, and the count.
     pub(crate) steps: Vec<(f64, u64)>,
     /// The operations that did not succeed.
     pub(crate) failed: u64,
@@ -119,7 +118,7 @@ pub(crate) struct MetricInfo {
     pub(crate) is_default: bool,
     pub(crate) kind: MetricKind,
     /// The metric of Telegraft's runs; `None` for a search and for a user's column.
-    pub(crate) of_runs: Option<Metric>,
+    pub(crate) run_metric: Option<Metric>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -184,7 +183,7 @@ pub(crate) struct Annotations {
     /// The number and length of the trials.
     pub(crate) caption: Text,
     pub(crate) conditions: String,
-    /// They belong below a table.
+    /// The notes below a table.
     pub(crate) notes: Vec<Text>,
     /// Names the operation of all rows, if the user chose none.
     pub(crate) operation: Option<String>,
@@ -262,12 +261,12 @@ impl Dimension {
 
     /// Whether a row has the value that the user wrote. `4KiB` matches 4096.
     pub(super) fn matches(&self, row: Row, text: &str) -> bool {
-        let parse =
-            |setting: Setting| Some(setting.shown(setting.definition().kind.parse(text).ok()?));
-        let parsed = self
-            .setting
-            .and_then(parse)
-            .or(text.parse().ok().map(SettingValue::Number));
+        let as_setting = self.setting.and_then(|setting| {
+            let value = setting.definition().kind.parse(text).ok()?;
+            Some(setting.shown(value))
+        });
+        let as_number = text.parse().ok().map(SettingValue::Number);
+        let parsed = as_setting.or(as_number);
         self.spelled(row) == text || parsed.is_some_and(|value| self.value(row) == Some(&value))
     }
 

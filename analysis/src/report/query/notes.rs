@@ -42,7 +42,7 @@ impl Selection<'_> {
     /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
     pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
         let mut annotations = self.dataset.annotate(&self.rows_with_references());
-        let is_by_op = |metric: &MetricInfo| metric.of_runs.is_some_and(Metric::depends_on_op);
+        let is_by_op = |metric: &MetricInfo| metric.run_metric.is_some_and(Metric::depends_on_op);
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
         }
@@ -51,10 +51,10 @@ impl Selection<'_> {
             let sentence = Text::plain(format!(" Selection: {scope}."));
             annotations.caption = annotations.caption.then(sentence);
         }
-        for same in grouped_by(self.flagged(metrics), |value| value.flag) {
+        for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
             annotations
                 .notes
-                .push(flag_note(&same, metrics.len(), shown));
+                .push(flag_note(&same_flag, metrics.len(), shown));
         }
         annotations
     }
@@ -72,21 +72,25 @@ impl Selection<'_> {
     }
 
     /// Says which values the `implied` dimensions have for each value of the `shown` ones.
-    pub(super) fn note_on(&self, implied: &[&Dimension], shown: &[&Dimension]) -> Option<Text> {
+    pub(super) fn implied_values_note(
+        &self,
+        implied: &[&Dimension],
+        shown: &[&Dimension],
+    ) -> Option<Text> {
         let rows = partition(&self.rows, shown).into_iter().map(|part| part[0]);
         let rows = rows.filter(|row| !label(*row, implied).is_empty());
-        let each: Vec<String> = rows
+        let sentences: Vec<String> = rows
             .map(|row| format!("{}: {}.", label(row, shown), label(row, implied)))
             .collect();
-        (!each.is_empty()).then(|| Text::plain(each.join(" ")))
+        (!sentences.is_empty()).then(|| Text::plain(sentences.join(" ")))
     }
 }
 
 /// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`
-fn flag_note(values: &[Flagged<'_>], all_metrics: usize, shown: &[&Dimension]) -> Text {
+fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) -> Text {
     let mut note = capitalized(&values[0].flag.to_string());
     let metrics = distinct(values.iter().map(|value| value.metric));
-    if metrics.len() < all_metrics {
+    if metrics.len() < metric_count {
         note += &format!(" ({})", metrics.join(", "));
     }
     if !shown.is_empty() {

@@ -35,8 +35,8 @@ impl Selection<'_> {
         let References { dimension, rows } = self.references.as_ref()?;
         let mut candidates = rows.clone();
         candidates.retain(|other| self.is_counterpart(row, *other, dimension));
-        let alike = grouped_by(candidates, |other| self.distance(row, *other));
-        let closest = alike
+        let by_distance = grouped_by(candidates, |other| self.distance(row, *other));
+        let closest = by_distance
             .into_iter()
             .min_by_key(|rows| self.distance(row, rows[0]))?;
         (closest.len() == 1).then(|| closest[0])
@@ -53,8 +53,8 @@ impl Selection<'_> {
     fn is_counterpart(&self, row: Row, other: Row, changed: &Dimension) -> bool {
         let is_by_system = changed.setting == Some(Setting::System);
         self.differences(row, other).all(|dimension| {
-            let is_lacking = dimension.value(row).and(dimension.value(other)).is_none()
-                && dimension.kind != DimensionKind::Load;
+            let is_in_both = dimension.value(row).is_some() && dimension.value(other).is_some();
+            let is_lacking = !is_in_both && dimension.kind != DimensionKind::Load;
             dimension == changed
                 || dimension.kind == DimensionKind::Tiebreak
                 || is_by_system && is_lacking
@@ -63,14 +63,14 @@ impl Selection<'_> {
 
     /// The closest row is in the same directory, is selected too, and has the default settings.
     fn distance(&self, row: Row, other: Row) -> Distance {
-        let unusual = self
+        let non_default = self
             .differences(row, other)
             .flat_map(|dimension| &dimension.levels[other])
             .filter(|level| !level.is_default);
         Distance {
             differing_dimensions: self.differences(row, other).count(),
             is_filtered_out: !self.rows.contains(&other),
-            non_default_settings: unusual.count(),
+            non_default_settings: non_default.count(),
         }
     }
 

@@ -106,11 +106,11 @@ impl<'a> Selection<'a> {
         };
         let mut values = Vec::new();
         let labels = self.rows.iter().map(|row| dimension.spelled(*row));
-        let most_parts = labels.map(|label| label.split(',').count()).max();
+        let max_parts = labels.map(|label| label.split(',').count()).max();
         let mut rest = text;
         while !exists(rest) {
             let commas = rest.match_indices(',').map(|(at, _)| at);
-            let ends: Vec<usize> = commas.take(most_parts.unwrap_or(1)).collect();
+            let ends: Vec<usize> = commas.take(max_parts.unwrap_or(1)).collect();
             let Some(end) = ends.into_iter().rfind(|end| exists(&rest[..*end])) else {
                 let missing = rest.split(',').next().unwrap_or_default().trim();
                 return Err(unknown(
@@ -172,13 +172,13 @@ impl<'a> Selection<'a> {
             .is_some_and(|reading| !reading.is_lacking())
     }
 
-    fn any_has(&self, metric: &MetricInfo) -> bool {
+    fn any_row_has(&self, metric: &MetricInfo) -> bool {
         self.rows.iter().any(|row| self.has(*row, metric))
     }
 
     pub(super) fn metric_names(&self) -> Vec<String> {
         let mut metrics = self.dataset.metrics();
-        metrics.retain(|metric| self.any_has(metric));
+        metrics.retain(|metric| self.any_row_has(metric));
         metrics.into_iter().map(|metric| metric.name).collect()
     }
 
@@ -208,7 +208,7 @@ impl<'a> Selection<'a> {
                 .dataset
                 .metric(name)
                 .ok_or_else(|| self.unknown_metric(name))?;
-            if !self.any_has(&metric) {
+            if !self.any_row_has(&metric) {
                 self.left_out
                     .push(format!("The selected results do not have {}.", metric.name));
             }

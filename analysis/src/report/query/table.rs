@@ -74,8 +74,10 @@ pub(crate) fn write(
         messages.push(format!("Selection: {}.", selection.scope(None)));
     }
     // A note in a file is easy to miss, and CSV has no notes.
-    let is_repeated = |note: &&Text| {
-        layout.format == TableFormat::Csv || note.is_marked() && layout.format != TableFormat::Text
+    let is_repeated = |note: &&Text| match layout.format {
+        TableFormat::Csv => true,
+        TableFormat::Text => false,
+        TableFormat::Markdown | TableFormat::Latex | TableFormat::Json => note.is_marked(),
     };
     messages.extend(table.notes.iter().filter(is_repeated).map(Text::terminal));
     let text = match layout.format {
@@ -102,21 +104,22 @@ pub(super) fn build(
 ) -> Result<Table, QueryError> {
     let metrics = selection.choose_metrics(&layout.metrics)?;
     let placed = selection.place(&[&layout.rows[..], &layout.cols].concat())?;
-    let (down, across) = placed.split_at(layout.rows.len());
+    let (row_dimensions, column_dimensions) = placed.split_at(layout.rows.len());
     let (implied, further): (Vec<_>, Vec<_>) = selection
         .further(&placed)
         .into_iter()
-        .partition(|dimension| dimension.follows_from(across, &selection.rows));
-    let down = [down, &further].concat();
-    let mut annotations = selection.annotate(&metrics, &[&down, across].concat());
+        .partition(|dimension| dimension.follows_from(column_dimensions, &selection.rows));
+    let row_dimensions = [row_dimensions, &further].concat();
+    let mut annotations =
+        selection.annotate(&metrics, &[&row_dimensions, column_dimensions].concat());
     annotations
         .notes
-        .extend(selection.note_on(&implied, across));
+        .extend(selection.implied_values_note(&implied, column_dimensions));
     annotations.notes.extend(selection.reference_label().map(|reference| {
         Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells."))
     }));
 
-    let lines = selection.lines(&down, across);
+    let lines = selection.lines(&row_dimensions, column_dimensions);
     let title = layout
         .title
         .clone()
@@ -133,17 +136,20 @@ pub(super) fn build(
         format: layout.format,
         flags: vec![Vec::new(); lines.len()],
     };
-    for dimension in down {
+    for dimension in row_dimensions {
         builder.add_setting(dimension, &lines);
     }
     for metric in &metrics {
-        for part in partition(&selection.rows, across) {
+        for part in partition(&selection.rows, column_dimensions) {
             let in_part = |line: &Vec<Row>| line.iter().copied().find(|row| part.contains(row));
-            let values = across
+            let values = column_dimensions
                 .iter()
                 .map(|dimension| format!("{}_{}_", dimension.key, dimension.spelled(part[0])));
             let key = values.collect::<String>() + &metric.key;
-            let head = join_filled([label(part[0], across), metric.head.clone()], " ");
+            let head = join_filled(
+                [label(part[0], column_dimensions), metric.head.clone()],
+                " ",
+            );
             builder.add_metric(
                 metric,
                 [&key, &head],
@@ -183,7 +189,7 @@ impl Builder<'_> {
         let is_numeric =
             rows().all(|row| dimension.number(row).is_some() || dimension.value(row).is_none());
         let cells = rows().map(|row| match dimension.number(row).map(Number::setting) {
-            Some(number) if self.is_formatted(number, dimension, row) => Cell::Number(number),
+            Some(number) if self.is_number_cell(number, dimension, row) => Cell::Number(number),
             _ => dimension.shown(row).map_or(Cell::Unknown, Cell::Text),
         });
         let cells: Vec<Cell> = cells.collect();
@@ -198,9 +204,9 @@ impl Builder<'_> {
         );
     }
 
-    /// Whether a setting's cell is a number. Its format must not change a user's label, such as
-    /// 2024 or 0.50, unless programs could not read that label.
-    fn is_formatted(&self, number: Number, dimension: &Dimension, row: Row) -> bool {
+    /// Whether a setting's cell is formatted as a number. A user's label such as 2024 or 0.50 stays
+    /// as typed, unless programs could not parse it.
+    fn is_number_cell(&self, number: Number, dimension: &Dimension, row: Row) -> bool {
         let typed = dimension.spelled(row);
         match self.format {
             _ if dimension.setting.is_some() || number.to_string() == typed => true,

@@ -41,7 +41,7 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Adds a few filters that keep the `wanted` rows, and as few others as filters can.
+    /// Adds filters that keep the `wanted` rows and drop as many other rows as possible.
     pub(crate) fn covering(&self, wanted: &[Row]) -> Self {
         let mut kept: Vec<Row> = (0..self.dataset.row_count()).collect();
         let mut filters = Vec::new();
@@ -137,7 +137,7 @@ impl Shown<Sweep> {
         figure.caption = self.caption;
         figure.command = self.command;
         for note in self.notes {
-            figure = figure.noting(Text::plain(" ").then(note));
+            figure = figure.with_note(Text::plain(" ").then(note));
         }
         figure
     }

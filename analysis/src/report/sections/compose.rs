@@ -19,12 +19,12 @@ use crate::report::wording::hosts;
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
     let environment = data.environments().next();
-    let of_first_run = data.runs.first().map(|run| &run.config().started_at);
+    let first_run_start = data.runs.first().map(|run| &run.config().started_at);
     let started_at = environment
         .map(|environment| &environment.started_at)
-        .or(of_first_run);
+        .or(first_run_start);
     let mut title = "Telegraft".to_owned();
-    // A suite may end with a stress run.
+    // A stress run at the end of another suite does not count as a suite in the title.
     let is_named = |run: &&Run| !run.is_stress() || data.runs_in(run.source).all(Run::is_stress);
     let named = data.runs.iter().filter(is_named);
     let suites = distinct(named.map(|run| run.config().suite.as_str()));
@@ -43,12 +43,12 @@ fn title(data: &Data) -> String {
 }
 
 /// The method of `telegraft bench`.
-const FRESH: &str = "\
+const FRESH_CLUSTER_METHOD: &str = "\
 Each run starts a fresh cluster of real processes, populates it, and applies load for a warm-up and then a measurement window. \
 An *audit* then reads the messages back, and compares them with the acknowledged writes.";
 
 /// The method of an exam whose clusters get a preheat of so many seconds.
-fn reused(preheat_s: &str) -> String {
+fn reused_cluster_method(preheat_s: &str) -> String {
     format!(
         "Each trial of the exam starts fresh clusters of real processes: one per size, and one for any added RTTs. A closed loop \
          warms each up for {preheat_s} s. The cluster then serves its runs in sequence, so later runs see a longer log, and any \
@@ -70,7 +70,7 @@ const PROXIES: &str = "\
 Any added RTT comes from delay proxies between the replicas. They are the same for every system, and share the replicas' CPUs.";
 
 /// The method of `telegraft stress`.
-const STRESSED: &str = "\
+const STRESS_METHOD: &str = "\
 Each *stress run* injects faults into a fresh cluster, on a seeded schedule with fault-free periods in between. Clients issue \
 writes and reads to all replicas, one operation at a time, and record a history of requests and responses. At the end, all \
 faults are healed, every room is read again, and the history is checked.";
@@ -153,22 +153,22 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
 /// Returns the section on consistency. Stress runs answer the question if there are any, and the
 /// audits follow.
 fn consistency_section(context: &Context<'_>) -> Section {
-    let mut stressed = stress::section(context);
-    let title = if stressed.is_empty() {
+    let mut stress_section = stress::section(context);
+    let title = if stress_section.is_empty() {
         "Are all replicas consistent?"
     } else {
         "Audits and lag"
     };
-    let mut audited = Section::question("consistency", title);
-    audited.list(consistency::findings(context));
-    audited.table(consistency::table(context));
+    let mut audit_section = Section::question("consistency", title);
+    audit_section.list(consistency::findings(context));
+    audit_section.table(consistency::table(context));
     let lags = over_time::lags(context).into_iter().map(Block::Figure);
-    audited.folded("Lag over time, run by run", lags.collect());
-    if stressed.is_empty() {
-        return audited;
+    audit_section.folded("Lag over time, run by run", lags.collect());
+    if stress_section.is_empty() {
+        return audit_section;
     }
-    stressed.section(audited);
-    stressed
+    stress_section.section(audit_section);
+    stress_section
 }
 
 /// Describes what was measured, where and how.
@@ -179,15 +179,20 @@ fn method_section(context: &Context<'_>) -> Section {
         .extend(design::extent(context).map(Block::Paragraph));
     let runs = &context.data.runs;
     if !runs.iter().all(|run| run.is_external() || run.is_stress()) {
-        let reused = own_program::preheat_s(context).map(|seconds| reused(&seconds));
-        section.paragraph(Text::parse(reused.as_deref().unwrap_or(FRESH)));
+        let reused_cluster_method =
+            own_program::preheat_s(context).map(|seconds| reused_cluster_method(&seconds));
+        section.paragraph(Text::parse(
+            reused_cluster_method
+                .as_deref()
+                .unwrap_or(FRESH_CLUSTER_METHOD),
+        ));
     }
     if runs.iter().any(|run| run.is_external()) {
         section.paragraph(Text::parse(EXTERNAL_CLUSTER));
     }
-    let stressed = runs.iter().any(Run::is_stress);
-    if stressed || !context.data.stress.is_empty() {
-        section.paragraph(Text::parse(STRESSED));
+    let has_stress_runs = runs.iter().any(Run::is_stress);
+    if has_stress_runs || !context.data.stress.is_empty() {
+        section.paragraph(Text::parse(STRESS_METHOD));
     }
     if !runs.is_empty() {
         for text in METHOD {

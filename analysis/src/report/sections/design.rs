@@ -12,7 +12,7 @@ use crate::input::system::with_replicas;
 use crate::lists::{distinct, listed, span, text_if};
 use crate::number::{rounded_seconds, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::wording::conditions::each_once;
+use crate::report::wording::conditions::values_by_directory;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{memory, processor};
 use crate::report::wording::phrases::pluralize;
@@ -73,13 +73,13 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
 pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
     let runs = &context.data.runs;
     let first_trials = runs.iter().filter(|run| run.config().trial == 1);
-    let first = distinct(first_trials.map(Run::configuration));
+    let first_order = distinct(first_trials.map(Run::configuration));
     let last_trial = runs.iter().map(|run| run.config().trial).max()?;
-    if context.data.sources.len() > 1 || first.len() < 2 || last_trial < 2 {
+    if context.data.sources.len() > 1 || first_order.len() < 2 || last_trial < 2 {
         return None;
     }
     let position = |run: &Run| {
-        first
+        first_order
             .iter()
             .position(|configuration| *configuration == run.configuration())
     };
@@ -186,7 +186,7 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
 /// Returns a value that all directories have in common, or each value with its directories.
 fn by_directory(data: &Data, value: impl Fn(&Environment) -> String) -> String {
     let sources = data.sources.iter();
-    each_once(
+    values_by_directory(
         sources.filter_map(|source| Some((value(source.environment.as_ref()?), &*source.name))),
     )
 }

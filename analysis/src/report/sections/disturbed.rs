@@ -58,7 +58,7 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
 }
 
 /// Describes the harmless disturbances in sentences, without advice.
-pub(crate) fn harmless(context: &Context<'_>) -> Option<String> {
+pub(crate) fn noise_note(context: &Context<'_>) -> Option<String> {
     let mut all = disturbances(context);
     all.retain(|disturbance| disturbance.distorted.is_empty());
     let sentences = all
@@ -69,7 +69,7 @@ pub(crate) fn harmless(context: &Context<'_>) -> Option<String> {
 }
 
 /// Names the harmless disturbances, and counts their runs.
-pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
+pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
     let mut all = disturbances(context);
     all.retain(|disturbance| disturbance.distorted.is_empty());
     let runs = all.iter().flat_map(|disturbance| &disturbance.runs);
@@ -116,10 +116,10 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
         found.push((Kind::Unsteady { first }, unsteady));
     }
 
-    let harmed = context.select(|group| !is_unharmed(context, group));
+    let deviating = context.select(|group| !agrees_with_undisturbed(context, group));
     let disturbance = |(kind, runs): (Kind<'a>, Vec<&'a Run>)| {
         let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
-        let mut distorted = harmed.clone();
+        let mut distorted = deviating.clone();
         distorted.retain(|group| group.runs.iter().any(is_hit));
         Disturbance {
             kind,
@@ -170,7 +170,7 @@ impl Disturbance<'_, '_> {
                 audience.reference(&worst.name)
             ),
             Kind::Unsteady { first } => {
-                let times = match audience {
+                let options = match audience {
                     Audience::User => "--warmup and --duration",
                     Audience::Examiner => "the warm-up and the duration",
                 };
@@ -179,7 +179,7 @@ impl Disturbance<'_, '_> {
                     _ => (format!("At least {runs}"), "the", "one"),
                 };
                 format!(
-                    "{runs} did not reach a steady state, so {determiner} results depend on {times}. In {which}, {}{}.{distorts}",
+                    "{runs} did not reach a steady state, so {determiner} results depend on {options}. In {which}, {}{}.{distorts}",
                     first.config().steady,
                     audience.reference(&first.name)
                 )
@@ -207,7 +207,7 @@ impl Disturbance<'_, '_> {
 
 /// Whether enough trials are undisturbed, and each result of the group lies within the confidence
 /// interval of those trials.
-fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
+fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
     let drifts = !unsteady(group).is_empty();
     let mut undisturbed = group.valid_runs.clone();
@@ -228,13 +228,13 @@ fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
     chosen.chain(Metric::EACH).all(|metric| {
         let [all, undisturbed] =
             [group, &undisturbed].map(|side| side.pooled(main_op(group), metric));
-        let shown = |value| Number::sig3(value).rounded();
+        let rounded = |value| Number::sig3(value).rounded();
         match (
             all.known(),
             undisturbed.known().and_then(|estimate| estimate.interval),
         ) {
             (Some(all), Some(interval)) => {
-                (shown(interval.low)..=shown(interval.high)).contains(&shown(all.value))
+                (rounded(interval.low)..=rounded(interval.high)).contains(&rounded(all.value))
             }
             _ => all == undisturbed,
         }

@@ -19,16 +19,16 @@ use crate::report::wording::context::{Context, by_workload};
 use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
-const MAX_PERCENTILES: usize = 8;
+const MAX_PERCENTILE_PLOTS: usize = 8;
 
 /// The minimum number of points of a curve. Fewer do not show its shape.
-const MIN_OFFERED: usize = 3;
+const MIN_CURVE_POINTS: usize = 3;
 
 /// The most series in a plot by offered load. Each has two lines.
-const MAX_OFFERED: usize = MAX_LINES / 2;
+const MAX_OFFERED_SERIES: usize = MAX_LINES / 2;
 
 /// With more configurations, the plot of stages is so tall that the page collapses it.
-const MAX_STAGES: usize = 5;
+const MAX_STAGE_CONFIGURATIONS: usize = 5;
 
 /// Adds the plots of response times. The percentiles and write stages of the configuration that the
 /// section's answer describes precede those of the others.
@@ -37,20 +37,22 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     let mut percentiles = percentiles(context, usual).into_iter();
     section.figures(offered(context).into_iter().chain(percentiles.next()));
     let mut staged = stages::with_stages(context);
-    let mut all = stage_means("stages", &staged);
-    if staged.len() > MAX_STAGES {
-        let tall: Vec<_> = all.take().map(Block::Figure).into_iter().collect();
+    let mut full_plot = stage_means("stages", &staged);
+    if staged.len() > MAX_STAGE_CONFIGURATIONS {
+        let tall: Vec<_> = full_plot.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
         staged.retain(|group| usual.is_some_and(|usual| same_but_replicas(group, usual)));
         section.figures(stage_means("stages-usual", &staged));
     }
-    section.figures(all.into_iter().chain(percentiles));
+    section.figures(full_plot.into_iter().chain(percentiles));
 }
 
 /// Plots latency by percentile, with one plot per workload, beginning with the workload of `first`.
 fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> {
     let mut figures = Vec::new();
-    let mut workloads: Vec<_> = by_workload(&context.groups).take(MAX_PERCENTILES).collect();
+    let mut workloads: Vec<_> = by_workload(&context.groups)
+        .take(MAX_PERCENTILE_PLOTS)
+        .collect();
     workloads.sort_by_key(|groups| {
         first.is_none_or(|first| first.config().workload != groups[0].config().workload)
     });
@@ -91,8 +93,8 @@ fn percentile_series(
     // The axis cannot show 100 %, so the slowest operation is drawn halfway between the previous
     // quantile and 100 %.
     let scheduled = pooled.latencies.count().saturating_add(pooled.missed) as f64;
-    let last = 1.0 - 0.5 / scheduled.max(1.0);
-    let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
+    let max_quantile = 1.0 - 0.5 / scheduled.max(1.0);
+    let points = points.map(|(quantile, us)| (quantile.min(max_quantile), ms(us)));
     let mut label = group.system();
     if pooled.left_out > 0 {
         let valid = group.valid_runs.len();
@@ -127,7 +129,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = grouped_by_fit(with_rate, |curve, group| {
         same_but(group, curve[0], &[Setting::Rate])
     });
-    curves.retain(|curve| curve.len() >= MIN_OFFERED);
+    curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS);
     let workloads: BTreeSet<_> = curves
         .iter()
         .map(|curve| &curve[0].config().workload)
@@ -148,7 +150,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     });
     let series: Vec<_> = series.collect();
     let caption = "Response times of all operations, pooled over the trials of each rate.";
-    let is_split = series.len() > MAX_OFFERED;
+    let is_split = series.len() > MAX_OFFERED_SERIES;
     // The plots of searches share this file name, and take the first numbers.
     let sources = context.data.sources.iter();
     let searches = sources.filter(|source| source.is_search()).count();
@@ -159,7 +161,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         let heading = heading(name, "Response time vs offered load");
         Figure::from_plot(plots::offered::draw(&heading, &series), caption)
     };
-    evenly(&series, MAX_OFFERED)
+    evenly(&series, MAX_OFFERED_SERIES)
         .enumerate()
         .map(figure)
         .collect()
@@ -167,11 +169,11 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
 
 /// Returns the point of a configuration that has a fixed rate.
 fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
-    let at = |per_mille| latency_in_plot(response(group, main_op(group), per_mille));
+    let percentile = |per_mille| latency_in_plot(response(group, main_op(group), per_mille));
     Some(plots::offered::Point {
         offered_per_s: group.config().target_rate_per_s?,
-        p50: at(P50),
-        p99: at(P99),
+        p50: percentile(P50),
+        p99: percentile(P99),
         valid: !group.valid_runs.is_empty(),
     })
 }
@@ -187,5 +189,5 @@ fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     let note =
         " The leader's log write is a mean over appends, each of which may carry many writes.";
     let figure = Figure::from_plot(plots::stages::draw(&heading, &means), caption);
-    Some(figure.noting(Text::plain(note)))
+    Some(figure.with_note(Text::plain(note)))
 }

@@ -31,11 +31,10 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
         [least, _, _, .., _, most] => format!("{least} to {most} replicas"),
         _ => listed(&sizes, "and") + " replicas",
     };
-    if !is_default(first)
-        || groups
-            .iter()
-            .any(|group| group.config().system != first.system)
-    {
+    let has_several_systems = groups
+        .iter()
+        .any(|group| group.config().system != first.system);
+    if !is_default(first) || has_several_systems {
         let systems = groups.iter().map(|group| group.config().system.to_string());
         text += &format!(" of {}", list_or_count(systems, "system"));
     }
@@ -55,7 +54,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     }
     let swept: Vec<_> = context
         .swept()
-        .filter(|varied| varied.is_further())
+        .filter(|varied| varied.is_general_setting())
         .map(|varied| varied.setting.names().title.to_owned())
         .collect();
     if !swept.is_empty() {
@@ -90,7 +89,7 @@ pub(super) fn blocks(
     let limits = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(limits.map(Block::Answer));
     lead.warnings(summary.warnings.iter().map(Text::plain).collect());
-    let names = plot_names(context);
+    let names = plot_prefixes(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
     lead.figures(plots.take(OPEN_PLOTS));
     if context.is_sweep() {
@@ -149,7 +148,7 @@ pub(super) fn facts(context: &Context<'_>, summary: &Summary, machine: &str) -> 
 
 /// Returns name prefixes of the plots for the top of the page, the best first. Each selects one
 /// plot. They show what the suite varied, or else a run over time and its response times.
-fn plot_names(context: &Context<'_>) -> Vec<String> {
+fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
     let mut stress = context.data.stress.iter();
     let is_violated = stress.any(|run| run.answer() == StressAnswer::Violated);
     let is_stress = context.groups.iter().all(Group::is_stress);
@@ -185,11 +184,11 @@ fn plot_names(context: &Context<'_>) -> Vec<String> {
     if context.is_sweep() {
         names = distinct(names);
     }
-    let mut rates = ["timeline-", "throughput-workload"];
+    let mut throughput_plots = ["timeline-", "throughput-workload"];
     if context.usual_closed().len() > 1 {
-        rates.reverse();
+        throughput_plots.reverse();
     }
-    names.extend([rates[0], "percentiles-", rates[1]].map(String::from));
+    names.extend([throughput_plots[0], "percentiles-", throughput_plots[1]].map(String::from));
     names
 }
 

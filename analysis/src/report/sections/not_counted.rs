@@ -9,7 +9,7 @@ use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
-use crate::report::wording::cells::{latency, why_not};
+use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 
@@ -34,18 +34,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let runs = context.data.runs.iter();
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
     for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
-        let why = why_not(run);
-        let at = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
+        let reason = invalid_reason(run);
+        let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),
             (Some(row), None) => latency(recorded(row, per_mille.into())),
             (None, None) => Cell::Unknown,
         };
         table.row(vec![
             Cell::text(&run.name),
-            Cell::text(why.trim_start_matches(INVALID)).marked(),
+            Cell::text(reason.trim_start_matches(INVALID)).marked(),
             Cell::number(Some(run.ok_per_s())),
-            at(P50),
-            at(P99),
+            percentile(P50),
+            percentile(P99),
             Cell::text(advice(context, run)),
         ]);
     }

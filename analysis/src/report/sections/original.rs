@@ -8,7 +8,7 @@ use crate::input::run::{P50, P95, P99, Run, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
-use crate::report::wording::cells::{self, why_not_in_words};
+use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
@@ -24,7 +24,7 @@ const PREFIX: &str = "original-";
 const TARGETS: [&str; 6] = ["40", "50", "80", "100", "130", "stress"];
 
 /// The number of published values in a row.
-const NUMBERS: usize = 8;
+const VALUES_PER_ROW: usize = 8;
 
 const CAPTION: &str = "\
 *Original*: written in Scala with Akka and gRPC, loaded by Gatling; its published run of \
@@ -45,11 +45,11 @@ struct Published {
     replicas: usize,
     target: &'static str,
     /// The values from the achieved rate on, as they were published.
-    numbers: [&'static str; NUMBERS],
+    numbers: [&'static str; VALUES_PER_ROW],
 }
 
 /// The columns of the file that the table shows.
-const COLUMNS: [&str; NUMBERS] = [
+const COLUMNS: [&str; VALUES_PER_ROW] = [
     "achieved_per_s",
     "mean_ms",
     "p50_ms",
@@ -102,10 +102,10 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut measured = Vec::new();
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
-        let of_target =
+        let has_target =
             |group: &&Group<'_>| group.config().workload == name && !group.is_null_system();
         let mut shown_replicas: Option<usize> = None;
-        for group in context.groups.iter().filter(of_target) {
+        for group in context.groups.iter().filter(has_target) {
             measured.push(group);
             let replicas = group.config().replicas;
             let line = published
@@ -130,8 +130,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             };
             table.row(row(&name, replicas, &system, measured_cells(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
-            let notes =
-                left_out.map(|run| format!("{MARK} {}: {}", run.name, why_not_in_words(run)));
+            let notes = left_out
+                .map(|run| format!("{MARK} {}: {}", run.name, invalid_reason_in_words(run)));
             table.notes.extend(notes.map(Text::plain));
         }
     }
@@ -141,13 +141,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-fn row(workload: &str, replicas: usize, system: &str, numbers: [Cell; NUMBERS + 1]) -> Vec<Cell> {
+fn row(
+    workload: &str,
+    replicas: usize,
+    system: &str,
+    numbers: [Cell; VALUES_PER_ROW + 1],
+) -> Vec<Cell> {
     let names = [workload, &replicas.to_string(), system].map(Cell::text);
     names.into_iter().chain(numbers).collect()
 }
 
 /// Returns the published values with their published digits.
-fn published_cells(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
+fn published_cells(line: Option<&Published>) -> [Cell; VALUES_PER_ROW + 1] {
     let Some(line) = line else {
         return std::array::from_fn(|_| Cell::Unknown);
     };
@@ -164,16 +169,21 @@ fn published_cells(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
     })
 }
 
-fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
-    let all: Vec<_> = runs.iter().filter_map(|run| row_of_all(run)).collect();
-    let op = all.first().map_or(ALL, |row| &row.op);
+fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; VALUES_PER_ROW + 1] {
+    let totals: Vec<_> = runs.iter().filter_map(|run| total_row(run)).collect();
+    let op = totals.first().map_or(ALL, |row| &row.op);
     let latencies = pooled(runs, op, "");
-    let at = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
-    let waited_ms = |row: &&RunRow| {
+    let percentile = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
+    let total_ms_and_count = |row: &&RunRow| {
         let ok = row.ok as f64;
         Some((row.response_mean_us? / 1e3 * ok, ok))
     };
-    let mean_ms = stats::rate(&all.iter().filter_map(waited_ms).collect::<Vec<_>>());
+    let mean_ms = stats::rate(
+        &totals
+            .iter()
+            .filter_map(total_ms_and_count)
+            .collect::<Vec<_>>(),
+    );
     let count = |count: &dyn Fn(&RunRow) -> u64| match runs {
         [] => Cell::Unknown,
         runs => Cell::count(sum(runs.iter().map(|run| run.total(count)))),
@@ -182,10 +192,10 @@ fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
         offered(group.config().target_rate_per_s),
         Cell::number(group.ok_per_s(op)),
         Cell::number(mean_ms.map(|mean| mean.value)),
-        at(P50),
-        at(P95),
-        at(P99),
-        at(1000),
+        percentile(P50),
+        percentile(P95),
+        percentile(P99),
+        percentile(1000),
         count(&missed),
         count(&|row| row.ok.saturating_add(missed(row))),
     ]
@@ -198,7 +208,7 @@ fn offered(rate: Option<f64>) -> Cell {
 }
 
 /// Returns the row of all operations together, or the only row.
-fn row_of_all(run: &Run) -> Option<&RunRow> {
+fn total_row(run: &Run) -> Option<&RunRow> {
     run.row(ALL).or(match run.rows.as_slice() {
         [only] => Some(only),
         _ => None,

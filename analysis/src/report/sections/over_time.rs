@@ -24,23 +24,25 @@ const MAX_RUNS_OVER_TIME: usize = 6;
 fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let has_faults = |run: &&&Run| run.has_faults();
     // A single configuration has no other plot of its rate.
-    let is_alone = context.select(|group| !group.is_null_system()).len() == 1;
+    let is_only_configuration = context.select(|group| !group.is_null_system()).len() == 1;
     // Invalid runs are plotted too, with a warning mark.
-    let is_plottable = |run: &&&Run| run.timeline.is_some() && (!is_short(run) || is_alone);
+    let is_plottable =
+        |run: &&&Run| run.timeline.is_some() && (!is_short(run) || is_only_configuration);
     // Stress runs have their own plots.
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let with_faults =
         groups.filter_map(|group| group.runs.iter().filter(has_faults).find(is_plottable));
     let usual = context.usual_groups().into_iter();
     let usual = usual.filter_map(|group| group.runs.iter().find(is_plottable));
-    let mut found: Vec<&Run> = Vec::new();
+    let mut plotted: Vec<&Run> = Vec::new();
     for &run in with_faults.chain(usual) {
-        if found.len() < MAX_RUNS_OVER_TIME && !found.iter().any(|other| std::ptr::eq(*other, run))
+        if plotted.len() < MAX_RUNS_OVER_TIME
+            && !plotted.iter().any(|other| std::ptr::eq(*other, run))
         {
-            found.push(run);
+            plotted.push(run);
         }
     }
-    found
+    plotted
 }
 
 /// Plots throughput and p99 over time, for the runs with faults or for those without.
@@ -64,7 +66,7 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
         let mut figure = Figure::from_plot(plots::timeline::draw(&input), caption);
         // Only a system with metrics reports its leader in each second.
         if run.config().promises().has(Promise::Metrics) && !input.marks.is_empty() {
-            figure = figure.noting(Text::plain(" Leader changes are detected up to 1 s late."));
+            figure = figure.with_note(Text::plain(" Leader changes are detected up to 1 s late."));
         }
         let note = match election_timeout(run.config()) {
             Some(timeout) if run.has_faults() => {
@@ -72,7 +74,7 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
             }
             _ => Text::default(),
         };
-        figures.push(figure.noting(note));
+        figures.push(figure.with_note(note));
     }
     figures
 }
@@ -93,11 +95,11 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
         };
         let commits = leader_commits(timeline.replicas.values().flatten());
         // A replica that always led was never behind.
-        let followed = |seconds: &[ReplicaSecond]| seconds.iter().any(|second| !second.leads());
+        let was_follower = |seconds: &[ReplicaSecond]| seconds.iter().any(|second| !second.leads());
         let followers = timeline
             .replicas
             .iter()
-            .filter(|(_, seconds)| followed(seconds));
+            .filter(|(_, seconds)| was_follower(seconds));
         let mut followers: Vec<_> = followers.collect();
         let follower_count = followers.len();
         followers.sort_by_key(|(_, seconds)| {

@@ -25,13 +25,13 @@ const MANY_CLIENTS: usize = 8;
 const MOSTLY_SENDS: f64 = 0.85;
 /// Group commit is missing if many clients still cause this fraction of a single client's flushes
 /// per send.
-const UNSHARED: f64 = 0.75;
+const UNBATCHED_FLUSH_RATIO: f64 = 0.75;
 
 /// Warns of a warm-up that a pilot run has shown to be too short, and of responses that wait for a
 /// delayed ACK.
 pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
-    let mut found = Vec::new();
-    for (at, source) in context.data.sources.iter().enumerate() {
+    let mut warnings = Vec::new();
+    for (source_index, source) in context.data.sources.iter().enumerate() {
         let Some(needed_s) = source
             .options
             .needed_warmup
@@ -41,12 +41,12 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
         };
         let too_short = context
             .data
-            .runs_in(at)
+            .runs_in(source_index)
             .filter(|run| !run.is_stress() && has_system_file(run.config()))
             .map(|run| run.config().warmup_s)
             .filter(|warmup_s| *warmup_s < needed_s);
         if let Some(warmup) = span(too_short, all_digits) {
-            found.push(format!(
+            warnings.push(format!(
                 "The warm-up of {warmup} s was too short: in a pilot run, a cluster needed {} s to warm up. These are cold-start results.{}",
                 all_digits(needed_s),
                 audience.advice("Omit --warmup.")
@@ -55,9 +55,9 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
     }
     // A paper says this with its response times.
     if matches!(audience, Audience::User) {
-        found.extend(delayed_ack(context, audience));
+        warnings.extend(delayed_ack(context, audience));
     }
-    found
+    warnings
 }
 
 /// Explains why responses wait for a delayed ACK, if they do.
@@ -85,15 +85,16 @@ pub(super) fn preheat_s(context: &Context<'_>) -> Option<String> {
 /// Returns sentences with the measurements that show what to improve first.
 pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
     let context = context.for_answers();
-    let is_plain = |group: &Group<'_>| {
+    let is_plain_benchmark = |group: &Group<'_>| {
         has_system_file(group.config())
             && context.is_subject(group)
             && !group.is_stress()
             && !group.has_faults()
             && !site::is_simulated(group.runs[0])
     };
-    let closed =
-        context.select(|group| is_plain(group) && !group.is_open() && !group.valid_runs.is_empty());
+    let closed = context.select(|group| {
+        is_plain_benchmark(group) && !group.is_open() && !group.valid_runs.is_empty()
+    });
     let single_client = closed.iter().filter(|group| group.config().clients == 1);
     let many_clients = closed.iter().filter(|group| {
         group.config().clients >= MANY_CLIENTS
@@ -104,14 +105,14 @@ pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
     let smallest =
         many_clients.min_by_key(|group| (group.config().replicas, Reverse(group.config().clients)));
     let mut hints: Vec<_> = single_client
-        .filter_map(|group| single_send(context, group))
+        .filter_map(|group| single_client_hint(context, group))
         .take(1)
         .collect();
     hints.extend(smallest.and_then(|group| missing_group_commit(context, group)));
     hints
 }
 
-fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+fn single_client_hint(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let send_ms = response_ms(group, SEND, P50)?;
     let status_us = median(group, Measurement::StatusUs)?;
     let fsync = match &context.source(group).environment {
@@ -122,9 +123,9 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         _ => String::new(),
     };
     let cluster = (&group.config().system, group.config().replicas);
-    let alike =
+    let same_cluster =
         context.select(|other| (&other.config().system, other.config().replicas) == cluster);
-    let statuses = alike.iter().flat_map(|other| {
+    let statuses = same_cluster.iter().flat_map(|other| {
         other.per_trial(|run| run.config().measures.value(Measurement::StatusUs))
     });
     let range = span(statuses, |us| sig3(us / 1e3))?;
@@ -157,15 +158,16 @@ fn flushes_per_op(group: &Group<'_>) -> Option<f64> {
 }
 
 fn missing_group_commit(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let alone = spread(group.per_trial(|run| run.config().flushes_per_write))?.median;
-    let loaded = flushes_per_op(group)?;
-    (alone >= SYNCED && loaded >= UNSHARED * alone).then(|| {
+    let single_client_flushes =
+        spread(group.per_trial(|run| run.config().flushes_per_write))?.median;
+    let flushes_under_load = flushes_per_op(group)?;
+    (single_client_flushes >= SYNCED && flushes_under_load >= UNBATCHED_FLUSH_RATIO * single_client_flushes).then(|| {
         format!(
             "Little or no group commit: with {} clients and {}, the disk flushes {} times per operation, compared with {} for 1 client.",
             group.config().clients,
             phrases::replicas(context, group),
-            sig3(loaded),
-            sig3(alone)
+            sig3(flushes_under_load),
+            sig3(single_client_flushes)
         )
     })
 }

@@ -24,23 +24,26 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         rounded_seconds(seconds),
         pluralize(data.runs.len(), "run")
     )));
-    let mut stressed: Vec<String> = Vec::new();
-    for (at, source) in data.sources.iter().enumerate() {
+    let mut stress_lines: Vec<String> = Vec::new();
+    for (source_index, source) in data.sources.iter().enumerate() {
         let has_suite = |other: &&Source| other.suite == source.suite;
-        if data.sources[..at].iter().any(|other| has_suite(&other)) {
+        if data.sources[..source_index]
+            .iter()
+            .any(|other| has_suite(&other))
+        {
             continue;
         }
-        let alike = data.sources.iter().filter(has_suite);
-        let names: Vec<&str> = alike.map(|other| &*other.name).collect();
-        let runs: Vec<&Run> = data.runs_in(at).collect();
+        let same_suite = data.sources.iter().filter(has_suite);
+        let names: Vec<&str> = same_suite.map(|other| &*other.name).collect();
+        let runs: Vec<&Run> = data.runs_in(source_index).collect();
         let prefix = text_if(data.sources.len() > 1, format!("{}: ", names.join(", ")));
-        if let Some(commands) = stress_commands(context, at, &runs) {
+        if let Some(commands) = stress_commands(context, source_index, &runs) {
             // The commands of all stress runs share one block.
             let directories = prefix.trim_end_matches([':', ' ']);
             if !directories.is_empty() {
-                stressed.push(format!("# {}", one_line(directories)));
+                stress_lines.push(format!("# {}", one_line(directories)));
             }
-            stressed.extend(commands);
+            stress_lines.extend(commands);
             continue;
         }
         let Some(suite) = &source.suite else {
@@ -49,19 +52,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
             )));
             continue;
         };
-        let built = source
-            .environment
-            .as_ref()
-            .map_or(String::new(), |environment| {
-                let revision = environment.git_revision.as_ref();
-                let revision = revision.map_or(String::new(), |hash| format!(" (revision {hash})"));
-                format!(
-                    " (telegraft {}{revision}, built with {})",
-                    environment.version, environment.rustc
-                )
-            });
-        let (preface, command) = command(source, &runs);
-        section.paragraph(Text::plain(format!("{prefix}Use the same build{built}.")));
+        let build = build_description(source);
+        let Instructions { preface, command } = instructions(source, &runs);
+        section.paragraph(Text::plain(format!("{prefix}Use the same build{build}.")));
         let options = system_options(&runs);
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
@@ -75,9 +68,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         };
         section.folded("suite.toml", vec![suite]);
     }
-    if !stressed.is_empty() {
+    if !stress_lines.is_empty() {
         section.paragraph(Text::parse(STRESS));
-        section.code("sh", stressed.join("\n"));
+        section.code("sh", stress_lines.join("\n"));
     }
     if data.runs.iter().any(|run| run.shards.is_some()) {
         section.paragraph(Text::parse(
@@ -86,6 +79,21 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         ));
     }
     section
+}
+
+/// Returns the version, revision and compiler in parentheses; empty if they are unknown.
+fn build_description(source: &Source) -> String {
+    let Some(environment) = &source.environment else {
+        return String::new();
+    };
+    let revision = match &environment.git_revision {
+        Some(hash) => format!(" (revision {hash})"),
+        None => String::new(),
+    };
+    format!(
+        " (telegraft {}{revision}, built with {})",
+        environment.version, environment.rustc
+    )
 }
 
 /// The text before a command with system files.
@@ -127,15 +135,27 @@ fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Op
         lines.push(one_line(&stress.verdict.as_ref()?.command));
         lines.push(format!("telegraft check history/{}.jsonl", stress.run_id));
     }
-    (!lines.is_empty() && runs.iter().all(|run| run.is_stress())).then(|| distinct(lines))
+    let has_only_stress_runs = runs.iter().all(|run| run.is_stress());
+    if lines.is_empty() || !has_only_stress_runs {
+        return None;
+    }
+    Some(distinct(lines))
 }
 
-/// Returns the text before the command that produced a directory's runs, and that command.
-fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
+/// The command that repeats a directory's runs, and the text before it.
+struct Instructions {
+    preface: &'static str,
+    command: &'static str,
+}
+
+fn instructions(source: &Source, runs: &[&Run]) -> Instructions {
     if source.is_search() {
         let preface = "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
                        directory. The files do not record the limits and steps of the search.";
-        return (preface, "telegraft bench suite.toml --rate RATE");
+        return Instructions {
+            preface,
+            command: "telegraft bench suite.toml --rate RATE",
+        };
     }
     let preface = if runs.iter().any(|run| run.is_external()) {
         "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
@@ -143,5 +163,8 @@ fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
     } else {
         "Save the suite.toml below, and run in its directory:"
     };
-    (preface, "telegraft bench suite.toml")
+    Instructions {
+        preface,
+        command: "telegraft bench suite.toml",
+    }
 }

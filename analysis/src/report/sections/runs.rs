@@ -45,7 +45,7 @@ pub(super) fn slos(context: &Context<'_>) -> Table {
     for run in &context.data.runs {
         let results = distinct_values(run, |row| row.slo.as_str());
         if !results.is_empty() {
-            // Rows that missed an SLO have a text that is not a known word.
+            // A missed SLO is recorded as free text, not as one of the known keywords.
             let missed = run.rows.iter().any(|row| !row.slo.is_known());
             let mark = if missed { "⚠ " } else { "" };
             table.row(vec![
@@ -73,39 +73,36 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         Column::text("steady", "steady state"),
     ];
     let mut table = Table::new(TableId::Validity, Text::parse(VALIDITY_CAPTION), &columns);
-    let mut measured = false;
+    let mut has_measurements = false;
     for run in &context.data.runs {
         let longest =
             |value: fn(&RunRow) -> Option<u64>| run.rows.iter().filter_map(|row| value(row)).max();
-        let found = [
+        let delays_us = [
             longest(|row| row.schedule_lag_p99_us),
             longest(|row| row.queue_p99_us),
             longest(|row| row.generator_delay_p99_us),
         ];
         let steady = distinct_values(run, |row| row.steady.as_str());
-        measured |= found.iter().any(Option::is_some) || !steady.is_empty();
+        has_measurements |= delays_us.iter().any(Option::is_some) || !steady.is_empty();
         let mut cells = vec![Cell::text(marked(run)), Cell::text(run.verdict())];
-        cells.extend(found.map(|us| Cell::number(us.map(ms))));
+        cells.extend(delays_us.map(|us| Cell::number(us.map(ms))));
         let row = run.config();
         cells.push(Cell::number(Some(row.generator_cpu_cores)));
         let shares = [row.machine_busy, row.machine_stolen];
-        measured |= shares.iter().any(Option::is_some);
+        has_measurements |= shares.iter().any(Option::is_some);
         let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
-        cells.extend([
-            busy,
-            stolen.marked_if(
-                run.causes()
-                    .iter()
-                    .any(|cause| matches!(cause, Cause::Host(_))),
-            ),
-        ]);
+        let has_steal = run
+            .causes()
+            .iter()
+            .any(|cause| matches!(cause, Cause::Host(_)));
+        cells.extend([busy, stolen.marked_if(has_steal)]);
         cells.push(bottleneck(run));
         let is_judged = row.steady.is_known() || run.is_unsteady();
         let is_shown = !steady.is_empty() && (is_judged || run.is_long());
         cells.push(Cell::text(&steady).only_if(is_shown));
         table.row(cells);
     }
-    if !measured {
+    if !has_measurements {
         table.rows.clear();
     }
     table.without_empty_columns()
@@ -141,8 +138,8 @@ pub(super) fn shards(data: &Data) -> Table {
         if !shards.complete() {
             problems.push(shards.problem_text());
         }
-        if let Some(apart) = shards.start_skew {
-            problems.push(format!("they began {:.1} s apart", apart.seconds));
+        if let Some(skew) = shards.start_skew {
+            problems.push(format!("they began {:.1} s apart", skew.seconds));
         }
         let problems = if problems.is_empty() {
             UNKNOWN.to_owned()

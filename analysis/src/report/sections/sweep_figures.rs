@@ -57,12 +57,13 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     if clients_are_secondary && curves.iter().any(needs_own_plot) {
         curves.retain(needs_own_plot);
     }
-    let with_saturation = if clients_are_secondary {
+    let saturation_setting = if clients_are_secondary {
         Setting::Replicas
     } else {
         Setting::Clients
     };
-    // Short curves cross a sweep of another setting, whose plot shows their points.
+    // A short curve is a by-product of another setting's sweep, whose plot already shows its
+    // points.
     let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
     curves.retain(|curve| curve.len() * 2 > longest);
     let mut figures: Vec<Figure> = cost.into_iter().collect();
@@ -72,18 +73,18 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
         figures.extend(along(context, varied.setting, &groups, &[metric]));
     }
     // An open loop that keeps up has the throughput that it was offered.
-    let mut limited = curves.clone();
-    limited.retain(|curve| {
+    let mut system_limited = curves.clone();
+    system_limited.retain(|curve| {
         !curve[0].is_open() || context.is_sweep() && curve.iter().any(|group| group.is_overloaded())
     });
     figures.extend(along(
         context,
         varied.setting,
-        &limited.concat(),
+        &system_limited.concat(),
         &[Metric::AchievedPerS],
     ));
     figures.extend(along(context, varied.setting, &curves.concat(), LATENCY));
-    if varied.setting == with_saturation {
+    if varied.setting == saturation_setting {
         figures.extend(saturation(context));
     }
     figures
@@ -104,11 +105,8 @@ pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
     for varied in &context.varied {
         let mut curves = context.curves(varied);
         curves.retain(|curve| {
-            curve
-                .iter()
-                .filter(|group| group.has(Metric::Outage))
-                .count()
-                > 1
+            let with_outage = curve.iter().filter(|group| group.has(Metric::Outage));
+            with_outage.count() > 1
         });
         figures.extend(along(
             context,
@@ -158,7 +156,7 @@ pub(super) fn along(
     let figures = draw(&view, &layout, &heading(name(metrics[0], setting), title));
     figures
         .into_iter()
-        .map(|figure| figure.noting(shared_settings(context, groups)))
+        .map(|figure| figure.with_note(shared_settings(context, groups)))
         .collect()
 }
 
@@ -166,8 +164,8 @@ pub(super) fn along(
 fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
     let mut shared = phrases::load(context, groups[0], &[]);
     for group in groups {
-        let own = phrases::load(context, group, &[]);
-        shared.retain(|phrase| own.contains(phrase));
+        let group_phrases = phrases::load(context, group, &[]);
+        shared.retain(|phrase| group_phrases.contains(phrase));
     }
     Text::plain(text_if(
         !shared.is_empty(),
@@ -250,7 +248,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         phrases::over_transport(first)
     );
     let note = Text::plain(load).then(trials::in_caption(&curves.concat()));
-    Some(Figure::from_plot(plot, caption).noting(note))
+    Some(Figure::from_plot(plot, caption).with_note(note))
 }
 
 pub(crate) fn throughput(group: &Group<'_>) -> Point {

@@ -19,7 +19,7 @@ use crate::report::wording::{hosts, trials};
 use crate::stats::MIN_TRIALS;
 
 /// The ratio between trials of one configuration from which on their spread is reported.
-const SPREAD: f64 = 1.1;
+const MIN_REPORTED_SPREAD: f64 = 1.1;
 
 const SIMULATED: &str = "\
 Telegraft emulates any slow network, WAN link or slow disk in these runs by adding delay, without the congestion and stalls of a real one.";
@@ -107,8 +107,8 @@ fn generator(runs: &[Run]) -> Option<String> {
     let rows = runs.iter().filter(is_local_cluster).map(Run::config);
     let shares =
         rows.map(|row| row.generator_cpu_cores / (row.generator_cpu_cores + row.cluster_cpu_cores));
-    let most = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
-    let percent = sig3(most * 100.0);
+    let max_share = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
+    let percent = sig3(max_share * 100.0);
     Some(format!(
         "The load generator accounted for up to {percent} % of the CPU time used."
     ))
@@ -116,8 +116,9 @@ fn generator(runs: &[Run]) -> Option<String> {
 
 /// Reports a disk that stalls even without load, if replicas synced to it.
 fn stalling_disk(context: &Context<'_>) -> Option<String> {
-    let syncs_here = |run: &&Run| is_local(run) && run.config().durability == LogStorage::Fsync;
-    let runs = context.data.runs.iter().filter(syncs_here);
+    let uses_local_fsync =
+        |run: &&Run| is_local(run) && run.config().durability == LogStorage::Fsync;
+    let runs = context.data.runs.iter().filter(uses_local_fsync);
     let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);
     // A single stall may be an accident.
     let stalls = probes.find(|stalls| stalls.count() > 1)?;
@@ -140,7 +141,7 @@ fn directories(runs: &[Run]) -> Option<&'static str> {
             "The directories come from different machines, file systems or builds, which may explain their differences.",
         );
     }
-    // The shards of a run count for the directory of the first.
+    // A sharded run belongs to the directory of its first shard.
     runs.iter().any(|run| run.source != first.source).then_some(
         "The directories were measured at different times. Any result that combines or compares them may include machine drift.",
     )
@@ -166,7 +167,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
         );
     }
     sentences.extend(noise(&groups));
-    sentences.extend(disturbed::harmless(context));
+    sentences.extend(disturbed::noise_note(context));
     let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
         let verb = if few == 1 { "has" } else { "have" };
@@ -190,7 +191,11 @@ fn noise(groups: &[&Group<'_>]) -> Option<String> {
     let ratios = rates
         .filter(|rates| rates.min > 0.0)
         .map(|rates| rates.max / rates.min);
-    let widest = sig3(ratios.filter(|ratio| *ratio >= SPREAD).reduce(f64::max)?);
+    let widest = sig3(
+        ratios
+            .filter(|ratio| *ratio >= MIN_REPORTED_SPREAD)
+            .reduce(f64::max)?,
+    );
     Some(format!(
         "Throughput varies between trials of one configuration by a factor of up to {widest}."
     ))
@@ -247,11 +252,15 @@ fn checks(context: &Context<'_>) -> Threat {
     // Older results of Telegraft promise metrics, but do not list the digest.
     let digests = [Promise::Digest, Promise::Metrics];
     let rows = clusters.iter();
-    let without = rows.filter(|row| !digests.iter().any(|promise| row.promises().has(*promise)));
-    let without = listed(distinct(without.map(|row| row.system.to_string())), "and");
-    if !without.is_empty() {
+    let without_digests =
+        rows.filter(|row| !digests.iter().any(|promise| row.promises().has(*promise)));
+    let without_digests = listed(
+        distinct(without_digests.map(|row| row.system.to_string())),
+        "and",
+    );
+    if !without_digests.is_empty() {
         sentences.push(format!(
-            "The audit does not compare the replicas' state digests for {without}."
+            "The audit does not compare the replicas' state digests for {without_digests}."
         ));
     }
     if !context.data.stress.is_empty() {

@@ -23,9 +23,9 @@ struct Topic {
     title: &'static str,
     /// The table that replaces a long answer in a sweep.
     table: TableId,
-    /// The sentences that begin the section. The summary has them too. The first context is
-    /// [`Context::for_answers`]. The second has all results, for ranks and for comparisons that
-    /// name each system.
+    /// The sentences that begin the section and appear in the summary. The first context has only
+    /// the subject's results ([`Context::for_answers`]). The second has those of all systems, for
+    /// ranking and comparisons.
     answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
     /// Adds the rest of the section.
     content: fn(&Context<'_>, &mut Section),
@@ -42,8 +42,8 @@ enum Rank {
     /// The results are mainly about this.
     Subject,
     Peak,
-    /// The answer is about the `nth` swept setting. It may have to follow another answer about
-    /// that.
+    /// The answer is about the `nth` swept setting. With `follows`, it comes after the main answer
+    /// on that setting.
     Swept {
         nth: usize,
         follows: bool,
@@ -86,7 +86,7 @@ const TOPICS: [Topic; 11] = [
             section.table(delivery::table(context));
             section.list(latency::findings(context));
             figures::add_to_latency(context, section);
-            answer_with(section, latency::response(context));
+            add_table_as_answer(section, latency::response(context));
             section.appendix(latency::intervals(context));
             section.table(latency::open(context));
             section.appendix(latency::service(context));
@@ -99,8 +99,8 @@ const TOPICS: [Topic; 11] = [
         anchor: "replicas",
         title: "What do more replicas change?",
         table: TableId::Results,
-        answers: |context, all| {
-            let rank = setting_rank(all, Setting::Replicas);
+        answers: |context, all_systems| {
+            let rank = setting_rank(all_systems, Setting::Replicas);
             if are_replicas_a_setting(context) {
                 let text = sweep::effects::answer(context, Setting::Replicas);
                 return ranked(rank, Question::Replicas, [text]);
@@ -114,7 +114,7 @@ const TOPICS: [Topic; 11] = [
                 section.list(explanation.map(Text::plain).into_iter().collect());
             }
             section.table(replica_costs::table(context));
-            answer_with(section, replicas::table(context));
+            add_table_as_answer(section, replicas::table(context));
         },
     },
     Topic {
@@ -124,7 +124,7 @@ const TOPICS: [Topic; 11] = [
         answers: settings_answers,
         content: |context, section| {
             section.figures(plots(context, |varied| {
-                varied.is_swept && varied.is_further()
+                varied.is_swept && varied.is_general_setting()
             }));
             section.figures(floor::figures(context));
             if !context.swept().any(|varied| varied.setting == Setting::Rtt) {
@@ -135,12 +135,12 @@ const TOPICS: [Topic; 11] = [
                 .extend(sweep::grid::table(context).map(Block::Filed));
             // A sweep has its effects at the top of the page.
             let has_effects =
-                context.swept().any(Varied::is_further) || are_replicas_a_setting(context);
+                context.swept().any(Varied::is_general_setting) || are_replicas_a_setting(context);
             if has_effects && !context.is_sweep() {
                 section.table(sweep::effects::table(context));
             }
             section.table(floor::table(context));
-            answer_with(section, settings::table(context));
+            add_table_as_answer(section, settings::table(context));
             section.table(settings::read_modes(context));
         },
     },
@@ -159,7 +159,7 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.warnings(places::warnings(context));
-            answer_with(section, places::table(context));
+            add_table_as_answer(section, places::table(context));
             if !places::has_sites(context) {
                 section.title = "What does one slow disk cost?".into();
             }
@@ -169,14 +169,14 @@ const TOPICS: [Topic; 11] = [
         anchor: "failover",
         title: "How long do writes fail after a fault?",
         table: TableId::Failover,
-        answers: |context, all| {
+        answers: |context, all_systems| {
             // If systems are compared, this answer compares them too, and follows the one on their
             // speed.
-            let rank = match setting_rank(all, Setting::System) {
+            let rank = match setting_rank(all_systems, Setting::System) {
                 Rank::Swept { nth, .. } => Rank::Swept { nth, follows: true },
                 usual => usual,
             };
-            let text = failover::comparison(all).or_else(|| failover::answer(context));
+            let text = failover::comparison(all_systems).or_else(|| failover::answer(context));
             ranked(rank, Question::Failover, text)
         },
         content: |context, section| {
@@ -197,7 +197,7 @@ const TOPICS: [Topic; 11] = [
             ranked(rank, Question::Failover, elections::answer(context))
         },
         content: |context, section| {
-            let other = elections::beside_outage(context.for_answers());
+            let other = elections::contrast_with_failover(context.for_answers());
             section.list(other.map(Text::plain).into_iter().collect());
             section.figures(elections::figure(context));
             section.table(elections::table(context));
@@ -229,9 +229,9 @@ const TOPICS: [Topic; 11] = [
         anchor: "systems",
         title: "How do other systems compare?",
         table: TableId::Systems,
-        answers: |_, all| {
-            let rank = setting_rank(all, Setting::System);
-            ranked(rank, Question::Systems, systems::answer(all))
+        answers: |_, all_systems| {
+            let rank = setting_rank(all_systems, Setting::System);
+            ranked(rank, Question::Systems, systems::answer(all_systems))
         },
         content: |context, section| {
             section.figures(plots(context, |varied| varied.setting == Setting::System));
@@ -262,10 +262,10 @@ fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     answers
 }
 
-fn settings_answers(context: &Context<'_>, all: &Context<'_>) -> Vec<Ranked> {
+fn settings_answers(context: &Context<'_>, all_systems: &Context<'_>) -> Vec<Ranked> {
     let mut answers = Vec::new();
-    for varied in context.swept().filter(|varied| varied.is_further()) {
-        let rank = setting_rank(all, varied.setting);
+    for varied in context.swept().filter(|varied| varied.is_general_setting()) {
+        let rank = setting_rank(all_systems, varied.setting);
         let text = sweep::effects::answer(context, varied.setting);
         answers.extend(ranked(rank, Question::Sweep, [text]));
     }
@@ -304,16 +304,16 @@ impl Headline {
     }
 }
 
-/// Returns the answers that readers see in a summary. The tables of a sweep stand alone, but for
-/// the finding on a single swept setting.
+/// Returns the answers that readers see in a summary. A sweep gets one only if it varies a single
+/// setting. Otherwise it has just its tables.
 pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
-    let own = context.for_answers();
-    if !own.is_sweep() {
+    let subject = context.for_answers();
+    if !subject.is_sweep() {
         return all_headlines(context);
     }
-    let findings = own
+    let findings = subject
         .swept()
-        .filter_map(|varied| sweep::effects::finding(own, varied.setting));
+        .filter_map(|varied| sweep::effects::finding(subject, varied.setting));
     let headlines = findings.map(|text| Headline {
         anchor: "settings",
         answer: Answer {
@@ -365,8 +365,8 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
         section
             .blocks
             .extend(distinct(texts).into_iter().map(Block::Answer));
-        let is_of_others = context.data.of_program.is_some() && section.is_empty();
-        if is_of_others && !(topic.answers)(context, context).is_empty() {
+        let lacks_subject_answer = context.data.of_program.is_some() && section.is_empty();
+        if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
             let name = context.data.subject.name();
             section.paragraph(Text::plain(format!(
                 "The runs of {name} do not answer this question. Those of other systems follow."
@@ -416,7 +416,7 @@ pub(super) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
 }
 
 /// Adds a table. If the section has no other finding, it names the table.
-fn answer_with(section: &mut Section, table: Table) {
+fn add_table_as_answer(section: &mut Section, table: Table) {
     if let Some(id) = table.id()
         && !table.is_empty()
         && section.sentences().next().is_none()

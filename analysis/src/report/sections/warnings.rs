@@ -13,7 +13,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
-use crate::report::wording::cells::{has_many_invalid, warning, why_not_in_words};
+use crate::report::wording::cells::{has_many_invalid, invalid_reason_in_words, warning};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
 
@@ -29,84 +29,87 @@ pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
 /// Returns the warnings without their marks.
 pub(crate) fn sentences(context: &Context<'_>, audience: Audience) -> Vec<String> {
     [
-        misleading(context, audience),
+        above_table(context, audience),
         under_table(context, audience),
     ]
     .concat()
 }
 
 /// Returns the warnings without which the summary's table would mislead. They stand above it.
-fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
+fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let runs = &context.data.runs;
     let total = runs.len();
-    let mut found = Vec::new();
+    let mut warnings = Vec::new();
     if total == 0 && context.data.stress.is_empty() && context.data.situations.is_empty() {
-        found.push("There is no run to report.".to_owned());
+        warnings.push("There is no run to report.".to_owned());
     }
     // A paper says this in its abstract.
     if matches!(audience, Audience::User)
         && let Some(draft) = draft(context)
     {
-        found.push(draft + " Measure without --quick before you quote them.");
+        warnings.push(draft + " Measure without --quick before you quote them.");
     }
     // An overload explains most other warnings.
-    found.extend(overloads(context, audience));
-    found.extend(lost_quorum(runs));
-    found.extend(elections(runs, audience));
-    found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalized(&text) + "."));
-    found.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
+    warnings.extend(overloads(context, audience));
+    warnings.extend(lost_quorum(runs));
+    warnings.extend(elections(runs, audience));
+    warnings.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalized(&text) + "."));
+    warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
-        let reasons = runs
-            .iter()
-            .filter(is_invalid)
-            .map(|run| format!("{}: {}", run.config().workload, why_not_in_words(run)));
-        let see = match audience {
+        let reasons = runs.iter().filter(is_invalid).map(|run| {
+            format!(
+                "{}: {}",
+                run.config().workload,
+                invalid_reason_in_words(run)
+            )
+        });
+        let details = match audience {
             Audience::User => audience.reference("see “Valid and invalid runs”"),
             Audience::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
         let runs = phrases::capitalized(&some_of(invalid, total, "run"));
-        found.push(format!("{runs} {verb} invalid{see}."));
+        warnings.push(format!("{runs} {verb} invalid{details}."));
     }
-    found.extend(runs.iter().filter_map(staggered_shards));
-    found.extend(runs.iter().filter_map(uneven_shards));
-    found.extend(no_failover(runs));
-    found.extend(few_clients(context));
-    found.extend(own_program::warnings(context, audience));
-    found.extend(delivery::missed(context));
-    found.extend(context.data.warnings());
+    warnings.extend(runs.iter().filter_map(staggered_shards));
+    warnings.extend(runs.iter().filter_map(uneven_shards));
+    warnings.extend(no_failover(runs));
+    warnings.extend(few_clients(context));
+    warnings.extend(own_program::warnings(context, audience));
+    warnings.extend(delivery::missed(context));
+    warnings.extend(context.data.warnings());
     for source in &context.data.sources {
         let builds = source.environment.iter();
         for slow in builds.filter(|build| build.profile != "release") {
-            found.push(format!(
+            warnings.push(format!(
                 "The directory “{}” was measured with a {} build of Telegraft, which is much slower than a release build.",
                 source.name, slow.profile
             ));
         }
     }
     let is_in_memory = |run: &&Run| run.config().durability == LogStorage::Tmpfs;
-    if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
-        let runs = phrases::capitalized(&some_of(memory, total, "run"));
-        let their = if memory == 1 { "its" } else { "their" };
-        found.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
+    if let tmpfs_runs @ 1.. = runs.iter().filter(is_in_memory).count() {
+        let runs = phrases::capitalized(&some_of(tmpfs_runs, total, "run"));
+        let their = if tmpfs_runs == 1 { "its" } else { "their" };
+        warnings.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
         ));
     }
-    found
+    warnings
 }
 
 fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let total = context.data.runs.len();
     let mut sentences = Vec::new();
-    for found in summarise(context.data.runs.iter()) {
-        let cause = match found.worst {
-            Cause::Overload(overload) if found.runs == 1 => format!("{overload}"),
+    for occurrence in summarise(context.data.runs.iter()) {
+        let cause = match occurrence.worst {
+            Cause::Overload(overload) if occurrence.runs == 1 => format!("{overload}"),
             Cause::Overload(overload) => format!("{overload:#}"),
             _ => continue,
         };
-        let runs = some_of(found.runs, total, "run");
-        let advice = advice(context, found.worst, found.arrival, audience);
+        let runs = some_of(occurrence.runs, total, "run");
+        let advice = advice(context, occurrence.worst, occurrence.arrival, audience);
         sentences.push(format!("In {runs}, {cause}.{advice}"));
     }
     sentences
@@ -160,20 +163,20 @@ pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
 /// Returns the warnings that stand under the summary's table.
 pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let imprecise = precision::shortfalls(context.data).into_iter();
-    let mut found: Vec<_> = imprecise
+    let mut warnings: Vec<_> = imprecise
         .map(|shortfall| phrases::capitalized(&shortfall.text) + ".")
         .collect();
     let judged = slos::judged(context);
-    if let missed @ 1.. = judged
+    let missed = judged
         .iter()
         .filter(|result| !result.misses.is_empty())
-        .count()
-    {
+        .count();
+    if missed > 0 {
         let missed = some_of(missed, context.groups.len(), "configuration");
-        found.push(phrases::capitalized(&missed) + " missed an SLO.");
+        warnings.push(phrases::capitalized(&missed) + " missed an SLO.");
     }
-    found.extend(disturbed::warnings(context, audience));
-    found
+    warnings.extend(disturbed::warnings(context, audience));
+    warnings
 }
 
 /// Whether the leader changed more often than a planned fault hit it.
@@ -193,11 +196,11 @@ fn has_unplanned_election(run: &Run) -> bool {
 
 /// Warns of elections that nobody planned.
 fn elections(runs: &[Run], audience: Audience) -> Option<String> {
-    let hit: Vec<_> = runs
+    let affected: Vec<_> = runs
         .iter()
         .filter(|run| has_unplanned_election(run))
         .collect();
-    let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
+    let worst = affected.iter().max_by_key(|run| run.leader_changes())?;
     let advice = audience.advice(match worst.config().cpus() {
         Some(_) => "Raise --cpus or lower --clients.",
         None => {
@@ -206,7 +209,7 @@ fn elections(runs: &[Run], audience: Audience) -> Option<String> {
     });
     Some(format!(
         "In {}, there was an unplanned election, so the results are not steady-state{}.{advice}",
-        some_of(hit.len(), runs.len(), "run"),
+        some_of(affected.len(), runs.len(), "run"),
         audience.reference(&worst.name)
     ))
 }
@@ -281,12 +284,12 @@ fn uneven_shards(run: &Run) -> Option<String> {
 
 /// Warns about shards of a run that did not start together.
 fn staggered_shards(run: &Run) -> Option<String> {
-    let apart = run.shards.as_ref()?.start_skew?;
+    let skew = run.shards.as_ref()?.start_skew?;
     let started = format!(
         "The shards of {} started {:.1} s apart",
-        run.name, apart.seconds
+        run.name, skew.seconds
     );
-    Some(if apart.is_certain {
+    Some(if skew.is_certain {
         format!(
             "{started} by the cluster's clock, so the cluster did not get their whole load at once. Throughput is measured from \
              the first start to the last end."

@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::results::settings::twin_without_syncs;
+use super::results::settings::twin_without_fsync;
 use super::results::transports;
 use super::sweep_figures;
 use crate::groups::group::{Group, ceiling};
@@ -29,7 +29,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         let first = size(usual.first()?);
         usual.retain(|group| size(group) == first);
     }
-    usual.sort_by_key(|group| phrases::is_socket(group));
+    usual.sort_by_key(|group| phrases::is_websocket(group));
     let mut series = vec![
         (replicas(context, usual.first()?), Colour::Hue(0)),
         ("without fsync".to_owned(), Colour::Hue(1)),
@@ -63,7 +63,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         quantities,
         ..sweep::Sweep::default()
     });
-    Some(Figure::from_plot(plot, caption).noting(trials::in_caption(&usual)))
+    Some(Figure::from_plot(plot, caption).with_note(trials::in_caption(&usual)))
 }
 
 /// Returns the panel of the workloads that share a transport.
@@ -72,7 +72,7 @@ fn panel(context: &Context<'_>, groups: &[&Group<'_>]) -> Quantity {
     for (x_index, group) in groups.iter().copied().enumerate() {
         let bars = [
             Some(group),
-            twin_without_syncs(context, group),
+            twin_without_fsync(context, group),
             ceiling(group, &context.groups),
         ];
         for (series, bar) in points.iter_mut().zip(bars) {

@@ -17,8 +17,8 @@ pub(super) struct Axis<'t> {
     pub(super) setting: &'t Column,
     /// The settings whose values match this one's, one to one.
     pub(super) twins: Vec<&'t Column>,
-    /// The settings that may change along a curve: this one first, then its twins and what follows
-    /// from it.
+    /// The settings that may change along a curve: this one, its twins, and the settings that it
+    /// determines.
     pub(super) changing: Vec<&'t Column>,
     /// The settings that tell the curves apart.
     pub(super) others: Vec<&'t Column>,
@@ -38,8 +38,8 @@ fn determines(one: &Column, other: &Column) -> bool {
     zip(&one.texts, &other.texts).all(|(key, value)| *seen.entry(key).or_insert(value) == value)
 }
 
-/// Returns the axes that have a curve. If none has, the first is returned, so that each
-/// configuration is in a plot.
+/// Returns the axes that have a curve with several points. Without any, returns the first axis, so
+/// that each configuration is in a plot.
 pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
     let varied = varied(table);
     let mut axes: Vec<Axis<'_>> = Vec::new();
@@ -47,11 +47,9 @@ pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
         .iter()
         .filter(|column| column.basis != Basis::Follows)
     {
-        if axes
-            .iter()
-            .flat_map(|axis| &axis.twins)
-            .all(|twin| twin.name != setting.name)
-        {
+        let mut twins = axes.iter().flat_map(|axis| &axis.twins);
+        let is_twin = twins.any(|twin| twin.name == setting.name);
+        if !is_twin {
             axes.push(axis(table, setting, &varied));
         }
     }
@@ -73,11 +71,11 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
         .copied()
         .filter(|column| column.name != setting.name)
     {
-        let follows = determines(setting, other);
-        if follows && determines(other, setting) {
+        let is_determined = determines(setting, other);
+        if is_determined && determines(other, setting) {
             twins.push(other);
             changing.push(other);
-        } else if other.basis == Basis::Follows || follows && setting.has_text() {
+        } else if other.basis == Basis::Follows || is_determined && setting.has_text() {
             changing.push(other);
         } else {
             // Each system may have been measured at its own numbers of clients, and still has its
@@ -87,7 +85,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     }
     let mut ordered: Vec<_> = table.configurations.iter().collect();
     ordered.retain(|rows| !is_numeric(setting) || setting.numbers[rows[0]].is_some());
-    // Words have the same order in every curve: that of their first rows.
+    // Text values have the same order in every curve: the order of first appearance.
     let mut ordered = grouped_by(ordered, |rows| &setting.texts[rows[0]]).concat();
     let ranks = setting.ranks();
     ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));

@@ -3,7 +3,7 @@
 use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
-use super::figures::{Measure, columns, has_failures, head, phrase};
+use super::figures::{Measure, columns, has_failures, phrase, setting_name};
 use crate::lists::text_if;
 use crate::report::document::MARK;
 use crate::report::wording::effects::{self, Comparison, Ratio};
@@ -13,28 +13,28 @@ use crate::stats::NOISE;
 pub(super) fn compare(
     table: &RunTable,
     axes: &[Axis<'_>],
-    figures: &[Measure<'_>],
+    measures: &[Measure<'_>],
 ) -> Vec<Comparison> {
-    let rates = figures
+    let rates = measures
         .iter()
-        .filter(|figure| figure.column.meaning == Meaning::Rate);
-    let main = &figures[..rates.count().max(1)];
+        .filter(|measure| measure.column.meaning == Meaning::Rate);
+    let main_measures = &measures[..rates.count().max(1)];
     let mut comparisons = Vec::new();
     for axis in axes {
-        for figure in main {
+        for measure in main_measures {
             for curve in &axis.curves {
-                comparisons.extend(along(table, axis, curve, figure));
+                comparisons.extend(compare_along(table, axis, curve, measure));
             }
         }
     }
     comparisons
 }
 
-fn along(
+fn compare_along(
     table: &RunTable,
     axis: &Axis<'_>,
     curve: &Curve<'_>,
-    figure: &Measure<'_>,
+    measure: &Measure<'_>,
 ) -> Vec<Comparison> {
     // Settings that change together share their effect.
     let mut changing = axis.changing.clone();
@@ -43,7 +43,7 @@ fn along(
     let mut points = Vec::new();
     let mut samples = Vec::new();
     for rows in curve {
-        if let Some(estimate) = figure.shown(rows)
+        if let Some(estimate) = measure.shown(rows)
             && !are_failed_requests(table, rows)
         {
             let labels: Vec<&str> = changing
@@ -52,14 +52,14 @@ fn along(
                 .collect();
             let label = labels.join("/") + &text_if(has_errors(table, rows), MARK);
             points.push((label, estimate.value));
-            samples.push(figure.sample(rows));
+            samples.push(measure.sample(rows));
         }
     }
-    let heads: Vec<String> = changing.into_iter().map(head).collect();
+    let heads: Vec<String> = changing.into_iter().map(setting_name).collect();
     let curve = effects::Curve {
         setting: heads.join("/"),
-        metric: figure.name.clone(),
-        with: phrase(&axis.others, curve[0]),
+        metric: measure.name.clone(),
+        label: phrase(&axis.others, curve[0]),
         is_numeric: is_numeric(axis.setting),
         points,
     };
@@ -73,7 +73,8 @@ fn along(
     })
 }
 
-/// An outcome is no setting, so its rows are not compared.
+/// Whether the rows hold a log's failed requests. Failure is an outcome and not a setting, so such
+/// rows are not compared.
 fn are_failed_requests(table: &RunTable, rows: &[usize]) -> bool {
     let labels = columns(table, Meaning::is_setting);
     table.requests.is_some() && labels.iter().any(|label| label.says_failed(rows[0]))

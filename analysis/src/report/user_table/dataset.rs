@@ -5,8 +5,8 @@ use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
 use super::error_rates::{ErrorRates, error_rates};
 use super::figures::{
-    Measure, columns, head, latency_names, measures, other_measures, outcome_measures, phrase,
-    plain_units,
+    Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
+    phrase, plain_units, setting_name,
 };
 use super::notes;
 use crate::groups::metric::parse_percentile;
@@ -60,7 +60,7 @@ impl<'t> UserDataset<'t> {
     }
 
     /// Returns the latency columns of a request log, the main one first.
-    fn logged(&self) -> impl Iterator<Item = &Measure<'t>> {
+    fn request_latencies(&self) -> impl Iterator<Item = &Measure<'t>> {
         let measures = self.measures.iter().map(|(_, measure)| measure);
         measures.filter(|measure| !measure.column.latencies.is_empty())
     }
@@ -69,12 +69,12 @@ impl<'t> UserDataset<'t> {
     fn percentile(&self, name: &str) -> Option<(&Measure<'t>, Percentile)> {
         let (series, statistic) = name.rsplit_once([' ', '-', '_']).unwrap_or(("", name));
         let measure = self
-            .logged()
+            .request_latencies()
             .find(|measure| series.is_empty() || same_name(&measure.column.series, series))?;
         Some((measure, parse_percentile(statistic)?))
     }
 
-    /// Returns a value of a request log that is in no column.
+    /// Computes a metric from a log's requests: a count, the error rate or a percentile.
     fn log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
         let requests = self.table.requests.as_ref()?;
         match metric.key.as_str() {
@@ -106,8 +106,8 @@ impl<'t> UserDataset<'t> {
         );
         Dimension {
             name: one_line(&column.name),
-            key: prefix + &head(column),
-            head: head(column),
+            key: prefix + &setting_name(column),
+            head: setting_name(column),
             kind: match column.meaning {
                 _ if column.basis == Basis::Follows => DimensionKind::Tiebreak,
                 Meaning::Clients | Meaning::Load => DimensionKind::Load,
@@ -141,7 +141,7 @@ fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
     Some(level)
 }
 
-fn info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
+fn metric_info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
     MetricInfo {
         name: name.to_owned(),
         key: units.columns(stem, "", "95")[0].key.to_string(),
@@ -149,7 +149,7 @@ fn info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
         unit: units.symbol(),
         is_default: false,
         kind,
-        of_runs: None,
+        run_metric: None,
     }
 }
 
@@ -163,7 +163,7 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     };
     MetricInfo {
         is_default: true,
-        ..info(&measure.name, &measure.stem, measure.units, kind)
+        ..metric_info(&measure.name, &measure.key_stem, measure.units, kind)
     }
 }
 
@@ -171,7 +171,7 @@ fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
     let scope = text_if(rates.has_outcome_rows, " over all outcomes");
     MetricInfo {
         head: format!("error rate{scope}"),
-        ..info(
+        ..metric_info(
             "error-rate",
             ERRORS_PERCENT,
             plain_units("%"),
@@ -181,8 +181,9 @@ fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
 }
 
 fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
-    let (name, stem) = latency_names(measure.column, &percentile.name(), &percentile.key());
-    info(&name, &stem, measure.units, MetricKind::Latency)
+    let MetricNames { name, key_stem } =
+        latency_names(measure.column, &percentile.name(), &percentile.key());
+    metric_info(&name, &key_stem, measure.units, MetricKind::Latency)
 }
 
 impl Dataset for UserDataset<'_> {
@@ -198,12 +199,12 @@ impl Dataset for UserDataset<'_> {
     fn metrics(&self) -> Vec<MetricInfo> {
         let mut metrics: Vec<_> = self.measures.iter().map(|(info, _)| info.clone()).collect();
         metrics.extend(
-            self.logged()
+            self.request_latencies()
                 .map(|measure| percentile_info(measure, MAXIMUM)),
         );
         if self.table.requests.is_some() {
             for name in [REQUESTS, WITHOUT_LATENCY] {
-                metrics.push(info(name, name, plain_units(""), MetricKind::Count));
+                metrics.push(metric_info(name, name, plain_units(""), MetricKind::Count));
             }
         }
         metrics.extend(self.error_rates.as_ref().map(error_rate_info));
@@ -267,15 +268,15 @@ impl Dataset for UserDataset<'_> {
     }
 
     fn latency_name(&self) -> String {
-        let main = self.logged().next();
-        main.map_or_else(String::new, |main| {
-            latency_names(main.column, "latency", "").0
-        })
+        match self.request_latencies().next() {
+            Some(main) => latency_names(main.column, "latency", "").name,
+            None => String::new(),
+        }
     }
 
     fn distribution(&self, row: Row) -> Option<Distribution> {
         Some(Distribution {
-            steps: self.logged().next()?.column.latencies[row].steps(),
+            steps: self.request_latencies().next()?.column.latencies[row].steps(),
             failed: self.table.requests.as_ref()?.without_latency[row] as u64,
         })
     }

@@ -56,7 +56,8 @@ fn is_outcome(column: &Column) -> bool {
     !column.is_from_path && (0..column.texts.len()).any(|row| column.says_failed(row))
 }
 
-/// Whether the supposed successes differ, as `ok` and `refused` do. HTTP's successes count as one.
+/// Whether the rows that count as successes have different outcomes, such as `ok` and `refused`.
+/// All HTTP statuses from 100 to 399 are one outcome.
 fn has_unknown_outcome(column: &Column, successes: &[usize]) -> bool {
     let mut kinds: HashSet<&str> = HashSet::new();
     for row in successes {

@@ -1,4 +1,4 @@
-//! The columns of a user's table as a report names them, and the figures of a configuration.
+//! Names the metric and setting columns of a user's table, and aggregates metrics over trials.
 
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
@@ -12,14 +12,20 @@ use crate::stats::{Estimate, Sample};
 /// A shorter latency, in its unit, would be shown with too many zeros.
 const MIN_SHOWN: f64 = 0.01;
 
-/// A column with a rate or a latency.
+/// A metric column, with its name and units.
 pub(super) struct Measure<'t> {
     pub(super) column: &'t Column,
     /// What the report calls it.
     pub(super) name: String,
-    /// The beginning of its keys.
-    pub(super) stem: String,
+    /// The start of its CSV and JSON keys, before the unit.
+    pub(super) key_stem: String,
     pub(super) units: Units,
+}
+
+/// The display name of a metric, and the start of its CSV and JSON keys.
+pub(super) struct MetricNames {
+    pub(super) name: String,
+    pub(super) key_stem: String,
 }
 
 /// Returns the columns whose meaning `is_wanted`, in the order of a report.
@@ -33,55 +39,63 @@ pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&
     found
 }
 
-/// Returns the figures that have a value. The first is the main one.
+/// Returns the rate and latency columns that have a value. The first is the main metric.
 pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
-    let mut figures = columns(table, Meaning::is_figure);
-    figures.retain(|column| column.numbers.iter().any(Option::is_some));
-    figures.sort_by(|one, other| order(one).cmp(&order(other)));
-    let (latencies, rates): (Vec<&Column>, Vec<_>) = figures
+    let mut metrics = columns(table, Meaning::is_figure);
+    metrics.retain(|column| column.numbers.iter().any(Option::is_some));
+    metrics.sort_by(|one, other| metric_order(one).cmp(&metric_order(other)));
+    let (latencies, rates): (Vec<&Column>, Vec<_>) = metrics
         .iter()
         .partition(|column| column.meaning.is_latency());
     let times = latencies
         .iter()
         .flat_map(|column| column.numbers.iter().flatten().copied());
-    let time = Units::suiting(MS, &[NS, US, MS], times, MIN_SHOWN);
+    let latency_units = Units::suiting(MS, &[NS, US, MS], times, MIN_SHOWN);
     let measure = |column: &'t Column| {
-        let own_name = one_line(&column.name);
+        let column_name = one_line(&column.name);
         let statistic = column.meaning.to_string();
-        let (name, stem) = match column.meaning {
-            Meaning::Rate if column.series.is_empty() => {
-                ("throughput".to_owned(), "ops_per_s".to_owned())
-            }
-            // The further words may say what it counts, so it keeps its name.
-            Meaning::Rate if rates.len() == 1 && column.basis != Basis::Guessed => {
-                (own_name, "ops_per_s".to_owned())
-            }
-            Meaning::Rate => (own_name.clone(), format!("rate_{own_name}")),
+        let MetricNames { name, key_stem } = match column.meaning {
+            Meaning::Rate if column.series.is_empty() => MetricNames {
+                name: "throughput".to_owned(),
+                key_stem: "ops_per_s".to_owned(),
+            },
+            // The header may say which operations the rate counts, so it stays the name.
+            Meaning::Rate if rates.len() == 1 && column.basis != Basis::Guessed => MetricNames {
+                name: column_name,
+                key_stem: "ops_per_s".to_owned(),
+            },
+            Meaning::Rate => MetricNames {
+                key_stem: format!("rate_{column_name}"),
+                name: column_name,
+            },
             _ => latency_names(column, &statistic, &statistic.replace('.', "")),
         };
         let units = match column.meaning {
             Meaning::Rate if column.series.is_empty() => plain_units("ops/s"),
             Meaning::Rate => plain_units(""),
-            _ => time,
+            _ => latency_units,
         };
         Measure {
             column,
             name,
-            stem,
+            key_stem,
             units,
         }
     };
-    figures.into_iter().map(measure).collect()
+    metrics.into_iter().map(measure).collect()
 }
 
 /// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.
-pub(super) fn latency_names(column: &Column, name: &str, key: &str) -> (String, String) {
+pub(super) fn latency_names(column: &Column, name: &str, key: &str) -> MetricNames {
     match one_line(&column.series).as_str() {
-        "" => (name.to_owned(), key.to_owned()),
-        series => (
-            format!("{series} {name}"),
-            format!("{key}_{}", series.replace(' ', "_")),
-        ),
+        "" => MetricNames {
+            name: name.to_owned(),
+            key_stem: key.to_owned(),
+        },
+        series => MetricNames {
+            name: format!("{series} {name}"),
+            key_stem: format!("{key}_{}", series.replace(' ', "_")),
+        },
     }
 }
 
@@ -94,34 +108,35 @@ pub(super) fn plain_units(symbol: &'static str) -> Units {
 pub(super) fn outcome_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let outcomes = columns(table, Meaning::is_outcome).into_iter();
     outcomes
-        .map(|column| under_own_name(column, "outcome"))
+        .map(|column| measure_from_header(column, "outcome"))
         .collect()
 }
 
-/// Returns the unknown numbers that vary.
+/// Returns the numeric columns that vary and have no recognised meaning.
 pub(super) fn other_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let others = table
         .columns
         .iter()
         .filter(|column| column.is_other_metric());
     others
-        .map(|column| under_own_name(column, "other"))
+        .map(|column| measure_from_header(column, "other"))
         .collect()
 }
 
-fn under_own_name<'t>(column: &'t Column, key_prefix: &str) -> Measure<'t> {
+fn measure_from_header<'t>(column: &'t Column, key_prefix: &str) -> Measure<'t> {
     let name = one_line(&column.name);
     let needs_unit = has_percentages(column) && !name.contains('%');
     Measure {
         column,
-        stem: format!("{key_prefix}_{name}"),
+        key_stem: format!("{key_prefix}_{name}"),
         name,
         units: plain_units(if needs_unit { "%" } else { "" }),
     }
 }
 
-fn order(figure: &Column) -> (bool, &str, Meaning) {
-    (figure.meaning.is_latency(), &figure.series, figure.meaning)
+/// Sorts rates before latencies, and then by series and statistic.
+fn metric_order(column: &Column) -> (bool, &str, Meaning) {
+    (column.meaning.is_latency(), &column.series, column.meaning)
 }
 
 impl Measure<'_> {
@@ -146,7 +161,7 @@ impl Measure<'_> {
         Sample::rate(&equally_weighted)
     }
 
-    /// Returns the figure of a configuration, in the stored unit; none if no trial has it.
+    /// Returns the value of a configuration, in the stored unit; `None` if no trial has one.
     pub(super) fn estimate(&self, rows: &[usize]) -> Option<Estimate> {
         if let Some(sample) = self.sample(rows) {
             return Some(sample.estimate());
@@ -167,7 +182,7 @@ impl Measure<'_> {
 }
 
 /// Returns what a report calls a setting.
-pub(super) fn head(setting: &Column) -> String {
+pub(super) fn setting_name(setting: &Column) -> String {
     match setting.meaning {
         Meaning::Replicas | Meaning::Clients => setting.meaning.to_string(),
         _ => one_line(&setting.name),
@@ -178,13 +193,11 @@ pub(super) fn head(setting: &Column) -> String {
 pub(super) fn varied(table: &RunTable) -> Vec<&Column> {
     let mut varied = columns(table, Meaning::is_setting);
     varied.retain(|column| column.varies());
+    // Recognised settings come before other labels, and text comes before numbers.
     varied.sort_by_cached_key(|column| {
-        (
-            column.meaning == Meaning::Label,
-            !column.has_text(),
-            column.meaning,
-            column.name.clone(),
-        )
+        let is_label = column.meaning == Meaning::Label;
+        let is_numeric = !column.has_text();
+        (is_label, is_numeric, column.meaning, column.name.clone())
     });
     varied
 }

@@ -27,17 +27,18 @@ use crate::report::wording::phrases::pluralize;
 pub(super) use dataset::UserDataset;
 use figures::{measures, varied};
 
-const HAD_ERRORS: &str = "marks a configuration in which operations failed.";
+const ERRORS_NOTE: &str = "marks a configuration in which operations failed.";
 
-const COLUMNS: &str = "`--columns` changes this, as in `rate=NAME,label=NAME,ignore=NAME`.";
+const MEANINGS_CAPTION: &str =
+    "`--columns` changes this, as in `rate=NAME,label=NAME,ignore=NAME`.";
 
-/// The most width of the settings in a terminal. If they need more, they get a table of their own.
-const WIDEST_SETTINGS: usize = 56;
+/// The maximum width of the settings in a terminal. Wider settings get a table of their own.
+const MAX_SETTINGS_WIDTH: usize = 56;
 
-/// The most characters of a terminal's list of columns with one meaning.
-const LONGEST_NAMES: usize = 200;
+/// In a terminal, a list of column names is truncated to this length.
+const MAX_NAMES_CHARS: usize = 200;
 
-/// The width of that list, which leaves a line for each meaning.
+/// A list of column names wraps at this width, so that their meaning fits beside it.
 const NAMES_WIDTH: usize = 38;
 
 /// Reads a user's CSV files as one table.
@@ -70,31 +71,31 @@ fn is_pandas_summary(path: &Path) -> bool {
 pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Document, Vec<Block>) {
     let dataset = UserDataset::new(table);
     let view = View::new(&dataset, inputs);
-    let figures = measures(table);
+    let metrics = measures(table);
     let axes = axes::axes(table);
-    let mut plots = plots::plots(table, &view, &axes, &figures);
+    let mut plots = plots::plots(table, &view, &axes, &metrics);
 
-    let rows = match &table.requests {
+    let row_count = match &table.requests {
         Some(requests) => pluralize(requests.counts.iter().sum(), "request"),
         None => pluralize(table.runs(), "run"),
     };
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
-        "The table has {rows} of {}.",
+        "The table has {row_count} of {}.",
         pluralize(table.configurations.len(), "configuration")
     ))));
     lead.warnings(notes::warnings(table));
-    let mut printed = lead.blocks.clone();
+    let mut terminal_blocks = lead.blocks.clone();
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
-    for results in tables::results(table, &view, &figures) {
-        printed.extend(terminal_tables(&results));
+    for results in tables::results(table, &view, &metrics) {
+        terminal_blocks.extend(terminal_tables(&results));
         lead.table(results);
     }
     add_effects(
         table,
-        &comparisons::compare(table, &axes, &figures),
+        &comparisons::compare(table, &axes, &metrics),
         &mut lead,
-        &mut printed,
+        &mut terminal_blocks,
     );
 
     let mut remarks = Section::new("", "");
@@ -103,8 +104,8 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     if !conditions.is_empty() {
         remarks.list(vec![Text::plain(format!("Conditions: {conditions}."))]);
     }
-    printed.extend(remarks.blocks.clone());
-    printed.push(Block::Table(understood_in_short(table)));
+    terminal_blocks.extend(remarks.blocks.clone());
+    terminal_blocks.push(Block::Table(short_meanings_table(table)));
     lead.blocks.extend(remarks.blocks);
     lead.figures(plots);
     let rows = table
@@ -113,21 +114,21 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         .map(|column| [column.name.clone(), column.understood()]);
     lead.folded(
         "How the columns were read",
-        vec![Block::Table(understood(distinct(rows).into_iter()))],
+        vec![Block::Table(meanings_table(distinct(rows).into_iter()))],
     );
     (
         Document::new(format!("Results in {name}"), lead.blocks),
-        printed,
+        terminal_blocks,
     )
 }
 
-/// Adds the table of effects. Only runs without errors that vary one setting get a sentence too: a
-/// label in a request log may be an operation or an outcome.
+/// Adds the table of effects. A finding is added only for error-free runs that vary one setting. A
+/// request log gets none, because its label may be an operation or an outcome and not a setting.
 fn add_effects(
     table: &RunTable,
     compared: &[effects::Comparison],
     lead: &mut Section,
-    printed: &mut Vec<Block>,
+    terminal_blocks: &mut Vec<Block>,
 ) {
     if compared.is_empty() {
         return;
@@ -142,18 +143,18 @@ fn add_effects(
         for effects in [&mut whole, &mut short] {
             effects
                 .notes
-                .push(Text::plain(format!("{MARK} {HAD_ERRORS}")));
+                .push(Text::plain(format!("{MARK} {ERRORS_NOTE}")));
         }
     }
     // A terminal shows only the caption of a table.
     let mut caption = vec![format!("{}.", short.title()), short.caption.terminal()];
     caption.extend(short.notes.drain(..).map(|note| note.terminal()));
     short.caption = Text::plain(caption.join(" "));
-    printed.push(Block::Table(short));
+    terminal_blocks.push(Block::Table(short));
 
     let is_simple = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
     if is_simple && let Some(finding) = effects::finding(compared) {
-        printed.push(Block::List(vec![Text::plain(&finding)]));
+        terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {
         lead.list(vec![Text::plain(effects::pointer(TableId::Effects))]);
@@ -161,7 +162,7 @@ fn add_effects(
     lead.table(whole);
 }
 
-/// Returns the results for a terminal. Settings that leave no room for the figures get a table of
+/// Returns the results for a terminal. Settings that leave no room for the metrics get a table of
 /// their own.
 fn terminal_tables(results: &Table) -> Vec<Block> {
     let mut table = results
@@ -171,7 +172,7 @@ fn terminal_tables(results: &Table) -> Vec<Block> {
     let settings = table
         .clone()
         .without_columns(|column, _| !is_setting(column));
-    if settings.columns.len() < 2 || settings.unwrapped_width() <= WIDEST_SETTINGS {
+    if settings.columns.len() < 2 || settings.unwrapped_width() <= MAX_SETTINGS_WIDTH {
         return vec![Block::Table(table)];
     }
     table = table.without_columns(|column, _| is_setting(column));
@@ -192,28 +193,30 @@ fn terminal_tables(results: &Table) -> Vec<Block> {
     ]
 }
 
-fn understood(rows: impl Iterator<Item = [String; 2]>) -> Table {
+fn meanings_table(rows: impl Iterator<Item = [String; 2]>) -> Table {
     let heads = [
         Column::text("column", "column"),
         Column::text("meaning", "understood as"),
     ];
-    let mut understood = Table::new("columns", Text::parse(COLUMNS), &heads);
-    rows.for_each(|row| understood.row(row.map(Cell::text).to_vec()));
-    understood
+    let mut table = Table::new("columns", Text::parse(MEANINGS_CAPTION), &heads);
+    for row in rows {
+        table.row(row.map(Cell::text).to_vec());
+    }
+    table
 }
 
-/// Returns the names with one meaning together. The conditions have been listed before.
-fn understood_in_short(table: &RunTable) -> Table {
+/// Groups the column names by meaning. Omits constant columns, which the conditions already list.
+fn short_meanings_table(table: &RunTable) -> Table {
     let columns = table.columns.iter().filter(|column| !column.is_condition());
     let mut rows = Vec::new();
-    for same in grouped_by(columns, |column| column.understood()) {
-        let names = distinct(same.iter().map(|column| column.name.as_str())).join(", ");
-        let names = shortened(&names, LONGEST_NAMES);
-        let mut meaning = same[0].understood();
+    for same_meaning in grouped_by(columns, |column| column.understood()) {
+        let names = distinct(same_meaning.iter().map(|column| column.name.as_str())).join(", ");
+        let names = shortened(&names, MAX_NAMES_CHARS);
+        let mut meaning = same_meaning[0].understood();
         for line in textwrap::wrap(&names, NAMES_WIDTH) {
             // Only the first line shows the meaning.
             rows.push([line.to_string(), std::mem::take(&mut meaning)]);
         }
     }
-    understood(rows.into_iter())
+    meanings_table(rows.into_iter())
 }

@@ -15,29 +15,30 @@ use crate::report::wording::cells;
 use crate::report::wording::phrases::pluralize;
 
 /// The most characters of a list of line numbers, or of a condition's value.
-const LONGEST_LIST: usize = 60;
+const MAX_LIST_CHARS: usize = 60;
 
 /// The most columns that a sentence names.
 const MAX_NAMES: usize = 4;
 
 pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     let marked = |texts: Vec<String>| texts.into_iter().map(cells::warning);
-    let of_lines = marked(left_out(table)).chain(marked(misspelt(table)));
-    marked(errors(table))
+    let line_warnings =
+        marked(skipped_line_warnings(table)).chain(marked(similar_label_warnings(table)));
+    marked(failure_warnings(table))
         .chain(marked(doubtful_outcomes(table)))
-        .chain(may_be_requests(table))
+        .chain(request_log_warning(table))
         .chain(unused_elapsed(table))
-        .chain(may_be_metrics(table))
-        .chain(may_be_cut_off(table))
+        .chain(mixed_metrics_warning(table))
+        .chain(truncation_warning(table))
         .chain(repeated_trials(table))
-        .chain(far_apart(table))
-        .chain(of_lines)
+        .chain(spread_warning(table))
+        .chain(line_warnings)
         .collect()
 }
 
 /// Returns the guesses, each with the option that changes it.
 pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
-    let together = axes
+    let confounded = axes
         .iter()
         .filter(|axis| !axis.twins.is_empty())
         .map(|axis| {
@@ -48,7 +49,7 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         });
     let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Follows);
     let guessed = table.columns.iter().filter(is_guess).map(|column| {
-        let (what, instead) = match column.meaning {
+        let (reading, alternative) = match column.meaning {
             Meaning::Load => (
                 "the x axis of a latency-throughput curve. If its rows are trials",
                 Meaning::Rate,
@@ -60,27 +61,27 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
                 Meaning::Trial,
             ),
             _ if table.requests.is_some() => ("a label. To pool its requests", Meaning::Ignore),
-            _ if counts_up(column) => ("a setting. If it numbers the trials", Meaning::Trial),
+            _ if is_one_to_n(column) => ("a setting. If it numbers the trials", Meaning::Trial),
             _ => ("a setting. If it is not", Meaning::Ignore),
         };
         advice(
-            format!("{:?} is read as {what}", column.name),
-            option(instead, &column.name),
+            format!("{:?} is read as {reading}", column.name),
+            option(alternative, &column.name),
         )
     });
-    let unknown = [Meaning::Rate, Meaning::Latency]
+    let missing_metric_note = [Meaning::Rate, Meaning::Latency]
         .into_iter()
-        .filter_map(|meaning| unknown(table, meaning));
-    together
+        .filter_map(|meaning| missing_metric_note(table, meaning));
+    confounded
         .chain(guessed)
         .chain(numbers_read_as_names(table))
-        .chain(merged(table))
-        .chain(unknown)
+        .chain(merged_rows_note(table))
+        .chain(missing_metric_note)
         .collect()
 }
 
 /// Whether the values of a column are the numbers from 1 to n.
-fn counts_up(column: &Column) -> bool {
+fn is_one_to_n(column: &Column) -> bool {
     let has = |nth: usize| column.numbers.contains(&Some(nth as f64));
     (1..=column.frequencies().len()).all(has)
 }
@@ -98,7 +99,7 @@ pub(super) fn conditions(table: &RunTable) -> String {
         format!(
             "{} {}",
             column.name,
-            shortened(&column.texts[0], LONGEST_LIST)
+            shortened(&column.texts[0], MAX_LIST_CHARS)
         )
     });
     named.collect::<Vec<_>>().join(", ")
@@ -116,7 +117,7 @@ fn names(columns: &[&Column]) -> String {
     listed(&names, "and")
 }
 
-/// Returns `, with` and the settings of a configuration, if there are others.
+/// For example `, with 3 replicas`. Empty if no setting varies.
 fn settings_clause(table: &RunTable, rows: &[usize]) -> String {
     match phrase(&varied(table), rows).as_str() {
         "" => String::new(),
@@ -145,12 +146,12 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
         failed.len(),
         pluralize(table.configurations.len(), "configuration"),
         column.name,
-        shortened(&column.texts[worst], LONGEST_LIST),
+        shortened(&column.texts[worst], MAX_LIST_CHARS),
         settings_clause(table, &[worst])
     ))
 }
 
-fn errors(table: &RunTable) -> Vec<String> {
+fn failure_warnings(table: &RunTable) -> Vec<String> {
     // A second column usually counts the same failures in another way.
     let mut outcomes = columns(table, Meaning::is_outcome);
     outcomes.sort_by_key(|column| &column.name);
@@ -167,7 +168,7 @@ fn errors(table: &RunTable) -> Vec<String> {
         .collect()
 }
 
-fn may_be_requests(table: &RunTable) -> Option<Text> {
+fn request_log_warning(table: &RunTable) -> Option<Text> {
     let text = cells::warning("Each row is read as a whole run (--each-row trial).".to_owned());
     let remedy = advice(
         " If it is one request".to_owned(),
@@ -187,7 +188,7 @@ fn unused_elapsed(table: &RunTable) -> Option<Text> {
 }
 
 /// Warns if some rows of a log may hold other metrics, such as bytes.
-fn may_be_metrics(table: &RunTable) -> Option<Text> {
+fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
     let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
     let text = cells::warning(format!(
         "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
@@ -198,7 +199,7 @@ fn may_be_metrics(table: &RunTable) -> Option<Text> {
 }
 
 /// Warns if a file of runs ends within a number that is far below the one above it.
-fn may_be_cut_off(table: &RunTable) -> Option<Text> {
+fn truncation_warning(table: &RunTable) -> Option<Text> {
     let last = table.columns.iter().rfind(|column| !column.is_from_path)?;
     if table.requests.is_some() || !last.meaning.is_figure() {
         return None;
@@ -235,7 +236,7 @@ fn repeated_trials(table: &RunTable) -> Option<Text> {
     let text = cells::warning(format!(
         "Trial numbers repeat within a configuration: {:?} is {:?} in {}{}. These rows are averaged as separate trials.",
         trial.name,
-        shortened(&trial.texts[rows[0]], LONGEST_LIST),
+        shortened(&trial.texts[rows[0]], MAX_LIST_CHARS),
         counted_lines(&lines),
         settings_clause(table, rows)
     ));
@@ -253,37 +254,54 @@ fn repeated_trials(table: &RunTable) -> Option<Text> {
     ))
 }
 
+/// The factor by which the trials of one configuration differ in a metric.
+struct TrialSpread<'t> {
+    spread: f64,
+    metric: &'t Column,
+    rows: &'t [usize],
+}
+
 /// Warns if the trials of a configuration differ several-fold.
-fn far_apart(table: &RunTable) -> Option<Text> {
-    let figures = columns(table, Meaning::is_figure);
-    let pairs = figures
-        .iter()
-        .flat_map(|column| table.configurations.iter().map(move |rows| (*column, rows)));
-    let is_far = |(figure, rows): &(&Column, &Vec<usize>)| {
-        let limit = if figure.meaning.is_latency() {
+fn spread_warning(table: &RunTable) -> Option<Text> {
+    let metrics = columns(table, Meaning::is_figure);
+    let mut wide_spreads = Vec::new();
+    for &metric in &metrics {
+        let limit = if metric.meaning.is_latency() {
             LATENCIES_APART
         } else {
             RATES_APART
         };
-        figure.spread_in(rows) >= limit
-    };
-    let far = pairs
-        .filter(is_far)
-        .map(|(figure, rows)| (figure.spread_in(rows), figure, rows));
-    let (spread, figure, rows) = far.max_by(|one, other| one.0.total_cmp(&other.0))?;
-    let how = if spread.is_finite() {
+        for rows in &table.configurations {
+            let spread = metric.spread_in(rows);
+            if spread >= limit {
+                wide_spreads.push(TrialSpread {
+                    spread,
+                    metric,
+                    rows,
+                });
+            }
+        }
+    }
+    let TrialSpread {
+        spread,
+        metric,
+        rows,
+    } = wide_spreads
+        .into_iter()
+        .max_by(|one, other| one.spread.total_cmp(&other.spread))?;
+    let factor = if spread.is_finite() {
         format!("{}-fold", times(spread))
     } else {
         "from 0 upwards".to_owned()
     };
     let text = cells::warning(format!(
-        "Rows that are averaged as trials differ {how} in {:?}{}.",
-        figure.name,
+        "Rows that are averaged as trials differ {factor} in {:?}{}.",
+        metric.name,
         settings_clause(table, rows)
     ));
     if let [rate] = columns(table, |meaning| meaning == Meaning::Rate)[..]
         && rate.spread_in(rows) >= RATES_APART
-        && figures.len() > 1
+        && metrics.len() > 1
     {
         let condition = " If they are a latency-throughput curve".to_owned();
         return Some(text.then(advice(condition, option(Meaning::Load, &rate.name))));
@@ -294,15 +312,15 @@ fn far_apart(table: &RunTable) -> Option<Text> {
 fn counted_lines(lines: &[impl ToString]) -> String {
     let numbers: Vec<String> = lines
         .iter()
-        .take(LONGEST_LIST)
+        .take(MAX_LIST_CHARS)
         .map(ToString::to_string)
         .collect();
     let list = numbers.join(", ");
-    let list = shortened(&list, LONGEST_LIST);
+    let list = shortened(&list, MAX_LIST_CHARS);
     format!("{} (line {list})", pluralize(lines.len(), "line"))
 }
 
-/// Names the runs that a column calls failed, and shares of errors in two notations.
+/// Warns of runs that a column marks as failed, and of columns that mix `5%` with plain numbers.
 fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
     let warning = |column: &Column| {
         let name = &column.name;
@@ -321,57 +339,61 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
                 .then(|| format!("{name:?} says that {} failed.", pluralize(count, "request")));
         }
         let lines: Vec<&Line> = failed.map(|row| &column.lines[row]).collect();
-        ((column.is_unknown() || column.meaning.is_outcome()) && !lines.is_empty()).then(|| {
-            let lines = counted_lines(&lines);
-            format!("{name:?} says that the run failed in {lines}. The results include these runs.")
-        })
+        let may_be_outcome = column.is_unknown() || column.meaning.is_outcome();
+        if !may_be_outcome || lines.is_empty() {
+            return None;
+        }
+        let lines = counted_lines(&lines);
+        Some(format!(
+            "{name:?} says that the run failed in {lines}. The results include these runs."
+        ))
     };
     table.columns.iter().filter_map(warning).collect()
 }
 
 /// Counts the lines that are not runs, and those that lack a value.
-fn left_out(table: &RunTable) -> Vec<String> {
-    let mut found = Vec::new();
+fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
+    let mut warnings = Vec::new();
     if !table.skipped.remarks.is_empty() {
         let lines = counted_lines(&table.skipped.remarks);
-        found.push(format!(
+        warnings.push(format!(
             "Skipped as a total, a comment or a repeated header: {lines}. To keep a label such as \"sum\", name its column with --columns label=NAME."
         ));
     }
     if !table.skipped.cut_off.is_empty() {
         let lines = counted_lines(&table.skipped.cut_off);
-        found.push(format!(
+        warnings.push(format!(
             "Skipped because the end of the file is cut off: {lines}."
         ));
     }
     if let Some(requests) = &table.requests {
         if !requests.unterminated.is_empty() {
             let lines = counted_lines(&requests.unterminated);
-            found.push(format!(
+            warnings.push(format!(
                 "Read without a final line break, so the latency may be cut off: {lines}."
             ));
         }
         if let failed @ 1.. = requests.without_latency.iter().sum() {
-            found.push(format!(
+            warnings.push(format!(
                 "Counted as failed: {} whose latency is missing, negative or a word. The mean and percentiles omit them, so the tail may be understated.",
                 pluralize(failed, "request")
             ));
         }
-        return found;
+        return warnings;
     }
     let mut needed = columns(table, |meaning| meaning.is_figure() || meaning.is_setting());
     needed.retain(|column| !lines_without_value(column).is_empty());
-    for same in grouped_by(needed, |column| lines_without_value(column)) {
-        let verb = if same.len() == 1 { "has" } else { "have" };
+    for same_gaps in grouped_by(needed, |column| lines_without_value(column)) {
+        let verb = if same_gaps.len() == 1 { "has" } else { "have" };
         let remedy = " These lines count as one setting, so fill in merged cells.";
-        let remedy = text_if(same[0].meaning.is_setting(), remedy);
-        found.push(format!(
+        let remedy = text_if(same_gaps[0].meaning.is_setting(), remedy);
+        warnings.push(format!(
             "{} {verb} no value in {}.{remedy}",
-            names(&same),
-            counted_lines(&lines_without_value(same[0]))
+            names(&same_gaps),
+            counted_lines(&lines_without_value(same_gaps[0]))
         ));
     }
-    found
+    warnings
 }
 
 fn lines_without_value(column: &Column) -> Vec<String> {
@@ -386,14 +408,14 @@ fn lines_without_value(column: &Column) -> Vec<String> {
 
 /// Warns of labels that differ only in case, accents or a final point, and of equal numbers such as
 /// `4` and `4.0`.
-fn misspelt(table: &RunTable) -> Vec<String> {
+fn similar_label_warnings(table: &RunTable) -> Vec<String> {
     let mut warnings = Vec::new();
     for setting in columns(table, Meaning::is_setting) {
         let labels = table
             .configurations
             .iter()
             .map(|rows| &setting.texts[rows[0]]);
-        for alike in grouped_by(labels, |label| simplified(label)) {
+        for alike in grouped_by(labels, |label| normalized_label(label)) {
             let alike = distinct(alike);
             if alike.len() > 1 {
                 warnings.push(format!(
@@ -405,7 +427,7 @@ fn misspelt(table: &RunTable) -> Vec<String> {
     warnings
 }
 
-fn simplified(label: &str) -> String {
+fn normalized_label(label: &str) -> String {
     match label.replace(',', ".").parse::<f64>() {
         Ok(number) => number.to_string(),
         Err(_) => deunicode::deunicode(label.trim_end_matches('.')).to_lowercase(),
@@ -413,7 +435,7 @@ fn simplified(label: &str) -> String {
 }
 
 /// Names the columns that may be settings, although the trials of a configuration differ in them.
-fn merged(table: &RunTable) -> Option<Text> {
+fn merged_rows_note(table: &RunTable) -> Option<Text> {
     if let Some(requests) = &table.requests {
         let pooled: Vec<&Column> = requests
             .pooled
@@ -428,13 +450,13 @@ fn merged(table: &RunTable) -> Option<Text> {
     }
     // Unless the trials are numbered, `failures` may count the faults that the experiment has
     // injected.
-    let numbers_trials = |column: &Column| {
+    let is_trial_number = |column: &Column| {
         column.meaning == Meaning::Trial
             || column.meaning == Meaning::Ignore
                 && column.basis == Basis::Chosen
-                && counts_up(column)
+                && is_one_to_n(column)
     };
-    let is_numbered = table.columns.iter().any(numbers_trials);
+    let is_numbered = table.columns.iter().any(is_trial_number);
     let may_be_faults = |column: &Column| {
         column.meaning.is_outcome() && column.basis != Basis::Chosen && !is_numbered
     };
@@ -446,6 +468,7 @@ fn merged(table: &RunTable) -> Option<Text> {
         .filter(may_be_setting)
         .filter(|column| column.varies_in(&table.configurations))
         .collect();
+    // The likeliest setting comes first: it has the fewest values, and text rather than numbers.
     differing.sort_by_cached_key(|column| {
         (
             column.frequencies().len(),
@@ -461,8 +484,8 @@ fn merged(table: &RunTable) -> Option<Text> {
     Some(advice(text, option))
 }
 
-/// Names the columns among which the rate or a latency may be, if none is known as that.
-fn unknown(table: &RunTable, meaning: Meaning) -> Option<Text> {
+/// If no rate or latency column was recognised, names the candidates for that `meaning`.
+fn missing_metric_note(table: &RunTable, meaning: Meaning) -> Option<Text> {
     let is_known = |column: &Column| match meaning {
         Meaning::Rate => matches!(column.meaning, Meaning::Rate | Meaning::Load),
         _ => column.meaning.is_latency(),
@@ -478,11 +501,11 @@ fn unknown(table: &RunTable, meaning: Meaning) -> Option<Text> {
     let (usable, scaled): (Vec<&Column>, Vec<_>) = candidates
         .into_iter()
         .partition(|column| meaning != Meaning::Rate || !column.has_other_scale());
-    let condition = |some: &[&Column]| {
+    let condition = |columns: &[&Column]| {
         format!(
             " If it is {}{}",
-            text_if(some.len() > 1, "among "),
-            names(some)
+            text_if(columns.len() > 1, "among "),
+            names(columns)
         )
     };
     let mut text = Text::plain(format!("Found no {meaning} column."));

@@ -1,9 +1,9 @@
-//! Draws the figures of a user's table along each setting.
+//! Plots the metrics of a user's table along each setting.
 
 use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, is_numeric};
-use super::figures::{Measure, head, phrase, varied};
+use super::figures::{Measure, phrase, setting_name, varied};
 use super::tables;
 use crate::lists::{distinct, evenly, join_filled};
 use crate::plots::bars::{self, MAX_BARS};
@@ -13,27 +13,27 @@ use crate::report::document::{Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, View};
 use crate::report::wording::cells::{heading, numbered};
 
-/// The most panels of a plot. The table has the other figures.
+/// The maximum number of panels in a plot. Further metrics appear only in the table.
 const MAX_PANELS: usize = 8;
 
 pub(super) fn plots(
     table: &RunTable,
     view: &View<'_>,
     axes: &[Axis<'_>],
-    figures: &[Measure<'_>],
+    measures: &[Measure<'_>],
 ) -> Vec<Figure> {
     let mut plots = Vec::new();
-    // The curves over the load show each configuration, and better than any other plot.
+    // A plot over the load already shows every configuration, so it replaces all other plots.
     let load = axes
         .iter()
         .find(|axis| axis.setting.meaning == Meaning::Load);
     for axis in load.map_or(axes, std::slice::from_ref) {
         let fits =
             is_numeric(axis.setting) || sweep::has_room_for(&distinct(axis.setting.texts.clone()));
-        if fits && let Ok(sweeps) = sweeps(view, axis, figures) {
+        if fits && let Ok(sweeps) = sweeps(view, axis, measures) {
             plots.extend(sweeps);
         } else {
-            plots.extend(named_bars(table, view, axis, figures));
+            plots.extend(named_bars(table, view, axis, measures));
         }
     }
     plots
@@ -42,43 +42,43 @@ pub(super) fn plots(
 fn sweeps(
     view: &View<'_>,
     axis: &Axis<'_>,
-    figures: &[Measure<'_>],
+    measures: &[Measure<'_>],
 ) -> Result<Vec<Figure>, QueryError> {
     let layout = PlotLayout {
         x: one_line(&axis.setting.name),
-        y: figures
+        y: measures
             .iter()
             .take(MAX_PANELS)
-            .map(|figure| figure.name.clone())
+            .map(|measure| measure.name.clone())
             .collect(),
         ..PlotLayout::default()
     };
     let mut plots = Vec::new();
     for (part, mut shown) in view.plots(&layout)?.into_iter().enumerate() {
-        shown.content.heading.title = format!("Results by {}", head(axis.setting));
+        shown.content.heading.title = format!("Results by {}", setting_name(axis.setting));
         for twin in &axis.twins {
             shown
                 .notes
-                .push(Text::plain(format!("{} changes too.", head(twin))));
+                .push(Text::plain(format!("{} changes too.", setting_name(twin))));
         }
         plots.push(shown.figure(&numbered(&axis.file, part)));
     }
     Ok(plots)
 }
 
-/// Draws a horizontal bar for each configuration, which has room for any name: of the main figure,
-/// and of the highest percentile.
+/// Draws a horizontal bar for each configuration, which leaves room for long names. Plots the main
+/// metric and the highest percentile.
 fn named_bars(
     table: &RunTable,
     view: &View<'_>,
     axis: &Axis<'_>,
-    figures: &[Measure<'_>],
+    measures: &[Measure<'_>],
 ) -> Vec<Figure> {
-    let latencies = figures[1..]
+    let latencies = measures[1..]
         .iter()
         .rev()
-        .filter(|figure| figure.column.meaning.is_latency());
-    let tail = latencies.max_by_key(|figure| figure.column.meaning);
+        .filter(|measure| measure.column.meaning.is_latency());
+    let tail = latencies.max_by_key(|measure| measure.column.meaning);
     let mut others = varied(table);
     others.retain(|setting| setting.name != axis.setting.name);
     let name = |rows: &[usize]| {
@@ -89,17 +89,16 @@ fn named_bars(
     let mut ordered = table.configurations.clone();
     ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let mut plots = Vec::new();
-    for (figure, ending) in [(&figures[0], "")]
-        .into_iter()
-        .chain(tail.map(|figure| (figure, "-latency")))
-    {
-        let bar = |rows: &Vec<usize>| Some((name(rows), DrawnEstimate::from(figure.shown(rows)?)));
-        let all: Vec<_> = ordered.iter().filter_map(bar).collect();
-        let command = tables::command(view, vec![figure.name.clone()]);
-        for (part, some) in evenly(&all, MAX_BARS).enumerate() {
-            let file = numbered(&format!("{}{ending}", axis.file), part);
-            let title = format!("The {} by {}", figure.name, head(axis.setting));
-            let plot = bars::draw(&heading(file, title), &figure.axis(), some);
+    let mut plotted = vec![(&measures[0], "")];
+    plotted.extend(tail.map(|measure| (measure, "-latency")));
+    for (measure, suffix) in plotted {
+        let bar = |rows: &Vec<usize>| Some((name(rows), DrawnEstimate::from(measure.shown(rows)?)));
+        let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
+        let command = tables::command(view, vec![measure.name.clone()]);
+        for (part, chunk) in evenly(&all_bars, MAX_BARS).enumerate() {
+            let file = numbered(&format!("{}{suffix}", axis.file), part);
+            let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
+            let plot = bars::draw(&heading(file, title), &measure.axis(), chunk);
             plots.push(Figure {
                 command: command.clone(),
                 ..Figure::from_plot(plot, "Each row is one configuration.")

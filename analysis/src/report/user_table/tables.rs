@@ -7,7 +7,9 @@ use std::iter::zip;
 use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
-use super::figures::{Measure, columns, head, other_measures, outcome_cell, outcome_measures};
+use super::figures::{
+    Measure, columns, other_measures, outcome_cell, outcome_measures, setting_name,
+};
 use super::notes;
 use crate::number::mean;
 use crate::report::document::{Cell, Column, Table, Text};
@@ -39,7 +41,7 @@ struct Builder<'t> {
 }
 
 /// Returns the summary, and a table of the unknown metrics if they are many.
-pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]) -> Vec<Table> {
+pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>]) -> Vec<Table> {
     let caption = match table.requests {
         Some(_) => REQUEST_LOG_CAPTION,
         None if table.configurations.len() < table.runs() => TRIALS_CAPTION,
@@ -49,10 +51,10 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]
     outcomes.retain(|outcome| !outcome.column.is_condition());
     let mut summary = Builder::new(table, "summary", caption);
     summary.add_counts();
-    summary.add_figure(&figures[0], true);
+    summary.add_estimates(&measures[0], true);
     summary.add_means(&outcomes);
-    for figure in &figures[1..] {
-        summary.add_figure(figure, false);
+    for measure in &measures[1..] {
+        summary.add_estimates(measure, false);
     }
     let others = other_measures(table);
     if others.len() <= MAX_OTHERS {
@@ -87,7 +89,7 @@ impl<'t> Builder<'t> {
             metrics: Vec::new(),
         };
         for setting in columns(source, Meaning::is_setting) {
-            let name = head(setting);
+            let name = setting_name(setting);
             let key = match setting.meaning {
                 Meaning::Label => format!("label_{name}"),
                 Meaning::Load => "load_per_s".to_owned(),
@@ -132,22 +134,24 @@ impl<'t> Builder<'t> {
         }
     }
 
-    /// A terminal has room only for the confidence interval of the main figure.
-    fn add_figure(&mut self, figure: &Measure<'_>, is_main: bool) {
-        let mut columns = figure.units.columns(&figure.stem, &figure.name, "95");
+    /// A terminal has room only for the confidence interval of the main metric.
+    fn add_estimates(&mut self, measure: &Measure<'_>, is_main: bool) {
+        let mut columns = measure
+            .units
+            .columns(&measure.key_stem, &measure.name, "95");
         columns[1].page_only = !is_main;
         self.table.columns.extend(columns);
         for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
-            line.extend(figure.units.cells(figure.estimate(rows)));
+            line.extend(measure.units.cells(measure.estimate(rows)));
         }
-        self.metrics.push(figure.name.clone());
+        self.metrics.push(measure.name.clone());
     }
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {
         for measure in measures {
             let column = measure
                 .units
-                .columns(&measure.stem, &measure.name, "95")
+                .columns(&measure.key_stem, &measure.name, "95")
                 .remove(0);
             self.add(column, |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))

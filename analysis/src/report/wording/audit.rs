@@ -33,11 +33,11 @@ impl Audit {
     pub(crate) fn from_group(group: &Group<'_>) -> Self {
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let of = group.runs.len();
-        if group
+        let has_violation = group
             .runs
             .iter()
-            .any(|run| !run.audit_fine() && !run.audit_impossible())
-        {
+            .any(|run| !run.audit_fine() && !run.audit_impossible());
+        if has_violation {
             Audit::Failed
         } else if audited == 0 && group.runs.iter().all(|run| run.audit_fine()) {
             Audit::Skipped
@@ -88,5 +88,8 @@ pub(crate) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -
     let in_part = audited.iter().filter(|run| run.audited_in_part().is_some());
     let in_part = distinct(in_part.map(name));
     let has_others = audited.iter().any(|run| !in_part.contains(&name(run)));
-    (has_others && !in_part.is_empty()).then(|| listed(&in_part, "and"))
+    if in_part.is_empty() || !has_others {
+        return None;
+    }
+    Some(listed(&in_part, "and"))
 }

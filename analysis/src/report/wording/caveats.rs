@@ -1,7 +1,7 @@
 //! The caveats that a reader must know before quoting the results of some configurations.
 //!
 //! Each table gets the caveats of its configurations when it is made. The paper prints them with
-//! the table's question, and each of its lessons has those of its own configurations.
+//! the table's question, and repeats the relevant ones with each conclusion.
 
 use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::Cause;
@@ -114,7 +114,7 @@ pub(crate) fn lag(run: &Run) -> Option<u64> {
 /// Names the configuration in which a replica was furthest behind without a fault, if any was far
 /// behind.
 pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let mut far = Vec::new();
+    let mut lagging = Vec::new();
     for &group in groups.iter().filter(|group| !group.is_stress()) {
         for run in group.valid_runs.iter().filter(|run| !run.has_faults()) {
             let Some(entries) = lag(run) else { continue };
@@ -122,7 +122,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
             // Even a replica that keeps up may lack the entries of all requests in flight.
             let in_flight = group.config().clients as u64;
             if entries > in_flight && (FAR_BEHIND_S..f64::MAX).contains(&seconds) {
-                far.push(LaggingTrial {
+                lagging.push(LaggingTrial {
                     group,
                     entries,
                     seconds,
@@ -130,12 +130,14 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
             }
         }
     }
-    let worst = far.iter().max_by(|a, b| a.seconds.total_cmp(&b.seconds))?;
-    let hit = far
+    let worst = lagging
+        .iter()
+        .max_by(|a, b| a.seconds.total_cmp(&b.seconds))?;
+    let trials_of_worst = lagging
         .iter()
         .filter(|trial| trial.group == worst.group)
         .count();
-    let others = match far.len() - hit {
+    let others = match lagging.len() - trials_of_worst {
         0 => String::new(),
         others => format!(
             " Replicas also lagged in {} of other configurations.",
@@ -145,7 +147,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
     Some(format!(
         "In {} of {}, replication lag reached {} entries ({} s).{others} \
          A commit needs only a majority, so such a trial does not show a rate that all replicas can sustain.",
-        some_of(hit, worst.group.valid_runs.len(), "trial"),
+        some_of(trials_of_worst, worst.group.valid_runs.len(), "trial"),
         workload_and_load(context, worst.group),
         count(worst.entries),
         sig3(worst.seconds)

@@ -49,15 +49,15 @@ pub(crate) fn marked(run: &Run) -> String {
 }
 
 /// Returns the reason why a run is invalid.
-pub(crate) fn why_not(run: &Run) -> String {
+pub(crate) fn invalid_reason(run: &Run) -> String {
     match (run.verdict(), run.audit_fine()) {
         (verdict, false) if verdict == RunVerdict::Valid.name() => "its audit failed".to_owned(),
         (verdict, _) => verdict,
     }
 }
 
-/// Like [`why_not`], in plain words for readers who do not have the result files.
-pub(crate) fn why_not_in_words(run: &Run) -> String {
+/// Like [`invalid_reason`], in plain words for readers who do not have the result files.
+pub(crate) fn invalid_reason_in_words(run: &Run) -> String {
     let words = match run.verdict().parse() {
         Ok(RunVerdict::AuditFailed) if run.audit_impossible() => "it could not be audited",
         Ok(RunVerdict::AuditFailed) => "its audit failed",
@@ -67,7 +67,7 @@ pub(crate) fn why_not_in_words(run: &Run) -> String {
         Ok(RunVerdict::GeneratorSaturated) => "the load generator was saturated",
         Ok(RunVerdict::ScheduleMissed) => "the load generator missed its schedule",
         Ok(RunVerdict::NotSteady) => "it reached no steady state",
-        Ok(RunVerdict::Valid) | Err(_) => return why_not(run),
+        Ok(RunVerdict::Valid) | Err(_) => return invalid_reason(run),
     };
     words.to_owned()
 }
@@ -103,39 +103,43 @@ pub(crate) fn latency(latency: LatencyUs) -> Cell {
 }
 
 /// A percentile of all trials together, with a mark if some trials are missing.
-pub(crate) fn pooled(pooled: Option<&Pooled>, at: impl Into<Percentile>) -> Cell {
+pub(crate) fn pooled(pooled: Option<&Pooled>, percentile: impl Into<Percentile>) -> Cell {
     let Some(pooled) = pooled else {
         return Cell::Unknown;
     };
-    let at = at.into();
-    match (latency(pooled.at(at)), pooled.left_out) {
-        (Cell::Number(number), 0) if pooled.has_few_samples(at) => Cell::Sparse(number),
+    let percentile = percentile.into();
+    match (latency(pooled.at(percentile)), pooled.left_out) {
+        (Cell::Number(number), 0) if pooled.has_few_samples(percentile) => Cell::Sparse(number),
         (cell, 0) | (cell @ Cell::Unknown, _) => cell,
         (cell, _) => cell.marked(),
     }
 }
 
 /// Returns a percentile of the response times of all trials together.
-pub(crate) fn response(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> LatencyUs {
+pub(crate) fn response(group: &Group<'_>, op: &Op, percentile: impl Into<Percentile>) -> LatencyUs {
     let pooled = group.latencies(op, "");
-    pooled.map_or(LatencyUs::None, |pooled| pooled.at(at))
+    pooled.map_or(LatencyUs::None, |pooled| pooled.at(percentile))
 }
 
 /// Like [`response`], but as a cell, which is marked if there are too few samples.
-pub(crate) fn percentile(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Cell {
-    let [value, _] = measurement(&group.measure(op, Metric::Response(at.into())));
+pub(crate) fn percentile(group: &Group<'_>, op: &Op, percentile: impl Into<Percentile>) -> Cell {
+    let [value, _] = measurement(&group.measure(op, Metric::Response(percentile.into())));
     value
 }
 
 /// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond
 /// the timeout.
-pub(crate) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Option<f64> {
-    known_us(response(group, op, at)).map(ms)
+pub(crate) fn response_ms(
+    group: &Group<'_>,
+    op: &Op,
+    percentile: impl Into<Percentile>,
+) -> Option<f64> {
+    known_us(response(group, op, percentile)).map(ms)
 }
 
 /// Explains the marks on percentiles.
-pub(crate) fn left_out_note(lacking: bool) -> Option<Text> {
-    lacking.then(|| {
+pub(crate) fn missing_histograms_note(lacks_histograms: bool) -> Option<Text> {
+    lacks_histograms.then(|| {
         Text::plain(format!(
             "{MARK} Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials."
         ))
@@ -196,7 +200,7 @@ fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [C
 }
 
 /// Returns the numerator and denominator of a ratio, and the unit that follows them.
-pub(crate) fn both_figures(difference: Difference) -> ([Number; 2], &'static str) {
+pub(crate) fn ratio_operands(difference: Difference) -> ([Number; 2], &'static str) {
     let unit = if difference.metric.unit() == "ms" {
         " ms"
     } else {
@@ -208,15 +212,15 @@ pub(crate) fn both_figures(difference: Difference) -> ([Number; 2], &'static str
 
 /// Names the two values of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
 pub(crate) fn figures(difference: Difference) -> String {
-    let ([numerator, denominator], unit) = both_figures(difference);
+    let ([numerator, denominator], unit) = ratio_operands(difference);
     format!(
         "{numerator} vs {denominator}{unit} in {}",
         difference.trials()
     )
 }
 
-/// Returns the two values of a ratio that is not the quotient of its rows.
-pub(crate) fn own_figures(difference: Option<Difference>) -> Cell {
+/// Returns the two values of a ratio, if they differ from the pooled values in the tables.
+pub(crate) fn ratio_basis(difference: Option<Difference>) -> Cell {
     match difference {
         Some(difference) if difference.has_own_figures => Cell::Text(figures(difference)),
         _ => Cell::Unknown,

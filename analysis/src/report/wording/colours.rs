@@ -1,5 +1,5 @@
-//! The colours of plots: each has one meaning in the whole report, as long as the lines of a plot
-//! differ.
+//! Assigns the colours of plots. A workload, system or operation keeps its colour throughout the
+//! report, unless two lines of one plot would then look the same.
 
 use std::collections::BTreeSet;
 

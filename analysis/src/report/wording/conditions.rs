@@ -13,7 +13,7 @@ use crate::number::sig3;
 use crate::report::document::text::one_line;
 
 /// What separates the parts of a line.
-const DOT: &str = " · ";
+const SEPARATOR: &str = " · ";
 
 /// The conditions under which some runs were measured.
 pub(crate) struct Conditions {
@@ -56,59 +56,59 @@ impl Conditions {
         if self.has_proxies {
             parts.push("delays injected by proxies".to_owned());
         }
-        one_line(&parts.join(DOT))
+        one_line(&parts.join(SEPARATOR))
     }
 
     /// Returns the settings and the machine in one line.
     pub(crate) fn line(&self) -> String {
-        join_filled([self.settings(), self.machine.clone()], DOT)
+        join_filled([self.settings(), self.machine.clone()], SEPARATOR)
     }
 }
 
 fn machine(data: &Data, runs: &[&Run]) -> String {
     let mut machines = Vec::new();
-    for (at, source) in data.sources.iter().enumerate() {
+    for (source_index, source) in data.sources.iter().enumerate() {
         let Some(environment) = &source.environment else {
             continue;
         };
-        if !runs.iter().any(|run| run.source == at) {
+        if !runs.iter().any(|run| run.source == source_index) {
             continue;
         }
         let mut machine = if let Some(testbed) = &source.testbed {
             hosts::one_line_description(testbed)
         } else if runs
             .iter()
-            .any(|run| run.source == at && !run.is_external())
+            .any(|run| run.source == source_index && !run.is_external())
         {
             [
                 processor(environment),
                 environment.file_system.clone(),
                 fdatasync_short(environment),
             ]
-            .join(DOT)
+            .join(SEPARATOR)
         } else {
             // The cluster was started elsewhere, so the generator's disk does not matter.
             format!("load from {}", processor(environment))
         };
         if environment.profile != "release" {
-            machine += &format!("{DOT}{} build", environment.profile);
+            machine += &format!("{SEPARATOR}{} build", environment.profile);
         }
         machines.push((machine, &*source.name));
     }
-    each_once(machines.into_iter())
+    values_by_directory(machines.into_iter())
 }
 
 /// Returns a value that all have in common. If there are several values, returns each with its
 /// directories.
-pub(crate) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
+pub(crate) fn values_by_directory<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
     let by_value = grouped_by(distinct(values), |(value, _)| value.clone());
     let mut parts = Vec::new();
-    for same in &by_value {
-        let (value, _) = &same[0];
+    for same_value in &by_value {
+        let (value, _) = &same_value[0];
         if by_value.len() == 1 {
             return value.clone();
         }
-        let directories: Vec<&str> = same.iter().map(|(_, directory)| *directory).collect();
+        let directories: Vec<&str> = same_value.iter().map(|(_, directory)| *directory).collect();
         parts.push(format!("{value} ({})", directories.join(", ")));
     }
     parts.join(", ")

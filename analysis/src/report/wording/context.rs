@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::cells::why_not_in_words;
+use super::cells::invalid_reason_in_words;
 use super::conditions::Conditions;
 use super::phrases::main_op;
 use super::varied::{Varied, has_headline, varied};
@@ -33,7 +33,7 @@ pub(crate) struct Context<'a> {
     pub(crate) groups: Vec<Group<'a>>,
     /// The settings with several values. The report begins with the first, if it is swept.
     pub(crate) varied: Vec<Varied>,
-    /// The settings of the load that vary within a workload, with its name.
+    /// Pairs of a workload's name and a load setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::of_program`].
     of_program: Option<Box<Context<'a>>>,
@@ -61,7 +61,7 @@ impl<'a> Context<'a> {
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
             if !context.groups[at].is_stress() {
-                context.groups[at].label = context.whole_label(&context.groups[at]);
+                context.groups[at].label = context.full_label(&context.groups[at]);
             }
         }
         context
@@ -78,9 +78,8 @@ impl<'a> Context<'a> {
         group.config().system.as_str() == self.data.subject.name()
     }
 
-    /// Returns a group's label with all settings that must be named. The first of several similar
-    /// groups gets its settings too.
-    fn whole_label(&self, group: &Group<'_>) -> String {
+    /// Returns a group's label, extended by the settings of [`Self::named_in_label`] that it lacks.
+    fn full_label(&self, group: &Group<'_>) -> String {
         let row = group.config();
         let is_missing = |setting: &Setting| !group.labelled.contains(&Aspect::Of(*setting));
         let missing = self.named_in_label(group).into_iter().filter(is_missing);
@@ -129,10 +128,11 @@ impl<'a> Context<'a> {
 
     /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
+        let first_directory = self.groups.iter().map(Group::directory).min().unwrap_or(0);
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
-            varied.is_further()
-                && first.directory() == self.groups.iter().map(Group::directory).min().unwrap_or(0)
+            varied.is_general_setting()
+                && first.directory() == first_directory
                 && !self.source(first).is_search()
                 && !has_headline(first)
         })
@@ -193,10 +193,10 @@ impl<'a> Context<'a> {
         groups: &[&Group<'_>],
         columns: &[Column],
     ) -> Table {
-        let all = || groups.iter().flat_map(|group| group.runs.iter().copied());
-        let mut runs: Vec<&Run> = all().filter(|run| run.valid()).collect();
+        let all_runs = || groups.iter().flat_map(|group| group.runs.iter().copied());
+        let mut runs: Vec<&Run> = all_runs().filter(|run| run.valid()).collect();
         if runs.is_empty() {
-            runs = all().collect();
+            runs = all_runs().collect();
         }
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
@@ -228,14 +228,14 @@ impl<'a> Context<'a> {
     pub(crate) fn usual_closed(&self) -> Vec<&Group<'a>> {
         let mut usual = self.usual_groups();
         usual.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
-        of_first_directory(usual, |group| group.directory())
+        keep_first_directory(usual, |group| group.directory())
     }
 
     /// Returns the configuration of each workload that the findings describe: the subject or else
     /// the default system, with the usual number of replicas if it was measured. Stress runs have
     /// none, because they do not measure what a workload can reach.
     pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
-        let has_plain = self
+        let has_general_benchmark = self
             .groups
             .iter()
             .any(|group| !group.is_stress() && !self.has_own_section(group));
@@ -244,7 +244,7 @@ impl<'a> Context<'a> {
             let is_compared = same_workload
                 .iter()
                 .filter(|group| !group.is_null_system() && !group.is_stress())
-                .any(|group| !has_plain || !self.has_own_section(group));
+                .any(|group| !has_general_benchmark || !self.has_own_section(group));
             if is_compared {
                 usual.extend(self.most_usual(same_workload));
             }
@@ -258,12 +258,16 @@ impl<'a> Context<'a> {
         let clusters = groups.iter().filter(|group| !group.is_null_system());
         clusters.min_by_key(|group| {
             let row = group.config();
+            let is_other_system = !self.is_subject(group);
+            let has_other_size = row.replicas != USUAL_REPLICAS;
+            let has_changed_setting =
+                Setting::further().any(|setting| setting.is_added() && setting.is_unusual(row));
             (
-                !self.is_subject(group),
+                is_other_system,
                 group.directory(),
                 !is_default(row),
-                row.replicas != USUAL_REPLICAS,
-                Setting::further().any(|setting| setting.is_added() && setting.is_unusual(row)),
+                has_other_size,
+                has_changed_setting,
             )
         })
     }
@@ -287,7 +291,10 @@ pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
 
 /// Keeps the items from the first directory that has any. That directory decides the answers of a
 /// report.
-pub(crate) fn of_first_directory<T>(mut items: Vec<T>, directory: impl Fn(&T) -> usize) -> Vec<T> {
+pub(crate) fn keep_first_directory<T>(
+    mut items: Vec<T>,
+    directory: impl Fn(&T) -> usize,
+) -> Vec<T> {
     let first = items.iter().map(&directory).min();
     items.retain(|item| Some(directory(item)) == first);
     items
@@ -297,7 +304,7 @@ pub(crate) fn of_first_directory<T>(mut items: Vec<T>, directory: impl Fn(&T) ->
 pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
     let invalid = runs.filter(|run| !run.valid());
-    let invalid = distinct(invalid.map(|run| (&run.name, why_not_in_words(run))));
+    let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
     if invalid.is_empty() {
         return Vec::new();
     }

@@ -1,7 +1,7 @@
 //! The effects of a sweep's settings, for Telegraft's results and for a user's table alike.
 //!
-//! Each row compares two configurations that differ in one setting, and names them. No row stands
-//! for others.
+//! Each row compares two configurations that differ in one setting, and names them. Effects are
+//! never averaged over several pairs.
 
 use super::cells;
 use crate::groups::pairing::Change;
@@ -11,7 +11,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::stats::{Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
-const CLEAR_TURN: f64 = 1.2;
+const MIN_PEAK_FACTOR: f64 = 1.2;
 
 /// The most comparisons of one setting and metric in a terminal.
 const MAX_TERMINAL_ROWS: usize = 8;
@@ -47,7 +47,7 @@ pub(crate) struct Curve {
     pub(crate) setting: String,
     pub(crate) metric: String,
     /// What tells this curve from the setting's other curves. May be empty.
-    pub(crate) with: String,
+    pub(crate) label: String,
     /// Whether the setting's values have an order.
     pub(crate) is_numeric: bool,
     /// Each value of the setting with the metric's value, in the order of the axis.
@@ -76,7 +76,7 @@ pub(crate) struct Comparison {
 #[strum(serialize_all = "lowercase")]
 enum Verdict {
     Significant,
-    /// The CI excludes 1, but among the setting's comparisons, chance explains that.
+    /// The CI excludes 1, but the result does not survive the correction for multiple comparisons.
     Borderline,
     Inconclusive,
     #[strum(to_string = "within 10 %")]
@@ -100,7 +100,7 @@ impl Ratio {
     }
 
     fn is_clear(self) -> bool {
-        self.factor() >= CLEAR_TURN || matches!(self.change(), Change::Significant(_))
+        self.factor() >= MIN_PEAK_FACTOR || matches!(self.change(), Change::Significant(_))
     }
 }
 
@@ -112,21 +112,21 @@ impl Curve {
         &self,
         divide: impl Fn(usize, usize) -> Option<Ratio>,
     ) -> Vec<Comparison> {
-        let mut stops: Vec<usize> = (0..self.points.len()).collect();
-        stops.retain(|at| self.value(*at) > 0.0);
-        let [first, .., last] = stops[..] else {
+        let mut endpoints: Vec<usize> = (0..self.points.len()).collect();
+        endpoints.retain(|at| self.value(*at) > 0.0);
+        let [first, .., last] = endpoints[..] else {
             return Vec::new();
         };
         if self.is_numeric {
             // Only the lowest and the highest point can be a trough or a peak.
-            stops.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
-            stops.drain(1..stops.len() - 1);
+            endpoints.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
+            endpoints.drain(1..endpoints.len() - 1);
             let is_clear = |from, to| from < to && divide(from, to).is_some_and(Ratio::is_clear);
-            stops.retain(|turn| is_clear(first, *turn) && is_clear(*turn, last));
-            stops.extend([first, last]);
-            stops.sort_unstable();
+            endpoints.retain(|turn| is_clear(first, *turn) && is_clear(*turn, last));
+            endpoints.extend([first, last]);
+            endpoints.sort_unstable();
         }
-        let comparisons = stops.windows(2).filter_map(|pair| {
+        let comparisons = endpoints.windows(2).filter_map(|pair| {
             let from = if self.is_numeric { pair[0] } else { first };
             Some(Comparison {
                 curve: self.clone(),
@@ -139,14 +139,16 @@ impl Curve {
     }
 
     fn value(&self, at: usize) -> f64 {
-        self.points[at].1
+        let (_label, value) = &self.points[at];
+        *value
     }
 }
 
 impl Comparison {
     /// Returns both values of the setting. A unit that they share follows only the second.
     fn labels(&self) -> [&str; 2] {
-        let [from, to] = [self.from, self.to].map(|at| self.curve.points[at].0.as_str());
+        let [(from, _), (to, _)] = [self.from, self.to].map(|at| &self.curve.points[at]);
+        let [from, to] = [from.as_str(), to.as_str()];
         let number = to.rfind(' ').and_then(|at| from.strip_suffix(&to[at..]));
         match number {
             Some(number) if self.curve.is_numeric => [number, to],
@@ -160,13 +162,13 @@ impl Comparison {
     }
 }
 
-/// Judges each comparison. Those of a setting must first pass one test together.
+/// Judges each comparison, with a correction for multiple comparisons within each setting.
 fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
     let mut judged = Vec::new();
-    for of_setting in grouped_by(all, |row| row.curve.setting.clone()) {
-        let p_values = of_setting.iter().filter_map(|row| row.ratio.mean.p());
-        let has_effect = any_is_significant(p_values.collect(), of_setting.len());
-        for row in grouped_by(of_setting, |row| row.curve.metric.clone()).concat() {
+    for same_setting in grouped_by(all, |row| row.curve.setting.clone()) {
+        let p_values = same_setting.iter().filter_map(|row| row.ratio.mean.p());
+        let has_effect = any_is_significant(p_values.collect(), same_setting.len());
+        for row in grouped_by(same_setting, |row| row.curve.metric.clone()).concat() {
             let verdict = match row.ratio.change() {
                 Change::Significant(_) if has_effect => Verdict::Significant,
                 Change::Significant(_) => Verdict::Borderline,
@@ -198,9 +200,10 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
             let value = |row: &Comparison| row.ratio.estimate().value;
             rows.sort_by(|(a, _), (b, _)| value(a).total_cmp(&value(b)));
             rows.drain(1..count - 1);
+            let (first, _) = rows[0];
             let Curve {
                 setting, metric, ..
-            } = &rows[0].0.curve;
+            } = &first.curve;
             notes.push(Text::plain(format!(
                 "For {setting}, only the lowest and the highest of {count} {metric} ratios are shown."
             )));
@@ -242,7 +245,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
         table.row(vec![
             Cell::text(&curve.setting),
             Cell::text(row.labels().join(" → ")),
-            Cell::text(&curve.with).only_if(!curve.with.is_empty()),
+            Cell::text(&curve.label).only_if(!curve.label.is_empty()),
             Cell::text(&curve.metric),
             ratio,
             interval,
@@ -281,7 +284,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
     let Curve {
         setting,
         metric,
-        with,
+        label,
         ..
     } = &row.curve;
     let ratio = row.ratio.estimate().value;
@@ -296,7 +299,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
     };
     let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
     let basis = text_if(!row.is_quotient_of_rows(), "computed per trial");
-    let remarks = join_filled([with.clone(), basis, untested], "; ");
+    let remarks = join_filled([label.clone(), basis, untested], "; ");
     let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
     let [from, to] = row.labels();
     if_short(format!(

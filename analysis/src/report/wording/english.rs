@@ -1,4 +1,5 @@
-//! Settings as a sentence names them. Tables keep the short labels, which are keys for write-ups.
+//! Phrases settings for use in sentences. Tables keep the short labels, which write-ups use as
+//! keys.
 
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
@@ -77,9 +78,9 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
 fn bare_value(named: Setting, row: &RunLine) -> Option<String> {
     let amount = named.amount(row);
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());
-    let is_bare =
-        is_number && named != Setting::Cpus || amount == "none" && named != Setting::Durability;
-    is_bare.then_some(amount)
+    let is_plain_number = is_number && named != Setting::Cpus;
+    let is_plain_none = amount == "none" && named != Setting::Durability;
+    (is_plain_number || is_plain_none).then_some(amount)
 }
 
 /// Names a second value of a setting that the sentence has named already. A number appears without
@@ -105,19 +106,21 @@ pub(crate) fn with_second(named: Setting, row: &RunLine) -> String {
 /// `without fsync`.
 pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> String {
     // One position of a switch implies the other.
-    let instead = |named: Setting| match Switch::for_setting(named, row)
-        .and(Switch::for_setting(named, base))
-    {
-        Some(_) => String::new(),
-        None => format!(" instead of {}", second_value(named, base)),
+    let instead = |named: Setting| {
+        let is_switch = |line: &RunLine| Switch::for_setting(named, line).is_some();
+        if is_switch(row) && is_switch(base) {
+            String::new()
+        } else {
+            format!(" instead of {}", second_value(named, base))
+        }
     };
     if let [only] = *changed {
         return with(only, row) + &instead(only);
     }
-    let each = changed
+    let changes = changed
         .iter()
         .map(|named| setting(*named, row) + &instead(*named));
-    format!("with {}", listed(each, "and"))
+    format!("with {}", listed(changes, "and"))
 }
 
 /// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.

@@ -18,17 +18,17 @@ Medians, measured before the first run. RTT is for 1 byte over TCP. fdatasync is
 after an append it can take longer.";
 
 /// Returns the round trips from a host to the others, in milliseconds.
-fn to_others_ms(host: &TestbedHost) -> impl Iterator<Item = (&String, f64)> {
+fn rtt_ms_by_host(host: &TestbedHost) -> impl Iterator<Item = (&String, f64)> {
     let others = host.round_trips_us.iter();
     let others = others.filter(|(name, _)| **name != host.name);
     others.map(|(name, us)| (name, us / 1e3))
 }
 
 fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
-    to_others_ms(host).map(|(_, ms)| ms)
+    rtt_ms_by_host(host).map(|(_, ms)| ms)
 }
 
-fn sync_ms(host: &TestbedHost) -> f64 {
+fn fdatasync_ms(host: &TestbedHost) -> f64 {
     let environment = &host.environment;
     environment
         .fdatasync_overwrite
@@ -45,7 +45,7 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let count = pluralize(hosts().len(), "host");
     let machines = format!("{count}: {}", processors.join("; "));
     let mut parts = vec![machines, listed(&file_systems, "and")];
-    parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
+    parts.extend(span(hosts().map(fdatasync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
     let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
     parts.extend(round_trips.map(|ms| format!("RTT {ms} ms")));
     parts.join(" · ")
@@ -75,7 +75,7 @@ pub(crate) fn table(data: &Data) -> Table {
         for (file, testbed) in first.chain(later) {
             for host in &testbed.hosts {
                 let from_generator = testbed.round_trips_us.get(&host.name);
-                let to_others = to_others_ms(host).map(|(to, ms)| format!("{to}: {}", sig3(ms)));
+                let to_others = rtt_ms_by_host(host).map(|(to, ms)| format!("{to}: {}", sig3(ms)));
                 table.row(vec![
                     Cell::text(match data.sources.len() {
                         1 => format!("{}{file}", host.name),
@@ -84,7 +84,7 @@ pub(crate) fn table(data: &Data) -> Table {
                     Cell::text(processor(&host.environment)),
                     Cell::text(memory(&host.environment)),
                     Cell::text(&host.environment.file_system),
-                    Cell::number(Some(sync_ms(host))),
+                    Cell::number(Some(fdatasync_ms(host))),
                     Cell::number(from_generator.map(|us| us / 1e3)),
                     Cell::number(round_trips_ms(host).reduce(f64::max)),
                     Cell::text(to_others.collect::<Vec<_>>().join(", ")),
@@ -99,11 +99,11 @@ pub(crate) fn table(data: &Data) -> Table {
 /// Returns the threats to validity of runs on hosts: shared resources, and what was not run or
 /// measured there.
 pub(crate) fn limits(data: &Data) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut threats = Vec::new();
     let shared = data.runs.iter().map(|run| names(run.config()));
     let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
     if let Some(fewest) = shared.map(|names| names.len()).min() {
-        found.push(format!(
+        threats.push(format!(
             "In clusters of {fewest} or more replicas, several replicas share a host, and so its CPUs and its disk."
         ));
     }
@@ -112,13 +112,13 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
             continue;
         };
         let generator = first_generator(!testbed.further_generators.is_empty());
-        for together in testbed.sharing_kernels(source.environment.as_ref()) {
-            let together = together
+        for colocated in testbed.sharing_kernels(source.environment.as_ref()) {
+            let colocated = colocated
                 .iter()
                 .map(|name| name.replace(first_generator(false), generator));
-            found.push(format!(
+            threats.push(format!(
                 "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
-                listed(together, "and")
+                listed(colocated, "and")
             ));
         }
     }
@@ -126,18 +126,18 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
         let on_hosts = data.runs.iter().filter(|run| run.config().hosts.is_some());
         let busy = on_hosts.filter_map(|run| run.line().machine_busy);
         let busy = span(busy, |share| format!("{:.0}", share * 100.0));
-        found.extend(
+        threats.extend(
             busy.map(|percent| format!("CPU utilization of the busiest machine was {percent} %.")),
         );
-        found.push("Background load on the hosts was not measured.".to_owned());
+        threats.push("Background load on the hosts was not measured.".to_owned());
     }
-    found.extend(own_programs(data));
-    distinct(found)
+    threats.extend(user_program_threats(data));
+    distinct(threats)
 }
 
 /// Says where the parts of a job with a user's program ran, what was not checked, and where the
 /// leaders were.
-fn own_programs(data: &Data) -> Vec<String> {
+fn user_program_threats(data: &Data) -> Vec<String> {
     let runs: Vec<&Run> = data
         .runs
         .iter()
@@ -149,7 +149,7 @@ fn own_programs(data: &Data) -> Vec<String> {
     let programs = listed(distinct(runs.iter().map(|run| &run.config().system)), "and");
     let generators = distinct(runs.iter().flat_map(|run| generators(data, run)));
     let situations = text_if(!data.situations.is_empty(), " and the fault scenarios");
-    let mut found = vec![format!(
+    let mut threats = vec![format!(
         "The load for {programs} came from {}. The initial response check{situations} ran on the local machine, over \
          loopback. Use of fsync was not checked on the hosts.",
         listed(&generators, "and")
@@ -167,9 +167,9 @@ fn own_programs(data: &Data) -> Vec<String> {
     });
     let counts = listed(counts, "and");
     if !leaders.is_empty() {
-        found.push(format!("The leader was not pinned: it was {counts}."));
+        threats.push(format!("The leader was not pinned: it was {counts}."));
     }
-    found
+    threats
 }
 
 /// Names the machines that sent the load of a run.

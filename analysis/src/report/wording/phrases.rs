@@ -71,20 +71,25 @@ fn applies_to(context: &Context<'_>, varied: &Varied, group: &Group<'_>) -> bool
         && varied.setting.of(group.config()).is_some()
 }
 
-/// Names the settings that a sentence about a group must name, except those in `said`.
-pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
+/// Names the settings that a sentence about a group must name, except those in `already_named`.
+pub(crate) fn settings(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    already_named: &[Setting],
+) -> Vec<String> {
     let mut named = context.named(group);
     // A sweep has no main configuration, so a default is not assumed either.
     if context.is_sweep() {
         for varied in context.swept() {
-            if varied.is_further() && applies_to(context, varied, group) {
+            if varied.is_general_setting() && applies_to(context, varied, group) {
                 named.push(varied.setting);
             }
         }
     }
     let named = distinct(named).into_iter();
     // Elections are timed after the load, so their number does not affect the load's results.
-    let named = named.filter(|named| !said.contains(named) && *named != Setting::Elections);
+    let named =
+        named.filter(|named| !already_named.contains(named) && *named != Setting::Elections);
     let named = named.map(|named| setting(named, group.config()));
     named.chain(think_time(context, group)).collect()
 }
@@ -101,23 +106,31 @@ fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
 
 /// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends
 /// on them.
-pub(crate) fn load(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
-    let needs_clients = !group.is_open() && !said.contains(&Setting::Clients);
+pub(crate) fn load(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    already_named: &[Setting],
+) -> Vec<String> {
+    let needs_clients = !group.is_open() && !already_named.contains(&Setting::Clients);
     let clients = needs_clients.then(|| setting(Setting::Clients, group.config()));
-    distinct(clients.into_iter().chain(settings(context, group, said)))
+    distinct(
+        clients
+            .into_iter()
+            .chain(settings(context, group, already_named)),
+    )
 }
 
-/// Ends a sentence about a configuration. It names the settings except those in `said`, and the
-/// number of trials if they are too few for an interval.
+/// Ends a sentence about a configuration. It names the settings except those in `already_named`,
+/// and the number of trials if they are too few for an interval.
 pub(crate) fn ended_with_load(
     context: &Context<'_>,
     text: &str,
     group: &Group<'_>,
-    said: &[Setting],
+    already_named: &[Setting],
 ) -> String {
     let trials =
         few_trials(group.valid_runs.len()).map_or(String::new(), |trials| format!(", in {trials}"));
-    let with = with_clause(&load(context, group, said));
+    let with = with_clause(&load(context, group, already_named));
     capitalized(&format!("{text}{with}{trials}."))
 }
 
@@ -263,7 +276,7 @@ pub(crate) fn insignificant(difference: Difference) -> Option<String> {
 /// Returns a clause with the two values behind a ratio: `, at 7.78 vs 11.9 ms (geometric means)`.
 /// It is empty if the tables already show these values.
 pub(crate) fn basis(difference: Difference) -> String {
-    let clause = format!(", at {}", figures(difference, "", ""));
+    let clause = format!(", at {}", versus(difference, "", ""));
     text_if(difference.has_own_figures, clause)
 }
 
@@ -272,20 +285,20 @@ pub(crate) fn basis_clause(difference: Difference) -> String {
     if !(difference.has_own_figures && difference.is_geometric_mean) {
         return basis(difference);
     }
-    let ([first, second], ms) = cells::both_figures(difference);
-    format!("; its geometric mean over trials is {first}{ms}, compared with {second}")
+    let ([first, second], time_unit) = cells::ratio_operands(difference);
+    format!("; its geometric mean over trials is {first}{time_unit}, compared with {second}")
 }
 
 /// Names the two values of a ratio, with `unit` after the first and `other` after the second. It
 /// names their trials unless these are those of the tables.
-fn figures(difference: Difference, unit: &str, other: &str) -> String {
-    let ([first, second], ms) = cells::both_figures(difference);
+fn versus(difference: Difference, unit: &str, other: &str) -> String {
+    let ([first, second], time_unit) = cells::ratio_operands(difference);
     let trials = match (difference.has_own_figures, difference.is_geometric_mean) {
         (false, _) => String::new(),
         (true, true) => " (geometric means)".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
     };
-    format!("{first}{unit} vs {second}{ms}{other}{trials}")
+    format!("{first}{unit} vs {second}{time_unit}{other}{trials}")
 }
 
 /// The unit of throughputs in a sentence.
@@ -294,12 +307,12 @@ pub(crate) const PER_SECOND: &str = " ops/s";
 /// Describes the ratio of two throughputs, after `handles`. It may name the `other` side:
 /// `32 % fewer than 1`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
-    let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
+    let other_after = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
     if let Some(clause) = insignificant(difference) {
-        return figures(difference, unit, &other("with")) + &clause;
+        return versus(difference, unit, &other_after("with")) + &clause;
     }
     let change = change_in_words(difference.ratio.value, ["fewer", "more", "many"]);
-    let than = other(than_or_as(difference.ratio.value));
+    let than = other_after(than_or_as(difference.ratio.value));
     format!("{change}{unit}{than}{}", basis(difference))
 }
 
@@ -313,18 +326,18 @@ pub(crate) fn latency(difference: Difference) -> String {
 pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) -> String {
     let change = change_in_words(difference.ratio.value, ["lower", "higher", "high"]);
     match insignificant(difference) {
-        Some(clause) => figures(difference, &format!("{unit}{side}"), "") + &clause,
+        Some(clause) => versus(difference, &format!("{unit}{side}"), "") + &clause,
         None => change + side + &basis(difference),
     }
 }
 
-pub(crate) fn is_socket(group: &Group<'_>) -> bool {
+pub(crate) fn is_websocket(group: &Group<'_>) -> bool {
     Setting::Transport.is_unusual(group.config())
 }
 
 /// Returns `over HTTP` or `over WebSocket`.
 pub(crate) fn over_transport(group: &Group<'_>) -> &'static str {
-    if is_socket(group) {
+    if is_websocket(group) {
         "over WebSocket"
     } else {
         "over HTTP"
@@ -344,8 +357,9 @@ mod tests {
             let trial = |(nth, value): (u32, &f64)| ((0, nth), TrialValue::Known(*value));
             (1..).zip(values).map(trial).collect()
         };
-        let (of, to) = (trials(ratios), trials(&vec![1.0; ratios.len()]));
-        let found = SharedTrials::new([&of, &to])
+        let candidate = trials(ratios);
+        let baseline = trials(&vec![1.0; ratios.len()]);
+        let found = SharedTrials::new([&candidate, &baseline])
             .difference(None, Metric::OkPerS, NOISE)
             .unwrap();
         lower_or_higher(found, "", "") + &limits(&[found])

@@ -57,9 +57,9 @@ fn plan(group: &Group<'_>) -> Option<Plan> {
 fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
     let mut extents = Vec::new();
     let mut all_names: Vec<&str> = Vec::new();
-    for shared in distinct(groups.iter().filter_map(|group| plan(group))) {
+    for shared_plan in distinct(groups.iter().filter_map(|group| plan(group))) {
         let mut same_plan = groups.to_vec();
-        same_plan.retain(|group| plan(group) == Some(shared));
+        same_plan.retain(|group| plan(group) == Some(shared_plan));
         if let Some(extent) = Extent::from_groups(&same_plan) {
             let names = distinct(
                 same_plan
@@ -70,32 +70,32 @@ fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
             all_names.extend(names);
         }
     }
-    let has_one_each = distinct(&all_names).len() == all_names.len();
-    (has_one_each && (2..=MAX_EXTENTS).contains(&extents.len())).then_some(extents)
+    let has_one_extent_per_workload = distinct(&all_names).len() == all_names.len();
+    (has_one_extent_per_workload && (2..=MAX_EXTENTS).contains(&extents.len())).then_some(extents)
 }
 
 /// Like [`extent`], and tells workloads apart:
 /// `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
 pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
-    let Some(each) = by_workload(groups) else {
+    let Some(extents) = by_workload(groups) else {
         return extent(groups);
     };
-    let each = each
+    let extents = extents
         .iter()
         .map(|(extent, names)| format!("{} ({names})", extent.text()));
-    Some(listed(each, "and"))
+    Some(listed(extents, "and"))
 }
 
 /// Like [`extent_by_workload`], but shorter: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
 pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
-    let Some(each) = by_workload(groups) else {
+    let Some(extents) = by_workload(groups) else {
         return extent(groups);
     };
-    let others = each[1..]
+    let others = extents[1..]
         .iter()
         .map(|(extent, names)| format!("{names}: {}", extent.text()));
     let others = others.collect::<Vec<_>>().join("; ");
-    let (first, _) = &each[0];
+    let (first, _) = &extents[0];
     Some(format!("{} ({others})", first.text()))
 }
 

@@ -1,4 +1,4 @@
-//! Shows a quantity in a unit that suits its values. Programs find it in one fixed unit, too.
+//! Chooses a readable unit for a quantity. CSV and JSON also get the values in a fixed unit.
 
 use crate::report::document::{Cell, Column};
 use crate::report::wording::cells;
@@ -8,7 +8,7 @@ use crate::stats::Estimate;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Unit {
     pub(crate) symbol: &'static str,
-    /// The end of the keys of its columns.
+    /// The suffix of its columns' keys, such as `_ms`.
     pub(crate) ending: &'static str,
     /// Its size in the smallest unit of its kind.
     pub(crate) size: f64,
@@ -46,7 +46,7 @@ impl Units {
         }
     }
 
-    /// Chooses the largest of the rising `choices` in which no positive value is below `least`.
+    /// Chooses the largest of the ascending `choices` in which no positive value is below `least`.
     pub(crate) fn suiting(
         stored: Unit,
         choices: &[Unit],

@@ -34,7 +34,7 @@ pub(crate) struct Varied {
 
 impl Varied {
     /// Whether the setting has no section of its own.
-    pub(crate) fn is_further(&self) -> bool {
+    pub(crate) fn is_general_setting(&self) -> bool {
         !matches!(self.setting, Setting::System | Setting::Replicas)
     }
 }
@@ -47,13 +47,13 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     let is_compared =
         |at: &usize| !groups[*at].is_stress() && groups[*at].is_null_system() == only_null;
     let compared: Vec<usize> = (0..groups.len()).filter(is_compared).collect();
-    let mut found: Vec<Varied> = Vec::new();
+    let mut settings: Vec<Varied> = Vec::new();
     for setting in Setting::ALL {
         let curves = curves(groups, &compared, setting);
         if !curves.is_empty() {
             let is_swept =
                 setting == Setting::Replicas || is_main_experiment(groups, &compared, &curves);
-            found.push(Varied {
+            settings.push(Varied {
                 setting,
                 curves,
                 is_swept,
@@ -62,26 +62,30 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     }
     // A single CPU limit across cluster sizes is part of the replica experiment, not a sweep of its
     // own.
-    let replicas_have_limit = found.iter().any(|varied| {
+    let replicas_have_limit = settings.iter().any(|varied| {
         varied.setting == Setting::Replicas && most_cpu_limited_points(groups, varied) > 0
     });
     if replicas_have_limit {
-        found.retain(|varied| {
+        settings.retain(|varied| {
             varied.setting != Setting::Cpus || most_cpu_limited_points(groups, varied) > 1
         });
     }
-    found.sort_by_key(|varied| {
+    settings.sort_by_key(|varied| {
         let on_curves = varied.curves.iter().flatten();
+        let first_directory = on_curves.map(|at| groups[*at].directory()).min();
+        let is_replicas = varied.setting == Setting::Replicas;
+        let is_subject = varied.setting.definition().topic == Topic::Subject;
+        let value_count = varied.curves.iter().map(Vec::len).max();
         (
             !varied.is_swept,
-            on_curves.map(|at| groups[*at].directory()).min(),
-            varied.setting == Setting::Replicas,
-            varied.setting.definition().topic != Topic::Subject,
-            Reverse(varied.curves.iter().map(Vec::len).max()),
+            first_directory,
+            is_replicas,
+            !is_subject,
+            Reverse(value_count),
             !varied.setting.is_delay(),
         )
     });
-    found
+    settings
 }
 
 /// Whether enough of the `compared` groups lie on a setting's curves. The first directory that has

@@ -67,7 +67,7 @@ pub(crate) fn draw(
     layout.rename_series(input.curves.iter_mut().map(|curve| &mut curve.label))?;
     layout.rename_y([&mut input.axes[1]])?;
 
-    // The median comes from the same latencies, so its marks apply.
+    // The CDF and the p50 use the same latencies, so the p50's warnings apply to the CDF too.
     let annotations = lines.annotate(&selection, dataset.metric("p50").as_slice());
     let mut picture = Picture::new(layout, &selection, annotations);
     let mut ends = input.curves.iter().filter_map(|curve| curve.points.last());

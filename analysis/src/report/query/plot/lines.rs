@@ -112,12 +112,12 @@ impl<'a> Lines<'a> {
     }
 
     fn short_name(&self, row: Row) -> String {
-        let mut unusual = self.further.clone();
-        unusual.retain(|dimension| {
+        let mut non_default = self.further.clone();
+        non_default.retain(|dimension| {
             let level = dimension.levels[row].as_ref();
             dimension.kind == DimensionKind::Load || level.is_some_and(|level| !level.is_default)
         });
-        self.name(row, &unusual)
+        self.name(row, &non_default)
     }
 
     fn name(&self, row: Row, further: &[&Dimension]) -> String {
@@ -136,19 +136,19 @@ impl<'a> Lines<'a> {
         let mut annotations = selection.annotate(metrics, &shown);
         annotations
             .notes
-            .extend(selection.note_on(&self.implied, &self.subjects));
+            .extend(selection.implied_values_note(&self.implied, &self.subjects));
         annotations
     }
 
-    /// Returns a cut if there are more than `most` lines. It keeps the user's own series together
-    /// for as long as it can.
-    pub(super) fn cut(&self, most: usize) -> Option<Cut<'a>> {
-        if self.rows.len() <= most {
+    /// Returns a cut if there are more than `max_lines` lines. It cuts a dimension of `--series`
+    /// only if no other dimension varies.
+    pub(super) fn cut(&self, max_lines: usize) -> Option<Cut<'a>> {
+        if self.rows.len() <= max_lines {
             return None;
         }
         let rows = self.rows.concat();
         let mut dimensions = self.further.iter().chain(&self.series).copied();
-        let dimension = dimensions.find(|own| own.values(&rows).len() > 1)?;
+        let dimension = dimensions.find(|dimension| dimension.values(&rows).len() > 1)?;
         let pieces = partition(&rows, &[dimension]);
         // A piece for each value would leave a single line in each plot.
         if pieces.len() == self.rows.len() {

@@ -29,7 +29,7 @@ struct XPosition {
 
 struct Arrangement<'a> {
     lines: Lines<'a>,
-    places: Vec<XPosition>,
+    positions: Vec<XPosition>,
 }
 
 pub(crate) struct Plotter<'a> {
@@ -84,17 +84,22 @@ fn whole_cm(pixels: f64) -> f64 {
 
 impl Arrangement<'_> {
     fn has_bars(&self) -> bool {
-        self.places.iter().any(|place| place.number.is_none())
+        self.positions
+            .iter()
+            .any(|position| position.number.is_none())
     }
 
-    fn place_names(&self) -> Vec<String> {
-        self.places.iter().map(|place| place.name.clone()).collect()
+    fn position_names(&self) -> Vec<String> {
+        self.positions
+            .iter()
+            .map(|position| position.name.clone())
+            .collect()
     }
 
     /// Returns the width at which each group of bars has its name.
-    fn least_width(&self) -> f64 {
+    fn min_width(&self) -> f64 {
         if self.has_bars() {
-            sweep::width_for(&self.place_names())
+            sweep::width_for(&self.position_names())
         } else {
             0.0
         }
@@ -155,10 +160,10 @@ impl<'a> Plotter<'a> {
         self.drop_side_experiments();
         let arranged = self.arrange(&self.selection);
         let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.sides[0]);
-        if self.layout.size.is_some() && arranged.least_width() > width {
+        if self.layout.size.is_some() && arranged.min_width() > width {
             return Err(QueryError::Conflict(format!(
                 "the names on the x axis need a width of {} cm: widen --size, or leave it out",
-                whole_cm(arranged.least_width())
+                whole_cm(arranged.min_width())
             )));
         }
         require_one(&self.readable_parts(MAX_SERIES, width))?;
@@ -176,17 +181,17 @@ impl<'a> Plotter<'a> {
     }
 
     /// Splits the selection into plots whose lines and names of bars stay within these limits.
-    pub(crate) fn readable_parts(&self, most_lines: usize, width: f64) -> Vec<Part> {
+    pub(crate) fn readable_parts(&self, max_lines: usize, width: f64) -> Vec<Part> {
         readable_parts(&self.selection, &|selection| {
             let arranged = self.arrange(selection);
             // Bars differ only in colour, and lines in their dashes too.
-            let most = if arranged.has_bars() {
+            let max_series = if arranged.has_bars() {
                 MAX_LINES
             } else {
-                most_lines
+                max_lines
             };
-            match arranged.lines.cut(most) {
-                None if arranged.least_width() > width => {
+            match arranged.lines.cut(max_series) {
+                None if arranged.min_width() > width => {
                     Cut::in_halves(arranged.lines.along?, &selection.rows)
                 }
                 cut => cut,
@@ -200,22 +205,22 @@ impl<'a> Plotter<'a> {
             XAxis::Metric(_) => swept_load(selection, &self.series),
         };
         let parts = partition(&selection.rows, along.as_slice()).into_iter();
-        let places = match &self.x {
+        let positions = match &self.x {
             XAxis::Setting(dimension) => parts
-                .filter_map(|rows| self.place_by_setting(rows, dimension))
+                .filter_map(|rows| self.position_by_setting(rows, dimension))
                 .collect(),
             XAxis::Metric(metric) => parts
                 .flatten()
-                .filter_map(|row| self.place_by_metric(row, metric))
+                .filter_map(|row| self.position_by_metric(row, metric))
                 .collect(),
         };
         Arrangement {
             lines: Lines::new(selection, &self.series, along),
-            places,
+            positions,
         }
     }
 
-    fn place_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<XPosition> {
+    fn position_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<XPosition> {
         Some(XPosition {
             name: dimension.shown(rows[0])?,
             number: if self.layout.bars {
@@ -227,7 +232,7 @@ impl<'a> Plotter<'a> {
         })
     }
 
-    fn place_by_metric(&self, row: Row, metric: &MetricInfo) -> Option<XPosition> {
+    fn position_by_metric(&self, row: Row, metric: &MetricInfo) -> Option<XPosition> {
         let x = self.selection.read(row, metric)?.estimate?.value;
         Some(XPosition {
             rows: vec![row],
@@ -263,23 +268,26 @@ impl<'a> Plotter<'a> {
             XAxis::Metric(metric) => with_unit(&metric.head, metric.unit),
         };
         let what = format!("{} by {axis}", table::title(&self.metrics, &[]));
-        let numbers: Option<Vec<f64>> = arranged.places.iter().map(|place| place.number).collect();
+        let numbers: Option<Vec<f64>> = arranged
+            .positions
+            .iter()
+            .map(|position| position.number)
+            .collect();
         let mut input = Sweep {
             heading: self.layout.heading(&what),
             what,
             axis: self.layout.x_name(&axis),
-            x_labels: arranged.place_names(),
+            x_labels: arranged.position_names(),
             numbers: numbers.unwrap_or_default(),
             bars: arranged.has_bars(),
             ..Sweep::default()
         };
-        let are_few_latencies = self.metrics.len() > 1
-            && self
-                .metrics
-                .iter()
-                .all(|metric| metric.kind == MetricKind::Latency)
-            && self.metrics.len() * arranged.lines.rows.len() <= MAX_LINES;
-        if are_few_latencies {
+        let are_latencies = self
+            .metrics
+            .iter()
+            .all(|metric| metric.kind == MetricKind::Latency);
+        let fit_one_panel = self.metrics.len() * arranged.lines.rows.len() <= MAX_LINES;
+        if self.metrics.len() > 1 && are_latencies && fit_one_panel {
             self.add_shared_panel(&mut input, arranged);
         } else {
             self.add_panels(&mut input, arranged);
@@ -295,7 +303,7 @@ impl<'a> Plotter<'a> {
             for line in &arranged.lines.rows {
                 panel
                     .points
-                    .push(self.points(line, metric, &arranged.places));
+                    .push(self.points(line, metric, &arranged.positions));
             }
             input.quantities.push(panel);
         }
@@ -315,7 +323,7 @@ impl<'a> Plotter<'a> {
                 input.series.push((name, Colour::Hue(hue)));
                 panel
                     .points
-                    .push(self.points(line, metric, &arranged.places));
+                    .push(self.points(line, metric, &arranged.positions));
             }
         }
         input.quantities.push(panel);
@@ -332,13 +340,13 @@ impl<'a> Plotter<'a> {
         }
     }
 
-    fn points(&self, line: &[Row], metric: &MetricInfo, places: &[XPosition]) -> Vec<Point> {
+    fn points(&self, line: &[Row], metric: &MetricInfo, positions: &[XPosition]) -> Vec<Point> {
         line.iter()
-            .filter_map(|row| self.point(*row, metric, places))
+            .filter_map(|row| self.point(*row, metric, positions))
             .collect()
     }
 
-    fn point(&self, row: Row, metric: &MetricInfo, places: &[XPosition]) -> Option<Point> {
+    fn point(&self, row: Row, metric: &MetricInfo, positions: &[XPosition]) -> Option<Point> {
         let mut reading = self.selection.ratio_or_value(row, metric)?;
         if let XAxis::Metric(x) = &self.x
             && self
@@ -354,7 +362,9 @@ impl<'a> Plotter<'a> {
             trials.clear();
         }
         Some(Point {
-            x_index: places.iter().position(|place| place.rows.contains(&row))?,
+            x_index: positions
+                .iter()
+                .position(|position| position.rows.contains(&row))?,
             value: point_value(&reading),
             trials,
         })
@@ -362,17 +372,17 @@ impl<'a> Plotter<'a> {
 }
 
 /// Finds the metrics of an axis, or the main one. Drops the rows that lack them all, because a plot
-/// has no dashes.
+/// cannot show a missing value.
 fn axis_metrics(
     selection: &mut Selection<'_>,
     names: &[String],
 ) -> Result<Vec<MetricInfo>, QueryError> {
     let mut metrics = selection.choose_metrics(names)?;
     metrics.truncate(names.len().max(1));
-    let whole = selection.clone();
-    let has_value = |row: &Row| metrics.iter().any(|metric| whole.has(*row, metric));
-    if !whole.rows.iter().any(has_value) {
-        return Err(whole.unknown_metric(&metrics[0].name));
+    let unfiltered = selection.clone();
+    let has_value = |row: &Row| metrics.iter().any(|metric| unfiltered.has(*row, metric));
+    if !unfiltered.rows.iter().any(has_value) {
+        return Err(unfiltered.unknown_metric(&metrics[0].name));
     }
     selection.keep(has_value, &format!("without {}", metrics[0].name));
     Ok(metrics)

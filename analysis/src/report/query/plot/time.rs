@@ -50,11 +50,11 @@ pub(crate) fn draw(
     let mut names = lines.names();
     layout.rename_series(&mut names)?;
     // All lines get the same resolution, so that none looks noisier than it is.
-    let is_fine = series.iter().all(|line| !line.tenths.is_empty());
+    let all_have_tenths = series.iter().all(|line| !line.tenths.is_empty());
     for (nth, line) in series.iter_mut().enumerate() {
         line.label.clone_from(&names[nth]);
         line.colour = Colour::Hue(nth);
-        if !is_fine && !runs[nth].has_faults() {
+        if !all_have_tenths && !runs[nth].has_faults() {
             line.tenths.clear();
         }
     }
@@ -80,7 +80,7 @@ pub(crate) fn draw(
             values: trials.join(","),
         });
     }
-    // Invalid runs are drawn too, so the marks of pooled latencies do not apply.
+    // Invalid runs are drawn too, so the warnings on pooled latencies do not apply.
     let annotations = lines.annotate(&selection, &[]);
     let mut picture = Picture::new(layout, &selection, annotations);
     if runs.iter().any(|run| !run.valid()) {
@@ -115,7 +115,7 @@ fn panels(
 
 fn panel(dataset: &dyn Dataset, name: &str) -> Option<(Quantity, MetricInfo)> {
     let metric = dataset.metric(name)?;
-    let quantity = match metric.of_runs? {
+    let quantity = match metric.run_metric? {
         Metric::AchievedPerS => Quantity::Throughput,
         Metric::P50 => Quantity::P50,
         Metric::P99 => Quantity::P99,
@@ -132,7 +132,7 @@ fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
 
 /// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.
 fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
-    let is_latency = metric.of_runs != Some(Metric::AchievedPerS);
+    let is_latency = metric.run_metric != Some(Metric::AchievedPerS);
     let head = metric.head.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
     with_unit(&head, metric.unit)
 }
@@ -157,16 +157,16 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     }
     let mut marks = Vec::new();
     // Two faults of one run keep two marks.
-    let shared = grouped_by_fit(faults, |same, fault| {
-        is_same_fault(same[0].event, fault.event)
-            && same.iter().all(|other| other.line != fault.line)
+    let shared = grouped_by_fit(faults, |same_fault, fault| {
+        is_same_fault(same_fault[0].event, fault.event)
+            && same_fault.iter().all(|other| other.line != fault.line)
     });
-    for same in shared {
-        let event = same[0].event;
+    for same_fault in shared {
+        let event = same_fault[0].event;
         let role = target(event).map(|role| role.to_string());
         let mut label = join_filled([event.event.to_string(), role.unwrap_or_default()], " ");
-        if same.len() < runs.len() {
-            let lines = same.iter().map(|fault| names[fault.line].clone());
+        if same_fault.len() < runs.len() {
+            let lines = same_fault.iter().map(|fault| names[fault.line].clone());
             label += &format!(": {}", join_filled(lines, "; "));
         }
         marks.push(Mark {

@@ -12,7 +12,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
-use crate::report::wording::cells::{warning, why_not_in_words};
+use crate::report::wording::cells::{invalid_reason_in_words, warning};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -29,7 +29,7 @@ pub(crate) struct Review {
 impl Results<'_> {
     pub(super) fn annotations(&self, rows: &[Row]) -> Annotations {
         let mut entries: Vec<&Entry<'_>> = rows.iter().map(|row| &self.entries[*row]).collect();
-        // Beside its probes, a search would count their runs a second time.
+        // A search consists of its probes, so it is dropped if ordinary rows are selected too.
         let has_runs = entries.iter().any(|entry| entry.search.is_none());
         entries.retain(|entry| entry.search.is_none() == has_runs);
         let groups = distinct(entries.iter().map(|entry| &*entry.group));
@@ -54,11 +54,11 @@ impl Results<'_> {
                 "The values come from several directories, so their trials are not paired.",
             ));
         }
-        let unless_consistent = self
+        let doubtful_review = self
             .review
             .as_ref()
             .filter(|review| review.consistent != Some(true));
-        notes.extend(unless_consistent.map(|review| Text::plain(&review.verdict)));
+        notes.extend(doubtful_review.map(|review| Text::plain(&review.verdict)));
 
         let described = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
@@ -66,7 +66,7 @@ impl Results<'_> {
             conditions: Conditions::from_runs(self.context.data, described).line(),
             notes,
             operation: (!self.split.by_op).then(|| operation(&groups)),
-            has_violation: unless_consistent.is_some_and(|review| review.consistent == Some(false)),
+            has_violation: doubtful_review.is_some_and(|review| review.consistent == Some(false)),
         }
     }
 
@@ -117,7 +117,7 @@ fn operation(groups: &[&Group<'_>]) -> String {
 
 /// Counts the invalid runs by their reason. The flags say which values leave them out.
 fn invalid_note(invalid: &[&Run]) -> Option<Text> {
-    let reasons = invalid.iter().map(|run| why_not_in_words(run));
+    let reasons = invalid.iter().map(|run| invalid_reason_in_words(run));
     let counts: Vec<String> = grouped_by(reasons, String::clone)
         .iter()
         .map(|same| format!("{} ({})", pluralize(same.len(), "run"), same[0]))

@@ -21,7 +21,7 @@ pub(crate) struct Split {
     pub(super) by_directory: bool,
     pub(super) by_role: bool,
     pub(super) by_trial: bool,
-    /// Whether each row is a single run, which needs its seconds.
+    /// Whether each row is a single run, with its per-second time series.
     pub(crate) is_over_time: bool,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Entry<'a> {
 #[derive(Clone)]
 pub(super) enum GroupRef<'a> {
     Reported(&'a Group<'a>),
-    Own(Rc<Group<'a>>),
+    Derived(Rc<Group<'a>>),
 }
 
 impl<'a> Deref for GroupRef<'a> {
@@ -46,14 +46,14 @@ impl<'a> Deref for GroupRef<'a> {
     fn deref(&self) -> &Group<'a> {
         match self {
             GroupRef::Reported(group) => group,
-            GroupRef::Own(group) => group,
+            GroupRef::Derived(group) => group,
         }
     }
 }
 
 impl<'a> From<Group<'a>> for GroupRef<'a> {
     fn from(group: Group<'a>) -> Self {
-        GroupRef::Own(Rc::new(group))
+        GroupRef::Derived(Rc::new(group))
     }
 }
 

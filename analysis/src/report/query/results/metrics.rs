@@ -46,7 +46,7 @@ impl Results<'_> {
             unit: "ops/s",
             is_default: true,
             kind: MetricKind::Other,
-            of_runs: None,
+            run_metric: None,
         };
         [Metric::AchievedPerS, Metric::Mean]
             .into_iter()
@@ -83,7 +83,7 @@ impl Results<'_> {
                 Metric::Mean | Metric::Response(_) => MetricKind::Latency,
                 _ => MetricKind::Other,
             },
-            of_runs: Some(metric),
+            run_metric: Some(metric),
         }
     }
 }
@@ -99,7 +99,7 @@ impl<'a> Entry<'a> {
 
     /// Returns a metric of runs, for the replicas of this row.
     pub(super) fn metric(&self, metric: &MetricInfo) -> Option<Metric> {
-        Some(match metric.of_runs? {
+        Some(match metric.run_metric? {
             Metric::Cpu(_) => Metric::Cpu(self.replicas),
             Metric::Memory(_) => Metric::Memory(self.replicas),
             other => other,

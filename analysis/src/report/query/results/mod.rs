@@ -89,15 +89,20 @@ impl Dataset for Results<'_> {
     }
 
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {
-        let [own, base] = [row, reference].map(|row| &self.entries[row]);
-        if let Some(metric) = own.metric(metric)
-            && own.op == base.op
-            && own.replicas == base.replicas
+        let [entry, base] = [row, reference].map(|row| &self.entries[row]);
+        if let Some(metric) = entry.metric(metric)
+            && entry.op == base.op
+            && entry.replicas == base.replicas
         {
-            let found = difference(&own.counted(metric), &base.counted(metric), own.op, metric)?;
+            let found = difference(
+                &entry.counted(metric),
+                &base.counted(metric),
+                entry.op,
+                metric,
+            )?;
             return Some(found.ratio);
         }
-        let dividend = own.read(metric)?.estimate?;
+        let dividend = entry.read(metric)?.estimate?;
         let divisor = base.read(metric)?.estimate?;
         (divisor.value > 0.0).then(|| Estimate {
             value: dividend.value / divisor.value,
@@ -119,12 +124,12 @@ impl Dataset for Results<'_> {
         let Some(setting) = changed.setting else {
             return true;
         };
-        let [own, base] = [row, reference].map(|row| &self.entries[row]);
+        let [entry, base] = [row, reference].map(|row| &self.entries[row]);
         let mut changed = vec![setting];
-        if own.search.is_some() {
+        if entry.search.is_some() {
             changed.push(Setting::Rate);
         }
-        are_comparable(&own.group, &base.group, &changed)
+        are_comparable(&entry.group, &base.group, &changed)
     }
 
     fn distribution(&self, row: Row) -> Option<Distribution> {
@@ -142,10 +147,10 @@ impl Dataset for Results<'_> {
 
     fn run(&self, row: Row) -> Option<(&Run, &Op)> {
         let entry = &self.entries[row];
-        entry
-            .search
-            .is_none()
-            .then(|| (entry.group.runs[0], entry.op))
+        if entry.search.is_some() {
+            return None;
+        }
+        Some((entry.group.runs[0], entry.op))
     }
 
     fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {
@@ -153,9 +158,10 @@ impl Dataset for Results<'_> {
         match entry.metric(metric) {
             // A pooled percentile is no average of those of the trials.
             None | Some(Metric::Response(_)) => Vec::new(),
-            Some(metric) => entry
-                .counted(metric)
-                .per_trial(|run| Some(metric.in_unit(metric.trial_value(run, entry.op)?.known()?))),
+            Some(metric) => entry.counted(metric).per_trial(|run| {
+                let value = metric.trial_value(run, entry.op)?.known()?;
+                Some(metric.in_unit(value))
+            }),
         }
     }
 }

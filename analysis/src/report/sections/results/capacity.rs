@@ -30,7 +30,7 @@ const COLUMNS: [Column; 4] = [
 pub(super) struct Searched<'a> {
     /// Each has a name that says how it differs from the others. A single one has an empty name.
     pub(super) named: Vec<(String, Capacity<'a>)>,
-    /// The first difference, as `plot` names it.
+    /// The first setting in which they differ, as the value of `plot --x`.
     axis: &'static str,
     /// A sentence with the SLO, if all have the same.
     slo: String,
@@ -48,7 +48,8 @@ impl<'a> Searched<'a> {
         let slos = distinct(all.iter().map(Capacity::slo));
         let name = |capacity: &Capacity<'a>| {
             let settings = keys.iter().filter_map(|key| match key {
-                // The name is the id of a row.
+                // The name identifies a row in write-ups, so it keeps the stable spelling of
+                // macros.
                 Key::Of(Setting::Cpus) => {
                     Some(in_macro(Setting::Cpus, first_probe(capacity)?.config()))
                 }
@@ -108,7 +109,7 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
         (Some(rate), None) => format!("up to {}.", met(rate)),
         (Some(rate), Some(cap)) => format!("at least {}; {cap}.", met(rate)),
     };
-    // Several configurations have their single searches in a table.
+    // With several configurations, the table gives the range, so only unstable ones need this.
     if capacity.searches.len() > 1 && (name.is_empty() || capacity.is_unstable()) {
         text += &format!(
             " This is the median of {} searches, which found {}{}.",
@@ -144,17 +145,17 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     if named.len() < 2 {
         return table.without_empty_columns();
     }
-    let mut inconclusive_reasons = Vec::new();
+    let mut named_caveats = Vec::new();
     for (name, capacity) in &named {
         let rate = capacity.rate_per_s();
         let rates = capacity.rates_per_s();
-        let doubts = present([
+        let caveats = present([
             rate.is_none().then(|| "no rate was found".to_owned()),
             capacity.cap().map(|cap| format!("lower bound; {cap}")),
             capacity.is_unstable().then(|| "unstable".to_owned()),
         ]);
-        let is_marked = !doubts.is_empty();
-        inconclusive_reasons.extend(doubts.into_iter().map(|doubt| (name, doubt)));
+        let is_marked = !caveats.is_empty();
+        named_caveats.extend(caveats.into_iter().map(|caveat| (name, caveat)));
         let rate = rate
             .map(Number::setting)
             .map_or(Cell::Unknown, Cell::Number);
@@ -169,11 +170,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::count(rates.len() as u64),
         ]);
     }
-    for same in grouped_by(inconclusive_reasons, |(_, doubt)| doubt.clone()) {
-        let names = listed(same.iter().map(|(name, _)| name), "and");
-        table
-            .notes
-            .push(warning(format!("{names}: {}.", same[0].1)));
+    for same_caveat in grouped_by(named_caveats, |(_, caveat)| caveat.clone()) {
+        let (_, caveat) = &same_caveat[0];
+        let names = listed(same_caveat.iter().map(|(name, _)| name), "and");
+        table.notes.push(warning(format!("{names}: {caveat}.")));
     }
     table.without_empty_columns()
 }

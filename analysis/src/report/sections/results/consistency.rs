@@ -44,7 +44,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     // Stress runs are judged by their histories instead.
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
     let failed: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
-    let mut found: Vec<Text> = Vec::new();
+    let mut sentences: Vec<Text> = Vec::new();
     for run in &failed {
         let verb = if run.audit_impossible() {
             "was"
@@ -52,46 +52,51 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             "found:"
         };
         let text = format!("The audit of {} {verb} {}.", run.name, finding(run));
-        found.push(cells::warning(text));
+        sentences.push(cells::warning(text));
     }
-    let in_part: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
-    let whole = runs().filter(|run| run.audited()).count() - in_part.len();
-    if whole > 0 {
-        let mut all = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
-        let is_single = all.all(|run| run.config().replicas == 1);
-        let place = if is_single { "the only" } else { "every" };
-        found.push(Text::plain(match failed.len() {
+    let partly_audited: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
+    let fully_audited = runs().filter(|run| run.audited()).count() - partly_audited.len();
+    if fully_audited > 0 {
+        let mut full_audits = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
+        let is_single = full_audits.all(|run| run.config().replicas == 1);
+        let quantifier = if is_single { "the only" } else { "every" };
+        sentences.push(Text::plain(match failed.len() {
             0 => format!(
-                "The audit of {} found every acknowledged message on {place} replica.",
-                pluralize(whole, "run")
+                "The audit of {} found every acknowledged message on {quantifier} replica.",
+                pluralize(fully_audited, "run")
             ),
-            _ => format!("{} passed the audit.", pluralize(whole, "other run")),
+            _ => format!(
+                "{} passed the audit.",
+                pluralize(fully_audited, "other run")
+            ),
         }));
     }
-    if !in_part.is_empty() {
-        let shares = in_part.iter().map(|(read, all)| format!("{read} of {all}"));
+    if !partly_audited.is_empty() {
+        let shares = partly_audited
+            .iter()
+            .map(|(read, all)| format!("{read} of {all}"));
         let systems =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
-        let why = " Without local reads, the audit can read only the leader.";
-        let why = text_if(rows.any(|run| has_system_file(run.config())), why);
-        found.push(Text::plain(format!(
-            "{MARK} In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{why}",
-            pluralize(in_part.len(), "run"),
+        let reason = " Without local reads, the audit can read only the leader.";
+        let reason = text_if(rows.any(|run| has_system_file(run.config())), reason);
+        sentences.push(Text::plain(format!(
+            "{MARK} In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{reason}",
+            pluralize(partly_audited.len(), "run"),
 listed(distinct(shares), "or")
         )));
     }
-    let of_clusters = runs().filter(|run| run.has_replicas_to_audit());
-    let skipped = of_clusters
+    let cluster_runs = runs().filter(|run| run.has_replicas_to_audit());
+    let skipped = cluster_runs
         .filter(|run| run.audit_fine() && !run.audited())
         .count();
     if skipped > 0 {
         let plural = if skipped == 1 { "run was" } else { "runs were" };
-        found.push(Text::plain(format!(
+        sentences.push(Text::plain(format!(
             "{MARK} {skipped} {plural} not audited, so the stored data is unverified."
         )));
     }
-    found
+    sentences
 }
 
 const CAPTION: &str = "\
@@ -113,7 +118,7 @@ const COLUMNS: [Column; 9] = [
     Column::number("stale_max_ms", "stale max", "ms"),
 ];
 
-fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+fn sampled_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let has_lag = |run: &&Run| {
         let mut replicas = run
             .cluster
@@ -129,8 +134,13 @@ fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let mut table = context.table(TableId::Consistency, CAPTION, &clusters(context), &COLUMNS);
-    for group in clusters(context) {
+    let mut table = context.table(
+        TableId::Consistency,
+        CAPTION,
+        &sampled_groups(context),
+        &COLUMNS,
+    );
+    for group in sampled_groups(context) {
         let clusters: Vec<_> = group
             .valid_runs
             .iter()

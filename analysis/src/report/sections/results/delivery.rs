@@ -46,10 +46,10 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
     let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
     let median = |group: &&Group<'_>| {
         let workload = &group.config().workload;
-        let alike = groups
+        let same_workload = groups
             .iter()
             .filter(|other| other.config().workload == *workload);
-        let name = if alike.count() == 1 {
+        let name = if same_workload.count() == 1 {
             workload.clone()
         } else {
             format!("{workload}, {}", group.system())
@@ -93,13 +93,13 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(has_deliveries);
     // The answer quotes the usual percentiles, so they stay beside the chosen ones.
-    let shown = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
-    let times = shown.iter().map(|percentile| Column {
+    let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
+    let percentile_columns = percentiles.iter().map(|percentile| Column {
         head: Column::percentile("", *percentile).head,
         ..Column::percentile("seen ", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
-    columns.splice(2..2, times);
+    columns.splice(2..2, percentile_columns);
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
     let op = seen();
     for group in groups {
@@ -114,7 +114,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         };
         let mut row = vec![Cell::text(&group.config().workload), cells::system(group)];
         row.extend(
-            shown
+            percentiles
                 .iter()
                 .map(|percentile| cells::pooled(times.as_deref(), *percentile)),
         );

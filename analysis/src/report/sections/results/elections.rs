@@ -13,7 +13,7 @@ use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
-use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
@@ -23,7 +23,8 @@ had a winner; 1 means no split vote. *First write*: median time to the first ack
 polling may have detected the new leader (99th percentile).";
 
 /// Follows the caption if a configuration has several trials.
-const TRIALS: &str = " *Min–max*: range of the per-trial means; each trial has its own cluster.";
+const TRIALS_CAPTION: &str =
+    " *Min–max*: range of the per-trial means; each trial has its own cluster.";
 
 const COLUMNS: [Column; 13] = [
     Column::text("election_timeout", "timeout"),
@@ -64,19 +65,19 @@ impl Elections<'_, '_> {
         times
     }
 
-    fn elected(&self) -> Vec<f64> {
+    fn election_times_ms(&self) -> Vec<f64> {
         self.times(|row| row.elected_ms)
     }
 
     /// Returns the mean election time of each trial, if every election had a winner.
     fn means_of_trials(&self) -> Option<Vec<f64>> {
-        let of_trial = |run: &Run| {
+        let trial_mean = |run: &Run| {
             let times: Option<Vec<f64>> = run.elections.iter().map(|row| row.elected_ms).collect();
             mean(&times?)
         };
-        audited(self.group)
+        usable_runs(self.group)
             .filter(|run| !run.elections.is_empty())
-            .map(of_trial)
+            .map(trial_mean)
             .collect()
     }
 
@@ -106,12 +107,12 @@ fn percentile(ascending: &[f64], percent: usize) -> f64 {
 
 /// Returns the runs whose audit has not failed. Their elections are valid even if the load before
 /// them was not.
-fn audited<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
+fn usable_runs<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
     group.runs.iter().copied().filter(|run| run.audit_fine())
 }
 
 /// Whether a setting describes the cluster: its size, its network or its disks.
-fn is_of_cluster(setting: Setting) -> bool {
+fn is_cluster_setting(setting: Setting) -> bool {
     setting == Setting::Replicas || setting.is_condition()
 }
 
@@ -123,9 +124,9 @@ fn timeout(group: &Group<'_>) -> [Option<u64>; 2] {
 }
 
 /// For example `150–300 ms`. The timeout of a user's program is unknown.
-fn range(group: &Group<'_>) -> String {
+fn timeout_label(group: &Group<'_>) -> String {
     match timeout(group) {
-        [Some(least), Some(most)] => format!("{}–{} ms", count(least), count(most)),
+        [Some(min_ms), Some(max_ms)] => format!("{}–{} ms", count(min_ms), count(max_ms)),
         _ => format!("the timeout of {}", group.config().system),
     }
 }
@@ -138,17 +139,17 @@ fn differences<'c, 'a: 'c>(
     wanted: impl Fn(Setting) -> bool,
     name: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
-    let alike = all.filter(|other| timeout(other) == timeout(group));
-    let alike = alike.map(|other| other.config());
+    let same_timeout = all.filter(|other| timeout(other) == timeout(group));
+    let same_timeout = same_timeout.map(|other| other.config());
     let mut parts = Vec::new();
-    if alike
+    if same_timeout
         .clone()
         .any(|other| other.workload != group.config().workload)
     {
         parts.push(group.config().workload.clone());
     }
     let varied = Setting::ALL.into_iter().filter(|setting| {
-        setting.varies(alike.clone()) || is_of_cluster(*setting) && wanted(*setting)
+        setting.varies(same_timeout.clone()) || is_cluster_setting(*setting) && wanted(*setting)
     });
     parts.extend(varied.map(|setting| name(setting, group.config())));
     parts
@@ -157,11 +158,11 @@ fn differences<'c, 'a: 'c>(
 /// Returns the configurations with elections, from the shortest timeout.
 fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     let rows = |group: &Group<'a>| -> Vec<&'a ElectionRow> {
-        audited(group).flat_map(|run| &run.elections).collect()
+        usable_runs(group).flat_map(|run| &run.elections).collect()
     };
     let mut groups = context.select(|group| !rows(group).is_empty());
     groups.sort_by_key(|group| timeout(group));
-    // A label is the id of a row.
+    // A label identifies a row in write-ups, so these settings keep the stable spelling of macros.
     let id = |setting: Setting, row: &RunLine| match setting {
         Setting::Cpus | Setting::Rate => in_macro(setting, row),
         _ => setting.phrase(row),
@@ -169,16 +170,16 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     let label = |group: &Group<'_>| {
         // Labels name the settings in which a group differs from the last one, which serves as the
         // reference.
-        let with_last = [group.config(), groups[groups.len() - 1].config()];
+        let with_reference = [group.config(), groups[groups.len() - 1].config()];
         let all = groups.iter().copied();
-        let mut parts = differences(group, all, |setting| setting.varies(with_last), id);
+        let mut parts = differences(group, all, |setting| setting.varies(with_reference), id);
         if !context.is_subject(group) {
             parts.push(group.config().system.to_string());
         }
         if parts.is_empty() {
-            range(group)
+            timeout_label(group)
         } else {
-            format!("{} ({})", range(group), distinct(parts).join(", "))
+            format!("{} ({})", timeout_label(group), distinct(parts).join(", "))
         }
     };
     let elections = |group: &&'c Group<'a>| Elections {
@@ -213,8 +214,8 @@ impl Clause {
 
 /// Names the median for each timeout, and the elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let all = of_first_directory(measured(context), |elections| elections.group.directory());
-    let last = all.last()?.group;
+    let all = keep_first_directory(measured(context), |elections| elections.group.directory());
+    let reference = all.last()?.group;
     if all.len() > MAX_NAMED {
         return Some(format!("See the table “{}”.", TableId::Elections.title()));
     }
@@ -222,13 +223,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         |setting: Setting| !setting.varies(all.iter().map(|elections| elections.group.config()));
     let mut clauses: Vec<Clause> = Vec::new();
     for (nth, elections) in all.iter().enumerate() {
-        let time = match percentile(&elections.elected(), 50) {
+        let time = match percentile(&elections.election_times_ms(), 50) {
             ms if ms.is_finite() => sig3(ms),
             _ => format!("more than {}", all_digits(elections.limit_ms())),
         };
         let is_named = nth == 0 && timeout(elections.group)[0].is_some();
         let name = if is_named { "a timeout of " } else { "" };
-        let median = format!("{time} ms with {name}{}", range(elections.group));
+        let median = format!("{time} ms with {name}{}", timeout_label(elections.group));
         let groups = all.iter().map(|elections| elections.group);
         let settings = differences(
             elections.group,
@@ -261,10 +262,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     };
     let conditions = Setting::further()
         .filter(|setting| {
-            setting.is_condition() && setting.is_unusual(last.config()) && is_shared(*setting)
+            setting.is_condition() && setting.is_unusual(reference.config()) && is_shared(*setting)
         })
-        .map(|setting| phrases::setting(setting, last.config()));
-    let size = text_if(is_shared(Setting::Replicas), replicas(context, last));
+        .map(|setting| phrases::setting(setting, reference.config()));
+    let size = text_if(is_shared(Setting::Replicas), replicas(context, reference));
     let setup = join_filled([size].into_iter().chain(conditions), ", ");
     let setup = text_if(!setup.is_empty(), format!(" ({setup})"));
     Some(format!(
@@ -276,25 +277,26 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms
 /// than those of the widest.
 pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
-    let mut all = of_first_directory(measured(context), |elections| elections.group.directory());
+    let mut all = keep_first_directory(measured(context), |elections| elections.group.directory());
     // The last configuration is the reference. The others may differ from it only in their
     // timeouts.
-    let last = all.last()?.group;
+    let reference = all.last()?.group;
     all.retain(|elections| {
-        elections.unended() == 0 && same_but(elections.group, last, &[Setting::ElectionTimeout])
+        elections.unended() == 0
+            && same_but(elections.group, reference, &[Setting::ElectionTimeout])
     });
     let width = |elections: &&Elections<'_, '_>| match timeout(elections.group) {
-        [Some(least), Some(most)] => most.saturating_sub(least),
+        [Some(min_ms), Some(max_ms)] => max_ms.saturating_sub(min_ms),
         _ => 0,
     };
     let narrow = all.iter().min_by_key(width)?;
     let wide = all.iter().max_by_key(width)?;
-    let many = narrow.mean_terms()?;
-    let few = wide.mean_terms()?;
-    (width(&narrow) < width(&wide) && many >= few + CLEARLY_MORE_TERMS).then(|| {
+    let narrow_terms = narrow.mean_terms()?;
+    let wide_terms = wide.mean_terms()?;
+    (width(&narrow) < width(&wide) && narrow_terms >= wide_terms + CLEARLY_MORE_TERMS).then(|| {
         format!(
             "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
-            sig3(many), narrow.label, sig3(few), wide.label
+            sig3(narrow_terms), narrow.label, sig3(wide_terms), wide.label
         )
     })
 }
@@ -317,8 +319,8 @@ fn cluster_phrase(group: &Group<'_>, conditions: &[Setting]) -> String {
 
 /// Explains how this experiment differs from the failover experiment. Readers would expect an
 /// outage to last at least as long as an election.
-pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
-    let all = of_first_directory(measured(context), |elections| elections.group.directory());
+pub(crate) fn contrast_with_failover(context: &Context<'_>) -> Option<String> {
+    let all = keep_first_directory(measured(context), |elections| elections.group.directory());
     let mut loaded = failover::usual(context)?.into_iter();
     let loaded = loaded.find(|group| context.is_subject(group))?;
     let idle = all.last()?;
@@ -334,7 +336,7 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
     let timeouts_differ = all
         .iter()
         .any(|elections| timeout(elections.group) != timeout(loaded));
-    let own_timeout = match election_timeout(loaded.config()) {
+    let failover_timeout = match election_timeout(loaded.config()) {
         Some(text) if timeouts_differ => format!(" ({text})"),
         _ => String::new(),
     };
@@ -351,7 +353,7 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
     let bound = text_if(failover::unended(loaded) > 0, "over ");
     Some(format!(
         "The write outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
-         fresh, loaded cluster of {}{own_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
+         fresh, loaded cluster of {}{failover_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
          and end when a new leader is elected.{terms}",
         cluster_phrase(loaded, &conditions),
         cluster_phrase(idle.group, &conditions)
@@ -361,10 +363,10 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = measured(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
-    let has_trials = groups.iter().any(|group| audited(group).count() > 1);
+    let has_trials = groups.iter().any(|group| usable_runs(group).count() > 1);
     let mut table = Table {
         // The standard caption gives the duration of the load, which is irrelevant to elections.
-        caption: Text::parse(&[CAPTION, if has_trials { TRIALS } else { "" }].concat()),
+        caption: Text::parse(&[CAPTION, if has_trials { TRIALS_CAPTION } else { "" }].concat()),
         // The standard note excludes runs with an invalid load, but their elections count.
         notes: Vec::new(),
         ..context.table(TableId::Elections, "", &groups, &COLUMNS)
@@ -374,25 +376,25 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         _ => Cell::text(">limit"),
     };
     for elections in &all {
-        let elected = elections.elected();
+        let election_times_ms = elections.election_times_ms();
         let mut polling_errors = elections.times(|row| row.uncertainty_ms);
         polling_errors.retain(|ms| ms.is_finite());
         table.row(vec![
             Cell::text(&elections.label),
-            Cell::count(elected.len() as u64),
-            time(percentile(&elected, 50)),
-            time(percentile(&elected, 99)),
-            Cell::number(mean(&elected).filter(|ms| ms.is_finite())),
+            Cell::count(election_times_ms.len() as u64),
+            time(percentile(&election_times_ms, 50)),
+            time(percentile(&election_times_ms, 99)),
+            Cell::number(mean(&election_times_ms).filter(|ms| ms.is_finite())),
             elections
                 .means_of_trials()
                 .map_or(Cell::Unknown, |means| cells::range(&means)),
-            time(percentile(&elected, 100)),
+            time(percentile(&election_times_ms, 100)),
             Cell::number(elections.mean_terms()),
             time(percentile(&elections.times(|row| row.first_write_ms), 50)),
             Cell::count(elections.unended()),
             Cell::Number(Number::setting(elections.limit_ms())),
             Cell::number((!polling_errors.is_empty()).then(|| percentile(&polling_errors, 99))),
-            cells::trials_of(audited(elections.group).count(), elections.group),
+            cells::trials_of(usable_runs(elections.group).count(), elections.group),
         ]);
     }
     table
@@ -403,7 +405,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let series = |elections: &Elections<'_, '_>| Series {
         label: elections.label.clone(),
         ended_ms: elections
-            .elected()
+            .election_times_ms()
             .into_iter()
             .filter(|ms| ms.is_finite())
             .collect(),
@@ -412,6 +414,6 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     };
     let series: Vec<Series> = measured(context).iter().map(series).collect();
     let heading = heading("elections", "Leader election time");
-    let what = "Cumulative distribution for each election timeout.";
-    (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), what))
+    let caption = "Cumulative distribution for each election timeout.";
+    (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), caption))
 }

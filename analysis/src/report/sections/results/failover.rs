@@ -11,7 +11,7 @@ use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, count, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, estimate, rounded};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, of_first_directory};
+use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
 use crate::stats::{self, Estimate};
@@ -20,10 +20,10 @@ const CAPTION: &str =
     "The longest time without a successful write after a fault, measured at the clients.";
 
 /// Follows the caption if writes continued in a trial.
-const OUTAGES: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault.";
+const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault.";
 
-/// Follows the caption if the results have this column.
-const NEW_LEADER: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
+/// Follows the caption if the time until a new leader was measured.
+const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
     writes have resumed.";
 
 /// A sentence lists the outages of at most this many configurations. For more, it gives the
@@ -33,12 +33,12 @@ const MAX_LISTED: usize = 4;
 /// A sentence mentions the new leader if the outage lasted this many times as long as the election.
 const LONGER_THAN_ELECTION: f64 = 1.5;
 
-/// Follows the caption if the results have such a time.
-const BOUNDS: &str =
+/// Follows the caption if writes never resumed in a trial.
+const BOUNDS_CAPTION: &str =
     " A time with > is a lower bound: in the *unrecovered* trials, writes never resumed.";
 
-/// Follows the caption if the results have these columns.
-const TIMEOUTS: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
+/// Follows the caption if the timeouts are known.
+const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
     block writes that long, even after a new one is elected.";
 
 const COLUMNS: [Column; 12] = [
@@ -56,7 +56,7 @@ const COLUMNS: [Column; 12] = [
     Column::number("outages", "outages", ""),
 ];
 
-fn by_trial(group: &Group<'_>) -> Vec<f64> {
+fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(|run| Some(run.outage()?.ms))
 }
 
@@ -94,14 +94,14 @@ pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
 }
 
 /// Returns `more than ` if the group's outage times are only lower bounds.
-fn bound(group: &Group<'_>) -> &'static str {
+fn bound_prefix(group: &Group<'_>) -> &'static str {
     if unended(group) > 0 { "more than " } else { "" }
 }
 
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
 /// A lower bound has no interval.
 pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
-    let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
+    let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
     Some(Estimate {
         interval: if unended(group) == 0 {
@@ -120,8 +120,8 @@ pub(crate) fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
 
 /// For example `election timeout 300–600 ms`.
 pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
-    let [least, most] = election_ms(row)?;
-    Some(format!("election timeout {least}–{most} ms"))
+    let [min_ms, max_ms] = election_ms(row)?;
+    Some(format!("election timeout {min_ms}–{max_ms} ms"))
 }
 
 /// The configurations with faults. Those that differ only in the system form a set.
@@ -140,7 +140,9 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     if kinds.is_empty() {
         return "a fault".to_owned();
     }
-    let names = kinds.iter().map(|same| fault_name(same[0], same.len()));
+    let names = kinds
+        .iter()
+        .map(|same_kind| fault_name(same_kind[0], same_kind.len()));
     listed(names, "and") + &text_if(lost_quorum(run), " with a loss of quorum")
 }
 
@@ -158,30 +160,34 @@ fn fault_name(fault: &EventRow, count: usize) -> String {
 
 /// Failover times of the configurations with faults.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = with_faults(context).concat();
-    let has_timeouts = all
+    let groups = with_faults(context).concat();
+    let has_timeouts = groups
         .iter()
         .any(|group| election_ms(group.config()).is_some());
-    let has_bounds = all.iter().any(|group| unended(group) > 0);
-    let has_leaders = all
+    let has_bounds = groups.iter().any(|group| unended(group) > 0);
+    let has_leaders = groups
         .iter()
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
-    let has_ordinary = all
+    let has_trials_without_outage = groups
         .iter()
-        .any(|group| outages(group) < by_trial(group).len());
+        .any(|group| outages(group) < trial_outages_ms(group).len());
     let caption = [
         CAPTION,
-        if has_bounds { BOUNDS } else { "" },
-        if has_timeouts { TIMEOUTS } else { "" },
-        if has_leaders { NEW_LEADER } else { "" },
-        if has_ordinary { OUTAGES } else { "" },
+        if has_bounds { BOUNDS_CAPTION } else { "" },
+        if has_timeouts { TIMEOUTS_CAPTION } else { "" },
+        if has_leaders { NEW_LEADER_CAPTION } else { "" },
+        if has_trials_without_outage {
+            OUTAGES_CAPTION
+        } else {
+            ""
+        },
     ]
     .concat();
-    let mut table = context.table(TableId::Failover, &caption, &all, &COLUMNS);
-    for group in all {
-        let by_trial = by_trial(group);
+    let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
+    for group in groups {
+        let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
-        let mut range = cells::range(&by_trial);
+        let mut range = cells::range(&trial_outages_ms);
         let mut unended_trials = Cell::Unknown;
         if let count @ 1.. = unended(group) {
             mean = Cell::text(format!(">{}", mean.shown()));
@@ -194,17 +200,20 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             mean,
             interval,
             range,
-            election_ms(group.config())
-                .map_or(Cell::Unknown, |[least, most]| Cell::Interval(least, most)),
+            election_ms(group.config()).map_or(Cell::Unknown, |[min_ms, max_ms]| {
+                Cell::Interval(min_ms, max_ms)
+            }),
             group
                 .config()
                 .attempt_limit_ms
                 .map_or(Cell::Unknown, Cell::count),
-            cells::trials_of(by_trial.len(), group),
+            cells::trials_of(trial_outages_ms.len(), group),
             unended_trials,
             Cell::number(mean_of(group, Measurement::NewLeaderMs)),
-            Cell::number(mean_of(group, Measurement::GapBeforeFaultMs)).only_if(has_ordinary),
-            Cell::count(outages(group) as u64).only_if(has_ordinary && !by_trial.is_empty()),
+            Cell::number(mean_of(group, Measurement::GapBeforeFaultMs))
+                .only_if(has_trials_without_outage),
+            Cell::count(outages(group) as u64)
+                .only_if(has_trials_without_outage && !trial_outages_ms.is_empty()),
         ]);
     }
     table.without_empty_columns()
@@ -237,25 +246,24 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 /// Returns the configurations of the answer: several systems with the same faults, or else the
 /// usual cluster.
 pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
-    let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
+    let sets = keep_first_directory(measured(context), |set| set[0].directory()).into_iter();
     sets.min_by_key(|set| {
-        (
-            !is_outage(set[0]),
-            set.len() == 1,
-            set[0].config().replicas != USUAL_REPLICAS,
-        )
+        let lacks_outage = !is_outage(set[0]);
+        let is_single_system = set.len() == 1;
+        let has_other_size = set[0].config().replicas != USUAL_REPLICAS;
+        (lacks_outage, is_single_system, has_other_size)
     })
 }
 
 /// Returns all configurations that the answer covers.
-fn answered<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    of_first_directory(measured(context), |set| set[0].directory())
+fn first_directory_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    keep_first_directory(measured(context), |set| set[0].directory())
 }
 
 /// Describes a group's faults. It adds the settings, if the same faults were measured with others
 /// too.
 pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
-    let mut similar = answered(context).concat();
+    let mut similar = first_directory_sets(context).concat();
     similar.retain(|other| faults(other) == faults(group));
     faults(group)
         + &text_if(
@@ -275,19 +283,23 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     if !is_outage(group) {
         return Some(format!("After {fault}, writes continue."));
     }
-    let bound = if unended(group) > 0 { "over" } else { "about" };
+    let bound_prefix = if unended(group) > 0 { "over" } else { "about" };
     Some(format!(
-        "After {fault}, writes are unavailable for {bound} {ms} ms.{}",
+        "After {fault}, writes are unavailable for {bound_prefix} {ms} ms.{}",
         new_leader(group)
     ))
 }
 
 /// Compares the subject with the systems that had the same faults.
 pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
-    let own = answered(context.for_answers()).concat();
-    let is_own = |group: &&Group<'_>| own.iter().any(|own| own.runs[0].name == group.runs[0].name);
+    let subject = first_directory_sets(context.for_answers()).concat();
+    let is_subject = |group: &&Group<'_>| {
+        subject
+            .iter()
+            .any(|subject| subject.runs[0].name == group.runs[0].name)
+    };
     let mut sets = measured(context);
-    sets.retain(|set| set.iter().any(is_own));
+    sets.retain(|set| set.iter().any(is_subject));
     if !sets.iter().any(|set| set.len() > 1) {
         return None;
     }
@@ -296,7 +308,7 @@ pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
 
 /// Gives the outage of each configuration with faults.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    sentences(context, &answered(context))
+    sentences(context, &first_directory_sets(context))
 }
 
 fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> {
@@ -319,7 +331,7 @@ fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
 fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let fault = faults(group);
     let cluster = replicas(context, group);
-    let range = span(by_trial(group), sig3)?;
+    let range = span(trial_outages_ms(group), sig3)?;
     if !is_outage(group) {
         let text = format!("After {fault}, writes continued on {cluster}");
         let before = mean_of(group, Measurement::GapBeforeFaultMs);
@@ -331,8 +343,8 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
             with_load(context, &text, group)
         ));
     }
-    let mut time = format!("{}{} ms", bound(group), rounded(outage_ms(group)?));
-    let trials = spread(by_trial(group))?;
+    let mut time = format!("{}{} ms", bound_prefix(group), rounded(outage_ms(group)?));
+    let trials = spread(trial_outages_ms(group))?;
     if sig3(trials.min) != sig3(trials.max) && unended(group) == 0 {
         time = format!("{range} ms, {time} on average");
     }
@@ -363,7 +375,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
     }
     let item = |group: &&Group<'_>| {
         let mut text = actual_outage_ms(group).map_or("none".to_owned(), |ms| {
-            format!("{}{} ms", bound(group), rounded(ms))
+            format!("{}{} ms", bound_prefix(group), rounded(ms))
         });
         let mut notes = Vec::new();
         if only_systems_differ {
@@ -400,7 +412,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
 /// Returns the sentences that qualify a group's outage, each after a space.
 fn explanation(group: &Group<'_>) -> String {
     let outages = outages(group);
-    let trials = by_trial(group).len();
+    let trials = trial_outages_ms(group).len();
     let continued = format!(
         " In {} of {trials} trials, writes continued as before the fault.",
         trials - outages
@@ -426,11 +438,15 @@ pub(super) fn client_limit(group: &Group<'_>) -> Option<String> {
     let may_hang =
         events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
     // An attempt may have begun a little before the fault.
-    let is_reached = by_trial(group).iter().any(|ms| *ms >= 0.9 * limit as f64);
-    (may_hang && (is_reached || early_leader_ms(group).is_some())).then(|| {
-        format!(
-            " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
-            count(limit)
-        )
-    })
+    let is_reached = trial_outages_ms(group)
+        .iter()
+        .any(|ms| *ms >= 0.9 * limit as f64);
+    let may_explain_outage = is_reached || early_leader_ms(group).is_some();
+    if !may_hang || !may_explain_outage {
+        return None;
+    }
+    Some(format!(
+        " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
+        count(limit)
+    ))
 }

@@ -33,14 +33,19 @@ const COLUMNS: [Column; 3] = [
 const RECORDED: [u64; 3] = [P50, P99, P999];
 
 /// Returns a percentile from the row of a probe, or else from its run.
-fn latency(capacity: &Capacity<'_>, probe: &ProbeRow, op: &Op, at: Percentile) -> LatencyUs {
+fn latency(
+    capacity: &Capacity<'_>,
+    probe: &ProbeRow,
+    op: &Op,
+    percentile: Percentile,
+) -> LatencyUs {
     match RECORDED
         .iter()
-        .position(|recorded| at == (*recorded).into())
+        .position(|recorded| percentile == (*recorded).into())
     {
         Some(nth) if op == ALL => [probe.p50_us, probe.p99_us, probe.p999_us][nth],
         _ => pooled(capacity.run(probe).as_slice(), op, "")
-            .map_or(LatencyUs::None, |latencies| latencies.at(at)),
+            .map_or(LatencyUs::None, |latencies| latencies.at(percentile)),
     }
 }
 
@@ -104,10 +109,10 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
 fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
     let slo = deciding_limit(capacity);
     let op = slo.as_ref().map_or(ALL, |slo| &slo.op);
-    let at: Percentile = slo.as_ref().map_or(P99.into(), |slo| slo.percentile);
+    let percentile: Percentile = slo.as_ref().map_or(P99.into(), |slo| slo.percentile);
     let point = |probe: &ProbeRow| search::Point {
         offered_per_s: probe.rate_per_s,
-        latency: latency_in_plot(latency(capacity, probe, op, at)),
+        latency: latency_in_plot(latency(capacity, probe, op, percentile)),
         meets: probe.valid.then_some(probe.meets),
     };
     let operations = if op == ALL {
@@ -116,33 +121,37 @@ fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
         op.as_str()
     };
     let probes = search::Probes {
-        measure: format!("{} of {operations}", at.name()),
+        measure: format!("{} of {operations}", percentile.name()),
         limit_ms: slo.as_ref().map(|slo| slo.limit.as_micros() as f64 / 1e3),
         answer_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
         points: capacity.source.probes.iter().map(point).collect(),
     };
-    let place = text_if(!name.is_empty(), format!(": {name}"));
+    let suffix = text_if(!name.is_empty(), format!(": {name}"));
     let heading = heading(
         numbered("offered-load", nth),
-        format!("Search for the highest rate{place}"),
+        format!("Search for the highest rate{suffix}"),
     );
-    let what = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
-    Figure::from_plot(search::draw(&heading, &probes), what)
+    let caption = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
+    Figure::from_plot(search::draw(&heading, &probes), caption)
 }
 
 /// All probes, by rate.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| context.source(group).is_search());
-    let mut shown = BTreeSet::from(RECORDED.map(Percentile::per_mille));
-    shown.extend(&context.data.percentiles);
+    let mut percentiles = BTreeSet::from(RECORDED.map(Percentile::per_mille));
+    percentiles.extend(&context.data.percentiles);
     let workloads = groups.iter().filter_map(|group| context.workload(group));
     let slos = workloads.flat_map(|workload| workload.slo.values());
-    shown.extend(
+    percentiles.extend(
         slos.flat_map(Slo::limits)
             .map(|(percentile, _)| Percentile::from(percentile)),
     );
     let mut columns = COLUMNS.to_vec();
-    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    columns.extend(
+        percentiles
+            .iter()
+            .map(|percentile| Column::percentile("", *percentile)),
+    );
     columns.push(Column::text("configuration", "configuration"));
     columns.push(Column::text("search", "search"));
     columns.push(Column::text("meets_slo", "meets SLO"));
@@ -162,9 +171,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::number(Some(probe.achieved_per_s)),
             ];
             row.extend(
-                shown
+                percentiles
                     .iter()
-                    .map(|at| cells::latency(latency(&capacity, probe, ALL, *at))),
+                    .map(|percentile| cells::latency(latency(&capacity, probe, ALL, *percentile))),
             );
             row.extend([
                 Cell::text(&name).only_if(!name.is_empty()),

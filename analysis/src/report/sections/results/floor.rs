@@ -16,7 +16,7 @@ use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, of_first_directory};
+use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
 use crate::report::wording::varied::label_among;
 use crate::report::wording::{english, phrases, trials};
 
@@ -30,7 +30,7 @@ const ON_HOSTS: &str =
 pub(super) const UNRELIABLE: &str = "The lower bound is unreliable: a measured median is below it, so the \
     disk or network was slower when it was timed than during the runs.";
 
-/// The conditions that a series of the plot may differ in, with its name.
+/// The resources that a series of the plot slows down, each with the settings that do so.
 const VARIED: [(&str, &[Setting]); 2] = [
     (
         "network",
@@ -61,8 +61,8 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
         let environment = context.source(group).environment.as_ref()?;
         (0.0, environment.fdatasync_overwrite?.p50_us)
     };
-    let peers = if row.replicas > 1 { row.rtt_us? } else { 0 };
-    let network = network_us / 1e3 + ms(row.client_rtt_us? + peers);
+    let peer_rtt_us = if row.replicas > 1 { row.rtt_us? } else { 0 };
+    let network = network_us / 1e3 + ms(row.client_rtt_us? + peer_rtt_us);
     Some(network + (sync_us / 1e3).max(ms(row.sync_time_us?)))
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
     let groups = context.groups.iter();
     let known = groups
         .filter(|group| !group.is_stress() && !group.has_elections() && p50_ms(group).is_some());
-    let found: Vec<_> = known
+    let bounds: Vec<_> = known
         .filter_map(|group| Some((group, floor_ms(context, group)?)))
         .collect();
     let has_delays = |(group, _): &(&Group<'_>, f64)| {
@@ -87,8 +87,8 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
                 .flatten()
                 .any(|us| us > 0)
     };
-    if found.iter().any(has_delays) {
-        found
+    if bounds.iter().any(has_delays) {
+        bounds
     } else {
         Vec::new()
     }
@@ -202,8 +202,9 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [near, .., far] = by_round_trip(context)[..] {
         let change = english::change(&[Setting::Rtt], far.config(), near.config());
         let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
-        let who = phrases::replicas(context, far);
-        let text = format!("{change}, median send latency is {slow} instead of {fast} ms on {who}");
+        let cluster = phrases::replicas(context, far);
+        let text =
+            format!("{change}, median send latency is {slow} instead of {fast} ms on {cluster}");
         return Some(phrases::ended_with_load(
             context,
             &text,
@@ -215,16 +216,18 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let row = group.config();
         row.clients == 1 && row.replicas > 1
     });
-    let single_client = of_first_directory(single_client.collect(), |(group, _)| group.directory());
-    if unreliable_directories(context).contains(&single_client.first()?.0.directory()) {
+    let single_client =
+        keep_first_directory(single_client.collect(), |(group, _)| group.directory());
+    let (first, _) = single_client.first()?;
+    if unreliable_directories(context).contains(&first.directory()) {
         return Some(UNRELIABLE.to_owned());
     }
     let above = single_client
         .iter()
         .filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
-    let more = span(above, sig3)?;
+    let excess_ms = span(above, sig3)?;
     Some(format!(
-        "With 1 client, median send latency is {more} ms above the lower bound (RTT plus fsync)."
+        "With 1 client, median send latency is {excess_ms} ms above the lower bound (RTT plus fsync)."
     ))
 }
 
@@ -233,8 +236,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let measured = measured(context);
     let mut curves = Vec::new();
     for (base, _) in &measured {
-        for (what, names) in VARIED {
-            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
+        for (resource, settings) in VARIED {
+            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, settings);
             let row = base.config();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
             let similar: Vec<_> = measured.iter().filter(is_on_curve).collect();
@@ -246,24 +249,27 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
                 p50_ms: p50_ms(group),
                 ok_per_s: group.ok_per_s(SEND),
             };
-            curves.push((*base, what, similar.iter().map(point).collect()));
+            curves.push((*base, resource, similar.iter().map(point).collect()));
         }
     }
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
     let series = curves.into_iter().enumerate();
-    let series = series.map(|(nth, (base, what, points))| plots::floor::Series {
+    let series = series.map(|(nth, (base, resource, points))| plots::floor::Series {
         label: join_filled(
-            [label_among(base, &bases, None), format!("slower {what}")],
+            [
+                label_among(base, &bases, None),
+                format!("slower {resource}"),
+            ],
             ", ",
         ),
         colour: Colour::Hue(nth),
         points,
     });
     let series: Vec<_> = series.collect();
-    let mut what =
+    let mut caption =
         "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).".to_owned();
     if !unreliable_directories(context).is_empty() {
-        what = format!("{what} {UNRELIABLE}");
+        caption = format!("{caption} {UNRELIABLE}");
     }
     let figure = |(nth, series): (usize, &[plots::floor::Series])| {
         let heading = heading(
@@ -271,7 +277,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             "Sends with added network and disk latency",
         );
         let plot = plots::floor::draw(&heading, series);
-        Figure::from_plot(plot, &what).noting(trials::in_caption(&bases))
+        Figure::from_plot(plot, &caption).with_note(trials::in_caption(&bases))
     };
     evenly(&series, MAX_LINES).enumerate().map(figure).collect()
 }

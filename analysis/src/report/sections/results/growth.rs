@@ -56,8 +56,8 @@ struct Phase {
 
 impl Phase {
     fn overlaps(&self, second: u32) -> bool {
-        let begins = f64::from(second);
-        self.from_s < begins + 1.0 && self.to_s.is_none_or(|to| begins < to)
+        let start_s = f64::from(second);
+        self.from_s < start_s + 1.0 && self.to_s.is_none_or(|to| start_s < to)
     }
 }
 
@@ -135,8 +135,8 @@ fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
     let entries = timeline.replicas.values().flatten().filter(|second| {
-        let begins = phase.map_or(0.0, |phase| phase.from_s);
-        f64::from(second.second) <= begins.max(0.0)
+        let start_s = phase.map_or(0.0, |phase| phase.from_s);
+        f64::from(second.second) <= start_s.max(0.0)
     });
     let took_s = phase.and_then(|phase| match phase.task {
         Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
@@ -152,7 +152,7 @@ fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
 }
 
 /// The configurations whose cluster got new replicas, each with its first trial.
-fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
+fn runs_with_new_replicas<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
     let grows = |run: &&Run| {
         let mut events = run.events.iter();
         run.timeline.is_some()
@@ -167,7 +167,7 @@ fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
 
 /// Response times during maintenance tasks.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = grown(context);
+    let all = runs_with_new_replicas(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
     for (group, run) in all {
@@ -199,7 +199,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
     let mut restarts = Vec::new();
-    for (_, run) in grown(context) {
+    for (_, run) in runs_with_new_replicas(context) {
         let ratio = |task| Some(measured(run, Some(task))?.p99_ms / measured(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
         restarts.extend(measured(run, Some(Task::Restart)).and_then(|restart| restart.took_s));
@@ -216,7 +216,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let sentences = grown(context).into_iter().filter_map(|(group, run)| {
+    let sentences = runs_with_new_replicas(context).into_iter().filter_map(|(group, run)| {
         let without_task = measured(run, None)?;
         let entries = without_task.entries?;
         let mut text = format!(
@@ -226,13 +226,13 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             group.system()
         );
         let mut times = Vec::new();
-        for (task, what) in [
+        for (task, phrase) in [
             (Task::Restart, "a restarted follower is ready after"),
             (Task::Join, "a new replica becomes a voter after"),
             (Task::Replace, "a replica is replaced after"),
         ] {
             if let Some(took) = measured(run, Some(task)).and_then(|measured| measured.took_s) {
-                times.push(format!("{what} {} s", sig3(took)));
+                times.push(format!("{phrase} {} s", sig3(took)));
             }
         }
         if !times.is_empty() {
@@ -298,13 +298,13 @@ mod tests {
         assert_eq!(seconds(&phases[0]), [2]);
         assert_eq!(seconds(&phases[1]), [5, 6, 7, 8, 9, 10, 11]);
         assert_eq!(seconds(&phases[3]), [7, 8]);
-        let alone = |task| -> Vec<u32> {
+        let exclusive_seconds = |task| -> Vec<u32> {
             (0..12)
                 .filter(|second| is_only_task(&phases, task, *second))
                 .collect()
         };
-        assert_eq!(alone(None), [0, 1, 3, 4]);
-        assert_eq!(alone(Some(Task::Join)), [5, 9, 10, 11]);
+        assert_eq!(exclusive_seconds(None), [0, 1, 3, 4]);
+        assert_eq!(exclusive_seconds(Some(Task::Join)), [5, 9, 10, 11]);
         let joined = Phase {
             to_s: Some(6.0),
             ..phases[1]

@@ -13,7 +13,7 @@ use crate::lists::listed;
 use crate::number::{Number, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
-use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
@@ -37,7 +37,7 @@ const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generat
 
 const WAITED: &str = "These times include waits in the load generator's connection pool.";
 
-const NAMES: [Column; 3] = [
+const ID_COLUMNS: [Column; 3] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
@@ -75,8 +75,12 @@ fn pooled(
     let mut shown = context.data.percentiles_or(&[P50, P90, P99, P999]);
     shown.push(1000.into());
     shown.dedup();
-    let mut columns = NAMES.to_vec();
-    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    let mut columns = ID_COLUMNS.to_vec();
+    columns.extend(
+        shown
+            .iter()
+            .map(|percentile| Column::percentile("", *percentile)),
+    );
     columns.push(Column::number("count", "count", ""));
     let mut table = context.table(id, caption, groups, &columns);
     let mut lacks_histograms = false;
@@ -87,7 +91,7 @@ fn pooled(
             cells.extend(
                 shown
                     .iter()
-                    .map(|at| cells::pooled(latencies.as_deref(), *at)),
+                    .map(|percentile| cells::pooled(latencies.as_deref(), *percentile)),
             );
             let has_valid_runs = !group.valid_runs.is_empty();
             lacks_histograms |= latencies
@@ -103,17 +107,19 @@ fn pooled(
             table.row(cells);
         }
     }
-    table.notes.extend(cells::left_out_note(lacks_histograms));
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     table
 }
 
 /// Percentiles with their intervals.
 pub(crate) fn intervals(context: &Context<'_>) -> Table {
     let shown = context.data.percentiles_or(&[P50, P99]);
-    let mut columns = NAMES.to_vec();
-    for at in &shown {
-        let key = format!("{}_95_ms", at.key());
-        columns.push(Column::percentile("", *at));
+    let mut columns = ID_COLUMNS.to_vec();
+    for percentile in &shown {
+        let key = format!("{}_95_ms", percentile.key());
+        columns.push(Column::percentile("", *percentile));
         columns.push(Column::owned_interval(key, "95 % CI", "ms"));
     }
     columns.push(Column::text("trials", "trials"));
@@ -145,11 +151,13 @@ pub(crate) fn in_ms(percentile: &PooledValue) -> Option<Estimate> {
 /// Offered and achieved rates of open loops, with response and service times.
 pub(crate) fn open(context: &Context<'_>) -> Table {
     let shown = context.data.percentiles_or(&[P50, P99]);
-    let mut columns = NAMES.to_vec();
+    let mut columns = ID_COLUMNS.to_vec();
     columns.push(Column::number("offered_per_s", "offered", "ops/s"));
     columns.push(Column::number("achieved_per_s", "achieved", "ops/s"));
-    for at in &shown {
-        columns.extend(["response ", "service "].map(|prefix| Column::percentile(prefix, *at)));
+    for percentile in &shown {
+        columns.extend(
+            ["response ", "service "].map(|prefix| Column::percentile(prefix, *percentile)),
+        );
     }
     let open = context.select(Group::is_open);
     let mut table = context.table(TableId::OpenLoop, OPEN_CAPTION, &open, &columns);
@@ -172,15 +180,18 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
                 offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
                 Cell::number(group.ok_per_s(op)),
             ];
-            for at in &shown {
+            for percentile in &shown {
                 values.extend(
-                    [&response, &service].map(|latencies| cells::pooled(latencies.as_deref(), *at)),
+                    [&response, &service]
+                        .map(|latencies| cells::pooled(latencies.as_deref(), *percentile)),
                 );
             }
             table.row([cells::names(group, op), values].concat());
         }
     }
-    table.notes.extend(cells::left_out_note(lacks_histograms));
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     table
 }
 
@@ -218,7 +229,7 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the configuration that the answer is about.
 pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    let usual = of_first_directory(context.usual_groups(), |group| group.directory());
+    let usual = keep_first_directory(context.usual_groups(), |group| group.directory());
     // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
     // latencies are more meaningful.
     let open = usual
@@ -255,7 +266,11 @@ pub(crate) fn waits(context: &Context<'_>) -> Option<String> {
 }
 
 /// Gives the load of a group, which it calls by `label`, and its response times.
-pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
+pub(crate) fn latency_sentence(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    label: &str,
+) -> Option<String> {
     let times = percentiles(context, group, |name, time| format!("{time} at {name}"))?;
     let load = conditions(context, group, label)?;
     Some(format!("Latency is {} ({load}).", listed(times, "and")))
@@ -273,18 +288,18 @@ fn implied_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
     implied
 }
 
-/// Words each percentile that the tables have, from its name and its time. Returns `None` if none
-/// is known.
+/// Calls `phrase` with the name and the value of each percentile that the tables show. Returns
+/// `None` if none is known.
 fn percentiles(
     context: &Context<'_>,
     group: &Group<'_>,
-    word: fn(&str, &str) -> String,
+    phrase: fn(&str, &str) -> String,
 ) -> Option<Vec<String>> {
     let pooled = group.latencies(main_op(group), "")?;
     let shown = context.data.percentiles_or(&[P50, P99]).into_iter();
-    let known = shown.filter_map(|at| match pooled.at(at) {
-        LatencyUs::Known(us) => Some(word(&at.name(), &format!("{} ms", sig3(ms(us))))),
-        LatencyUs::BeyondTimeout => Some(word(&at.name(), "above the timeout")),
+    let known = shown.filter_map(|percentile| match pooled.at(percentile) {
+        LatencyUs::Known(us) => Some(phrase(&percentile.name(), &format!("{} ms", sig3(ms(us))))),
+        LatencyUs::BeyondTimeout => Some(phrase(&percentile.name(), "above the timeout")),
         LatencyUs::None => None,
     });
     let times: Vec<String> = known.collect();
@@ -296,12 +311,12 @@ fn percentiles(
 fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
-        let due = |run: &Run| {
+        let scheduled = |run: &Run| {
             let operations = run.operations().map(RunRow::due).sum();
             Some((operations, run.config().duration_s))
         };
         let rate = group.ok_per_s(op)?;
-        let offered = stats::rate(&group.per_trial(due))?.value;
+        let offered = stats::rate(&group.per_trial(scheduled))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
             let [rate, offered] = [rate, offered].map(sig3);
             format!("{label} at {rate} of the scheduled {offered}{PER_SECOND}")
@@ -317,14 +332,15 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     parts.extend(phrases::few_trials(group.valid_runs.len()));
     let pooled = group.latencies(op, "")?;
     let mut shown = context.data.percentiles_or(&[P99]).into_iter();
-    let sparse = shown.find(|at| pooled.has_few_samples(*at));
-    parts.extend(sparse.map(|at| format!("too few samples for a {}", at.name())));
+    let sparse = shown.find(|percentile| pooled.has_few_samples(*percentile));
+    parts.extend(sparse.map(|percentile| format!("too few samples for a {}", percentile.name())));
     Some(parts.join(", "))
 }
 
 /// Gives the response times of each workload's main configuration.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let usual = context.usual_groups().into_iter();
-    let sentences = usual.filter_map(|group| of_load(context, group, &group.config().workload));
+    let sentences =
+        usual.filter_map(|group| latency_sentence(context, group, &group.config().workload));
     sentences.map(Text::plain).collect()
 }

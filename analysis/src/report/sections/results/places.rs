@@ -1,5 +1,4 @@
-//! Runs with sites or a single slow disk: each median beside the time that the nearest majority
-//! takes.
+//! Compares median latency with its lower bound, for geo-distributed replicas and one slow disk.
 
 use std::time::Duration;
 
@@ -133,16 +132,16 @@ fn rows<'c, 'a>(context: &'c Context<'a>) -> Vec<Row<'c, 'a>> {
 }
 
 /// Returns the sets of several rows of one kind that differ only in these settings, and are
-/// `alike`.
-fn compared<'r, 'c, 'a>(
+/// `are_comparable`.
+fn comparable_sets<'r, 'c, 'a>(
     rows: &'r [Row<'c, 'a>],
     kind: Kind,
     settings: &[Setting],
-    alike: impl Fn(&Row<'_, '_>, &Row<'_, '_>) -> bool,
+    are_comparable: impl Fn(&Row<'_, '_>, &Row<'_, '_>) -> bool,
 ) -> Vec<Vec<&'r Row<'c, 'a>>> {
     let of_kind = rows.iter().filter(|row| row.kind == kind);
     let mut sets = grouped_by_fit(of_kind, |set, row| {
-        alike(set[0], row) && same_but(set[0].group, row.group, settings)
+        are_comparable(set[0], row) && same_but(set[0].group, row.group, settings)
     });
     sets.retain(|set| set.len() > 1);
     sets
@@ -156,22 +155,22 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
 
 /// Describes the cost of a distant or slow minority. The compared rows have the same lower bound,
 /// so only their minorities differ.
-fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
+fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     use Setting::{Placement, SlowReplica, SlowSyncTime};
     let same_floor = |one: &Row<'_, '_>, other: &Row<'_, '_>| one.floor_ms == other.floor_ms;
     let varied = [Placement, SlowSyncTime, SlowReplica];
-    let sets = compared(rows, Kind::Send, &varied, same_floor);
+    let sets = comparable_sets(rows, Kind::Send, &varied, same_floor);
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by_key(|row| row.slowest);
         let (base, others) = set.split_first()?;
         let worst = others
             .iter()
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
-        let found = difference(worst.group, base.group, SEND, Metric::P50)?;
+        let comparison = difference(worst.group, base.group, SEND, Metric::P50)?;
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
-        let effect = match phrases::insignificant_change(found) {
+        let effect = match phrases::insignificant_change(comparison) {
             Some(change) => format!("shows {change}"),
-            None => format!("is {}", phrases::latency(found)),
+            None => format!("is {}", phrases::latency(comparison)),
         };
         Some(format!(
             "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. In the worst case tested, \
@@ -179,14 +178,14 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
             medians(others, answer),
-            phrases::limits(&[found])
+            phrases::limits(&[comparison])
         ))
     };
     sets.into_iter().filter_map(sentence).collect()
 }
 
 /// Describes the effect of leader placement.
-fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
+fn leader_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
         let from = match set[0].places.clients() {
@@ -202,17 +201,17 @@ fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
             medians(&set, site)
         )
     };
-    let sets = compared(rows, Kind::Send, &[Setting::LeaderSite], |_, _| true);
+    let sets = comparable_sets(rows, Kind::Send, &[Setting::LeaderSite], |_, _| true);
     sets.into_iter().map(sentence).collect()
 }
 
 /// Gives the latency of each read mode for a distant client.
-fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
+fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| other.floor_ms.total_cmp(&one.floor_ms));
         let first = set[0];
         let leader = first.replica(first.places.leader(), place);
-        let at = if first.entry == first.places.leader() {
+        let target = if first.entry == first.places.leader() {
             format!("the leader in {leader}")
         } else {
             format!(
@@ -220,13 +219,13 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
                 first.replica(first.entry, place)
             )
         };
-        let waits = medians(&set, |row| format!("for a {}", row.operation()));
+        let latencies = medians(&set, |row| format!("for a {}", row.operation()));
         Some(format!(
-            "From a client in {} to {at}, median latency is {waits}.",
+            "From a client in {} to {target}, median latency is {latencies}.",
             place(first.places.clients()?)
         ))
     };
-    let sets = compared(rows, Kind::Read, &[Setting::Consistency], |_, _| true);
+    let sets = comparable_sets(rows, Kind::Read, &[Setting::Consistency], |_, _| true);
     sets.into_iter().filter_map(sentence).collect()
 }
 
@@ -236,15 +235,15 @@ fn is_unreliable(rows: &[Row<'_, '_>]) -> bool {
 }
 
 /// Says how close single clients come to their lower bounds.
-fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
+fn lower_bound_finding(rows: &[Row<'_, '_>]) -> Option<String> {
     if is_unreliable(rows) {
         return None;
     }
-    let alone = rows.iter().filter(|row| row.group.config().clients == 1);
-    let above = alone.map(|row| row.p50_ms - row.floor_ms);
-    let most = sig3(above.reduce(f64::max)?);
+    let single_client = rows.iter().filter(|row| row.group.config().clients == 1);
+    let above = single_client.map(|row| row.p50_ms - row.floor_ms);
+    let max_excess_ms = sig3(above.reduce(f64::max)?);
     Some(format!(
-        "With 1 client, median latency is at most {most} ms above the lower bound set by network and disk."
+        "With 1 client, median latency is at most {max_excess_ms} ms above the lower bound set by network and disk."
     ))
 }
 
@@ -252,9 +251,14 @@ fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
 pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     let rows = rows(context);
     // A sweep may also make the leader slow. Its findings give the effect of each setting.
-    let minority = minority(if context.is_sweep() { &[] } else { &rows });
-    let mut all = [minority, leader(&rows), reads(&rows)].concat();
-    all.extend(closeness(&rows));
+    let minority_findings = minority_findings(if context.is_sweep() { &[] } else { &rows });
+    let mut all = [
+        minority_findings,
+        leader_findings(&rows),
+        read_findings(&rows),
+    ]
+    .concat();
+    all.extend(lower_bound_finding(&rows));
     all
 }
 
@@ -275,8 +279,8 @@ pub(crate) fn has_sites(context: &Context<'_>) -> bool {
 
 /// Warns of the runs in which another replica than the requested one was the leader.
 pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
-    let counted = context.groups.iter().flat_map(|group| &group.valid_runs);
-    let moved = counted.filter(|run| {
+    let valid_runs = context.groups.iter().flat_map(|group| &group.valid_runs);
+    let with_other_leader = valid_runs.filter(|run| {
         run.config()
             .places()
             .is_some_and(|places| !has_kept_leader(run, &places))
@@ -287,7 +291,7 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
             run.name
         ))
     };
-    moved.map(warning).collect()
+    with_other_leader.map(warning).collect()
 }
 
 /// Spells the sites as the suite does, because they are keys for write-ups.

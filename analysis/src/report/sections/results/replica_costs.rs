@@ -44,8 +44,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .collect();
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
-        let [key, head] = [format!("replicas_{size}"), pluralize(*size, "replica")];
-        columns.push(Column::owned_text(key, head));
+        columns.push(Column::owned_text(
+            format!("replicas_{size}"),
+            pluralize(*size, "replica"),
+        ));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     let mut note = NOTE.to_owned();
@@ -54,7 +56,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let base = groups[0];
         let name = name(context, base);
         let metric = base.main_metric();
-        let mut own_values = Vec::new();
+        let mut compared_values = Vec::new();
         let cell = |size: &usize| {
             let group = groups
                 .iter()
@@ -62,16 +64,16 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             if *group == base {
                 return baseline_value(base);
             }
-            let found = difference(group, base, main_op(base), metric)?;
-            spans_directories |= found.spans_directories;
-            if found.has_own_figures {
-                let ([value, baseline], unit) = cells::both_figures(found);
-                own_values.push((
-                    found.trials(),
+            let comparison = difference(group, base, main_op(base), metric)?;
+            spans_directories |= comparison.spans_directories;
+            if comparison.has_own_figures {
+                let ([value, baseline], unit) = cells::ratio_operands(comparison);
+                compared_values.push((
+                    comparison.trials(),
                     format!("{value} vs {baseline}{unit} ({size} replicas)"),
                 ));
             }
-            Some(change(found))
+            Some(change(comparison))
         };
         let texts = [Some(name.clone())]
             .into_iter()
@@ -81,11 +83,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .map(|text| text.map_or(Cell::Unknown, Cell::Text))
                 .collect(),
         );
-        for same in own_values.chunk_by(|one, other| one.0 == other.0) {
-            let values = listed(same.iter().map(|(_, values)| values), "and");
+        for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
+            let (trials, _) = &same_trials[0];
+            let values = listed(same_trials.iter().map(|(_, values)| values), "and");
             note += &format!(
-                " The changes for {name} use {} instead of the pooled values: {values}.",
-                same[0].0
+                " The changes for {name} use {trials} instead of the pooled values: {values}."
             );
         }
     }
@@ -98,12 +100,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 }
 
 /// For example `−35 % (−40 to −30)`.
-pub(crate) fn change(found: Difference) -> String {
-    let interval = found.ratio.interval.map_or(String::new(), |ends| {
+pub(crate) fn change(comparison: Difference) -> String {
+    let interval = comparison.ratio.interval.map_or(String::new(), |ends| {
         let [low, high] = [ends.low, ends.high].map(signed_percent);
         format!(" ({low} to {high})")
     });
-    format!("{} %{interval}", signed_percent(found.ratio.value))
+    format!("{} %{interval}", signed_percent(comparison.ratio.value))
 }
 
 /// Names the workload, and what else tells the row from those of the main table.

@@ -73,11 +73,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Returns the ratios of throughput, p50 and p99 with their CIs, and then the values behind them.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let found = Metric::EACH.map(|metric| difference(group, base, op, metric));
-    let ratios = found
+    let comparisons = Metric::EACH.map(|metric| difference(group, base, op, metric));
+    let ratios = comparisons
         .into_iter()
         .flat_map(|difference| cells::ratio(difference, Number::sig3));
-    ratios.chain(found.map(cells::own_figures)).collect()
+    ratios.chain(comparisons.map(cells::ratio_basis)).collect()
 }
 
 /// Returns the clusters that differ from `usual` only in their number of replicas, from the
@@ -100,7 +100,7 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
     // A later directory may have sizes that the first one lacks.
     let is_later = |group: &&Group<'_>| group.directory() > 0 && !group.is_stress();
     usual.extend(context.groups.iter().filter(is_later));
-    // A curve whose largest cluster has no valid trial gives way to a whole one.
+    // Prefer the first directory, then closed loops, then the curve with the most valid sizes.
     let sizes = usual
         .into_iter()
         .filter_map(|group| sizes_of(context, group));
@@ -147,7 +147,7 @@ fn remarks(
 ) -> String {
     let clauses = present([
         limited.map(CpuLimitComparison::effect),
-        lower_bound(curves).map(|_| UNDERSTATED.to_owned()),
+        understatement(curves).map(|_| UNDERSTATED.to_owned()),
         curves
             .first()
             .and_then(|sizes| sharing::contention(context, sizes))
@@ -214,14 +214,14 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
     };
     let mut pairs = 0;
     let mut slower = 0;
-    for both in loads
+    for paired in loads
         .iter()
         .filter_map(|load| in_same_trials(&[load.small, load.large]))
     {
         let rates = |group: &Group<'_>| group.ok_per_s_by_trial(main_op(group));
-        for (few, many) in rates(&both[0]).into_iter().zip(rates(&both[1])) {
+        for (small_rate, large_rate) in rates(&paired[0]).into_iter().zip(rates(&paired[1])) {
             pairs += 1;
-            slower += usize::from(many < few);
+            slower += usize::from(large_rate < small_rate);
         }
     }
     let mut changes = Vec::new();
@@ -254,7 +254,7 @@ pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
         return None;
     }
     let cause = CpuLimitComparison::new(&curves).and_then(CpuLimitComparison::cause);
-    let bound = lower_bound(&curves).and_then(LowerBound::reason);
+    let bound = understatement(&curves).and_then(Understatement::reason);
     let sentences = cause.into_iter().chain(bound);
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
@@ -309,11 +309,11 @@ impl<'a> CpuLimitComparison<'a> {
             return Some("These trials do not show that CPU contention causes a drop.".to_owned());
         }
         // Round first, so that the result matches what readers get from the printed values.
-        let [all, rest] = [self.without_limits, self.with_limits]
+        let [total_drop, limited_drop] = [self.without_limits, self.with_limits]
             .map(|change| ((1.0 - change.ratio.value).max(0.0) * 100.0).round());
         Some(format!(
-            "CPU contention causes an estimated {} percentage points of the {all} % drop with {} replicas.",
-            all - rest,
+            "CPU contention causes an estimated {} percentage points of the {total_drop} % drop with {} replicas.",
+            total_drop - limited_drop,
             self.row.replicas
         ))
     }
@@ -322,16 +322,16 @@ impl<'a> CpuLimitComparison<'a> {
 /// Why CPU limits may understate the loss of the largest cluster. Throttling costs each leader
 /// about the same CPU time, which narrows the gap in throughput.
 #[derive(Clone, Copy)]
-enum LowerBound {
+enum Understatement {
     /// The leader's CPU time per operation without limits suggests this loss.
     Suggested { percent: f64, replicas: usize },
     /// These times were not measured.
     Unchecked,
 }
 
-impl LowerBound {
+impl Understatement {
     fn reason(self) -> Option<String> {
-        let LowerBound::Suggested { percent, replicas } = self else {
+        let Understatement::Suggested { percent, replicas } = self else {
             return None;
         };
         Some(format!(
@@ -341,7 +341,7 @@ impl LowerBound {
     }
 }
 
-fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
+fn understatement(curves: &[Vec<&Group<'_>>]) -> Option<Understatement> {
     let limited = curves
         .first()
         .filter(|curve| curve[0].config().cpus().is_some() && !curve[0].is_open())?;
@@ -355,33 +355,33 @@ fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
     let Some((largest, expected)) =
         larger.find_map(|group| Some((group, unlimited_us(limited[0])? / unlimited_us(group)?)))
     else {
-        return Some(LowerBound::Unchecked);
+        return Some(Understatement::Unchecked);
     };
-    let found = difference(largest, limited[0], main_op(largest), Metric::OkPerS)?;
-    let [found, percent] =
-        [found.ratio.value, expected].map(|ratio| ((1.0 - ratio) * 100.0).round());
+    let measured = difference(largest, limited[0], main_op(largest), Metric::OkPerS)?;
+    let [measured_percent, percent] =
+        [measured.ratio.value, expected].map(|ratio| ((1.0 - ratio) * 100.0).round());
     let replicas = largest.config().replicas;
-    (percent > found.max(0.0)).then_some(LowerBound::Suggested { percent, replicas })
+    (percent > measured_percent.max(0.0)).then_some(Understatement::Suggested { percent, replicas })
 }
 
 /// Adds the cost without CPU limits to that with them, or says that the replicas competed for CPU.
-pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
+pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let whole = curves.get(1).and_then(|sizes| {
+    let unlimited_effect = curves.get(1).and_then(|sizes| {
         let (effect, ratios) = effect(context, sizes)?;
-        let how =
+        let contention_clause =
             sharing::contention(context, sizes).map_or("", |_| ", the replicas compete for CPU");
         Some(format!(
-            "Without CPU limits{how}: {effect}{}.",
+            "Without CPU limits{contention_clause}: {effect}{}.",
             phrases::limits(&ratios)
         ))
     });
-    let bound =
-        lower_bound(&curves).map(|bound| bound.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
+    let bound = understatement(&curves)
+        .map(|bound| bound.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
     let sentences = [
         bound,
         sharing::contention(context, curves.first()?).map(sentence),
-        whole,
+        unlimited_effect,
     ]
     .into_iter()
     .flatten();
@@ -395,13 +395,13 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
     let largest = *sizes.last()?;
     let fewest = smallest.config().replicas;
     if smallest.is_open() {
-        let found = difference(largest, smallest, main_op(largest), Metric::P50)?;
+        let comparison = difference(largest, smallest, main_op(largest), Metric::P50)?;
         let text = format!(
             "with {} instead of {fewest}, p50 latency is {}",
             phrases::replicas(context, largest),
-            phrases::latency(found),
+            phrases::latency(comparison),
         );
-        return Some((text, vec![found]));
+        return Some((text, vec![comparison]));
     }
     let mut parts = Vec::new();
     let mut ratios = Vec::new();
@@ -410,10 +410,10 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
         .iter()
         .filter(|cluster| named.contains(&cluster.config().replicas))
     {
-        let found = difference(larger, smallest, main_op(larger), Metric::OkPerS)?;
-        ratios.push(found);
+        let comparison = difference(larger, smallest, main_op(larger), Metric::OkPerS)?;
+        ratios.push(comparison);
         let side = format!(" with {}", larger.config().replicas);
-        parts.push(phrases::lower_or_higher(found, PER_SECOND, &side));
+        parts.push(phrases::lower_or_higher(comparison, PER_SECOND, &side));
     }
     let base = phrases::replicas(context, smallest);
     let changes = parts.join(", and ");

@@ -38,28 +38,28 @@ pub(crate) struct SettingChange<'c, 'a> {
 /// Pairs each configuration with the earlier one that differs in the fewest settings, at most two.
 /// The suite's own configurations come first.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
-    let mut found = Vec::new();
-    let mut free: Vec<Setting> = Setting::further().collect();
-    free.retain(|setting| *setting != Setting::Rate);
+    let mut pairs = Vec::new();
+    let mut may_differ: Vec<Setting> = Setting::further().collect();
+    may_differ.retain(|setting| *setting != Setting::Rate);
     for (at, group) in context.groups.iter().enumerate() {
         if group.is_null_system() {
             continue;
         }
         let nearest = context.groups[..at]
             .iter()
-            .filter(|base| same_but(group, base, &free))
+            .filter(|base| same_but(group, base, &may_differ))
             .map(|base| (base, changes(group, base)))
             .filter(|(_, changes)| (1..=MAX_CHANGES).contains(&changes.len()))
             .min_by_key(|(_, changes)| changes.len());
         if let Some((base, changes)) = nearest {
-            found.push(SettingChange {
+            pairs.push(SettingChange {
                 group,
                 base,
                 id: changes.join(", "),
             });
         }
     }
-    found
+    pairs
 }
 
 /// Names each setting in which `group` differs from `base`.
@@ -142,7 +142,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
             let [rate, interval] = estimate(group.throughput(op));
             let pooled = group.latencies(op, "");
             lacks_histograms |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
-            let at = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
+            let percentile = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
             table.row(vec![
                 Cell::text(&row.workload),
                 Cell::text(op),
@@ -151,40 +151,42 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
                 Cell::text(&row.targets),
                 rate,
                 interval,
-                at(P50),
-                at(P99),
+                percentile(P50),
+                percentile(P99),
                 cells::trials(group),
             ]);
         }
     }
-    table.notes.extend(cells::left_out_note(lacks_histograms));
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     table.without_empty_columns()
 }
 
 /// Returns the configuration that equals `synced`, but has fsync off.
-pub(crate) fn twin_without_syncs<'c, 'a>(
+pub(crate) fn twin_without_fsync<'c, 'a>(
     context: &'c Context<'a>,
     synced: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
-    let syncs = |group: &Group<'_>| group.config().durability != LogStorage::NotSynced;
-    let mut others = context.groups.iter().filter(|group| !syncs(group));
-    others.find(|group| syncs(synced) && same_but(group, synced, &[Setting::Durability]))
+    let has_fsync = |group: &Group<'_>| group.config().durability != LogStorage::NotSynced;
+    let mut others = context.groups.iter().filter(|group| !has_fsync(group));
+    others.find(|group| has_fsync(synced) && same_but(group, synced, &[Setting::Durability]))
 }
 
 /// Compares throughput with and without fsync.
 pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
     context.usual_closed().into_iter().find_map(|usual| {
-        let not_synced = twin_without_syncs(context, usual)?;
-        let found = difference(not_synced, usual, phrases::main_op(usual), Metric::OkPerS)?;
+        let not_synced = twin_without_fsync(context, usual)?;
+        let comparison = difference(not_synced, usual, phrases::main_op(usual), Metric::OkPerS)?;
         let text = format!(
             "Without fsync, throughput is {}",
-            phrases::lower_or_higher(found, phrases::PER_SECOND, "")
+            phrases::lower_or_higher(comparison, phrases::PER_SECOND, "")
         );
         let mut common = vec![
             usual.config().workload.clone(),
             phrases::replicas(context, usual),
         ];
         common.extend(phrases::load(context, usual, &[]));
-        Some(phrases::ended_comparison(&text, &common, &[found]))
+        Some(phrases::ended_comparison(&text, &common, &[comparison]))
     })
 }

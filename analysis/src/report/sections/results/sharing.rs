@@ -47,7 +47,7 @@ pub(crate) fn competed(context: &Context<'_>, group: &Group<'_>) -> bool {
 /// Returns a clause if the replicas of the largest cluster competed for CPUs.
 pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<&'static str> {
     let largest = sizes.last()?;
-    // The option applies to the whole suite. A user's program may not survive the throttling.
+    // `--cpus` applies to the whole suite. A user's program may not survive the throttling.
     let can_limit = context.groups.iter().all(|group| {
         Claim::CpuLimitHelps.is_allowed(context, group) && !has_system_file(group.config())
     });
@@ -81,7 +81,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
                 value: 1.0,
                 interval: Some((1.0, 1.0)),
             }),
-            found => cells::estimate_in_plot(found.map(|change| change.ratio)),
+            comparison => cells::estimate_in_plot(comparison.map(|change| change.ratio)),
         },
         trials: Vec::new(),
     };
@@ -107,10 +107,12 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         }],
         ..sweep::Sweep::default()
     });
-    let what = "Each curve is normalized to its smallest cluster.";
+    let caption = "Each curve is normalized to its smallest cluster.";
     let note = Text::plain(format!(
         " A CPU limit emulates one slow machine per replica. The workload is {}.",
         first.config().workload
     ));
-    Some(Figure::from_plot(plot, what).noting(note.then(trials::in_caption(&curves.concat()))))
+    Some(
+        Figure::from_plot(plot, caption).with_note(note.then(trials::in_caption(&curves.concat()))),
+    )
 }

@@ -21,14 +21,14 @@ const COLUMNS: [Column; 6] = [
 ];
 
 /// The most characters of a finding. `situations.json` has all of it.
-const LONGEST_FINDING: usize = 200;
+const MAX_FINDING_CHARS: usize = 200;
 
 /// Returns a table with a row for each situation. It names the directories only if there are
 /// several.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = &context.data.situations;
+    let situations = &context.data.situations;
     let mut table = Table::new(TableId::Situations, Text::parse(CAPTION), &COLUMNS);
-    for situation in all {
+    for situation in situations {
         table.row(vec![
             Cell::text(&context.data.sources[situation.source].name),
             Cell::text(&situation.system),
@@ -38,9 +38,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             finding(situation).map_or(Cell::Unknown, Cell::Text),
         ]);
     }
-    if all
+    if situations
         .iter()
-        .all(|situation| situation.source == all[0].source)
+        .all(|situation| situation.source == situations[0].source)
     {
         table.remove_column(0);
     }
@@ -50,7 +50,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns the first violation, or else why the script did not end.
 fn finding(situation: &Situation) -> Option<String> {
     let text = situation.violations.first().or(situation.reason.as_ref())?;
-    Some(shortened(text.lines().next()?, LONGEST_FINDING))
+    Some(shortened(text.lines().next()?, MAX_FINDING_CHARS))
 }
 
 /// Returns the findings of the table as a list.
@@ -63,28 +63,33 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             finding(situation)?
         ))
     };
-    let all = context.data.situations.iter();
-    all.filter_map(named).map(Text::plain).collect()
+    let situations = context.data.situations.iter();
+    situations.filter_map(named).map(Text::plain).collect()
 }
 
 /// Returns whether the guarantees held in all situations, and the same as a sentence. `None`
 /// without situations.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
-    let all = &context.data.situations;
-    let mut standings: Vec<_> = all.iter().map(|situation| situation.standing).collect();
+    let situations = &context.data.situations;
+    let mut standings: Vec<_> = situations
+        .iter()
+        .map(|situation| situation.standing)
+        .collect();
     standings.sort();
-    let mut results = grouped_by(all, |situation| situation.result());
-    results.sort_by_key(|same| (same[0].standing, same[0].result()));
-    let counts = results.iter().map(|same| match same[0].standing {
-        Standing::Unknown => "others unknown".to_owned(),
-        _ => format!("{} {}", same.len(), same[0].result()),
-    });
+    let mut results = grouped_by(situations, |situation| situation.result());
+    results.sort_by_key(|same_result| (same_result[0].standing, same_result[0].result()));
+    let counts = results
+        .iter()
+        .map(|same_result| match same_result[0].standing {
+            Standing::Unknown => "others unknown".to_owned(),
+            _ => format!("{} {}", same_result.len(), same_result[0].result()),
+        });
     let counts = format!(
         "Selected situations (scripted fault scenarios): {}.",
         counts.collect::<Vec<_>>().join(", ")
     );
     Some(if *standings.first()? == Standing::Violated {
-        let violated = all
+        let violated = situations
             .iter()
             .filter(|situation| situation.standing == Standing::Violated);
         let names = distinct(violated.map(|situation| match &context.data.sources[..] {
@@ -98,7 +103,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
         let text =
             format!("{MARK} Violated: the cluster violated a guarantee in {names}. {counts}");
         (Some(false), text)
-    } else if all.iter().any(needs_attention) || !standings.contains(&Standing::Passed) {
+    } else if situations.iter().any(needs_attention) || !standings.contains(&Standing::Passed) {
         (None, format!("{MARK} Inconclusive. {counts}"))
     } else {
         (Some(true), counts)

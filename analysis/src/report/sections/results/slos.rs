@@ -31,18 +31,18 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<Judged<'
     let valid = group.runs.iter().copied().filter(|run| run.valid());
     let runs: Vec<&Run> = valid.filter(has_slo).collect();
     let rows = runs.iter().flat_map(|run| &run.rows);
-    let of_single_runs = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
+    let trial_misses = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
     // If every trial meets an SLO, so do all trials together, and no pooling is needed. If the SLOs
     // or the histograms are missing, each trial's own verdict is used.
-    let must_pool = runs.len() > 1 && !of_single_runs.is_empty();
-    let together = match context.workload(group) {
+    let must_pool = runs.len() > 1 && !trial_misses.is_empty();
+    let pooled_misses = match context.workload(group) {
         Some(workload) if must_pool => misses_together(workload, &runs),
         _ => None,
     };
     (!runs.is_empty()).then(|| Judged {
         group,
         trials: runs.len(),
-        misses: together.unwrap_or(of_single_runs),
+        misses: pooled_misses.unwrap_or(trial_misses),
     })
 }
 

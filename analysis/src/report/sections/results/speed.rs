@@ -41,10 +41,10 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
     for group in &context.groups {
         for op in group.operations() {
             let [rate, interval] = estimate(group.throughput(op));
-            let found = share_of_ceiling(group, op, context);
-            let [share, share_interval] = cells::ratio(found, cells::share);
+            let comparison = share_of_ceiling(group, op, context);
+            let [share, share_interval] = cells::ratio(comparison, cells::share);
             if group.is_open() {
-                table.set_rates.push(table.rows.len());
+                table.fixed_rate_rows.push(table.rows.len());
             }
             table.row(vec![
                 Cell::text(&group.config().workload),
@@ -57,7 +57,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 share_interval,
                 cells::trials(group),
                 Audit::from_group(group).cell(),
-                cells::own_figures(found),
+                cells::ratio_basis(comparison),
             ]);
         }
     }
@@ -76,7 +76,7 @@ pub(crate) fn share_of_ceiling(
 
 /// Returns the two values behind a share of the ceiling, if the tables do not show them:
 /// ` (9,600 vs 20,000 in 5 paired trials)`.
-pub(crate) fn own_figures(share: Difference) -> String {
+pub(crate) fn ratio_basis(share: Difference) -> String {
     let figures = format!(" ({})", cells::figures(share));
     text_if(share.has_own_figures, figures)
 }
@@ -113,14 +113,16 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         phrases::with_verb(context, first, "handle"),
         listed(parts, "and")
     );
-    Some(match transports::on_socket(context, first).and_then(rate) {
-        None => ended_with_load(context, &text, first, &[]),
-        Some(rate) => format!(
-            "{} Over WebSocket, the same number of clients reaches {rate}{PER_SECOND} ({}).",
-            ended_with_load(context, &format!("over HTTP, {text}"), first, &[]),
-            name(0)
-        ),
-    })
+    Some(
+        match transports::websocket_twin(context, first).and_then(rate) {
+            None => ended_with_load(context, &text, first, &[]),
+            Some(rate) => format!(
+                "{} Over WebSocket, the same number of clients reaches {rate}{PER_SECOND} ({}).",
+                ended_with_load(context, &format!("over HTTP, {text}"), first, &[]),
+                name(0)
+            ),
+        },
+    )
 }
 
 /// Compares the workload that has the fewest sends with the similar one that has the most.
@@ -131,18 +133,18 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     });
     let reads = groups.first()?;
     let sends = groups.last()?;
-    let [of_reads, of_sends] = [reads, sends].map(|group| mix(context, group));
-    if of_reads == of_sends {
+    let [read_mix, send_mix] = [reads, sends].map(|group| mix(context, group));
+    if read_mix == send_mix {
         return None;
     }
-    let found = difference(reads, sends, ALL, Metric::OkPerS)?;
+    let comparison = difference(reads, sends, ALL, Metric::OkPerS)?;
     let text = format!(
-        "With {of_reads} instead of {of_sends}, throughput is {}",
-        phrases::lower_or_higher(found, PER_SECOND, "")
+        "With {read_mix} instead of {send_mix}, throughput is {}",
+        phrases::lower_or_higher(comparison, PER_SECOND, "")
     );
     let mut load = phrases::load(context, reads, &[]);
     load.insert(0, phrases::replicas(context, reads));
-    Some(ended_comparison(&text, &load, &[found]))
+    Some(ended_comparison(&text, &load, &[comparison]))
 }
 
 /// Names the throughput of each workload's usual cluster, and its share of the ceiling.
@@ -155,9 +157,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = main_op(group);
     let share = share_of_ceiling(group, op, context).map_or(String::new(), |share| {
-        let own = own_figures(share);
+        let values = ratio_basis(share);
         format!(
-            " That is {} % of the ceiling{own}.",
+            " That is {} % of the ceiling{values}.",
             percent_of_ceiling(share.ratio)
         )
     });

@@ -40,8 +40,8 @@ pub(crate) fn means(group: &Group<'_>) -> StageMeans {
 /// Returns the replica that led the longest: the one that committed the most of its own proposals.
 fn leader(stages: &[StageRow]) -> Option<u64> {
     let commits = stages.iter().filter(|row| row.stage == "commit");
-    let most = commits.max_by_key(|row| row.count)?;
-    (most.count > 0).then_some(most.replica)
+    let busiest = commits.max_by_key(|row| row.count)?;
+    (busiest.count > 0).then_some(busiest.replica)
 }
 
 /// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log,
@@ -83,9 +83,9 @@ pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>
 
 /// The stages by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = with_stages(context);
-    let mut table = context.table(TableId::Stages, CAPTION, &all, &COLUMNS);
-    for group in all {
+    let groups = with_stages(context);
+    let mut table = context.table(TableId::Stages, CAPTION, &groups, &COLUMNS);
+    for group in groups {
         let means = means(group);
         let p99 = group.per_trial(commit_p99_ms);
         table.row(vec![

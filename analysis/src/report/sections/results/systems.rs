@@ -29,9 +29,9 @@ deduplication of retries (*once*), or *fresh reads* that see every acknowledged 
 const NOT_INTERLEAVED: &str =
     " Trials were not interleaved, so machine drift may explain the difference.";
 
-/// The fewest flushes for each write of a system that syncs first.
+/// From this many flushes per write, a system counts as calling fsync before it acknowledges.
 pub(crate) const SYNCED: f64 = 0.9;
-/// The most flushes for each write of a system that does not. Other programs sync sometimes, too.
+/// Up to this many flushes per write, it counts as not doing so. Other programs also cause flushes.
 const NOT_SYNCED: f64 = 0.5;
 
 /// Returns the configurations of other systems that ran the same load as `one`.
@@ -46,15 +46,15 @@ pub(crate) fn beside<'c, 'a>(
 /// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this
 /// key does not depend on the order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
-    let unusual = Setting::further().filter(|setting| setting.is_unusual(group.config()));
-    (unusual.count(), &group.config().config_hash)
+    let non_default = Setting::further().filter(|setting| setting.is_unusual(group.config()));
+    (non_default.count(), &group.config().config_hash)
 }
 
 /// Returns the configuration of the default system with which another system is compared. Several
 /// fit if they differ in a setting that the other system lacks, such as the transport.
 fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
-    let ours = beside(context, group).filter(|other| is_default(other.config()));
-    ours.min_by_key(|other| plainest_first(other))
+    let baseline = beside(context, group).filter(|other| is_default(other.config()));
+    baseline.min_by_key(|other| plainest_first(other))
 }
 
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
@@ -67,10 +67,13 @@ pub(crate) fn side_by_side<'c, 'a>(
     // system's plainest configuration first, so that other systems land beside the one that they
     // are compared with.
     let mut groups = groups.to_vec();
-    for of_workload in
+    for same_workload in
         groups.chunk_by_mut(|one, other| one.config().workload == other.config().workload)
     {
-        of_workload.sort_by_key(|group| (!is_default(group.config()), plainest_first(group).0));
+        same_workload.sort_by_key(|group| {
+            let (non_default_settings, _) = plainest_first(group);
+            (!is_default(group.config()), non_default_settings)
+        });
     }
     grouped_by_fit(groups, |set, group| {
         set.iter()
@@ -91,7 +94,7 @@ pub(crate) fn synced(group: &Group<'_>) -> &'static str {
 }
 
 /// Lists the guarantees that a configuration does not use.
-fn not_used(group: &Group<'_>) -> String {
+fn unused_guarantees(group: &Group<'_>) -> String {
     let row = group.config();
     let promises = row.promises();
     let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
@@ -118,13 +121,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     // A later directory may repeat a main configuration, interleaved with other systems.
     let usual = context.usual_groups();
     let later = context.select(|group| group.directory() > 0 && !group.is_stress());
-    let mut own = [usual, later].concat();
-    own.retain(|group| {
+    let mut subject = [usual, later].concat();
+    subject.retain(|group| {
         !group.is_open() && !group.valid_runs.is_empty() && context.is_subject(group)
     });
-    let sets = own.into_iter().map(|own| {
-        let others = beside(context, own).filter(|group| !group.valid_runs.is_empty());
-        std::iter::once(own).chain(others).collect::<Vec<_>>()
+    let sets = subject.into_iter().map(|subject| {
+        let others = beside(context, subject).filter(|group| !group.valid_runs.is_empty());
+        std::iter::once(subject).chain(others).collect::<Vec<_>>()
     });
     let sets: Vec<_> = sets.filter(|set| set.len() > 1).collect();
     match sets.iter().find_map(|set| in_same_trials(set)) {
@@ -195,28 +198,29 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let row = group.config();
         let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
-        let at = |per_mille| cells::percentile(group, op, per_mille);
-        let ours = reference(context, group);
-        let found = ours.and_then(|ours| difference(group, ours, op, Metric::OkPerS));
-        let [ratio, ratio_interval] = cells::ratio(found, Number::sig3);
+        let percentile = |per_mille| cells::percentile(group, op, per_mille);
+        let baseline = reference(context, group);
+        let comparison =
+            baseline.and_then(|baseline| difference(group, baseline, op, Metric::OkPerS));
+        let [ratio, ratio_interval] = cells::ratio(comparison, Number::sig3);
         if group.is_open() {
-            table.set_rates.push(table.rows.len());
+            table.fixed_rate_rows.push(table.rows.len());
         }
         table.row(vec![
             Cell::text(&row.workload),
             cells::system(group),
             rate,
             interval,
-            at(P50),
-            at(P99),
+            percentile(P50),
+            percentile(P99),
             Cell::text(synced(group)),
-            Cell::text(not_used(group)),
+            Cell::text(unused_guarantees(group)),
             ratio,
             ratio_interval,
-            found
-                .and(ours)
+            comparison
+                .and(baseline)
                 .map_or(Cell::Unknown, |group| Cell::text(group.system())),
-            cells::own_figures(found),
+            cells::ratio_basis(comparison),
         ]);
     }
     if !versions.is_empty() {

@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::speed::{own_figures, share_of_ceiling};
+use super::speed::{ratio_basis, share_of_ceiling};
 use crate::groups::differences::same_but;
 use crate::groups::group::{Group, ceiling};
 use crate::input::run::{P50, P99};
@@ -10,7 +10,7 @@ use crate::lists::{listed, text_if};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, is_socket, main_op, over_transport};
+use crate::report::wording::phrases::{self, is_websocket, main_op, over_transport};
 
 const CAPTION: &str = "\
 Each HTTP client has its own connection; up to 1,024 WebSocket clients share one. *Ceiling*: the throughput of the same \
@@ -30,14 +30,14 @@ const COLUMNS: [Column; 10] = [
 ];
 
 /// Returns the configuration that has the load of `usual` on a WebSocket, if it has a ceiling.
-pub(crate) fn on_socket<'c, 'a>(
+pub(crate) fn websocket_twin<'c, 'a>(
     context: &'c Context<'a>,
     usual: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
     context.groups.iter().find(|group| {
         same_but(group, usual, &[Setting::Transport])
-            && is_socket(group)
-            && !is_socket(usual)
+            && is_websocket(group)
+            && !is_websocket(usual)
             && ceiling(group, &context.groups).is_some()
     })
 }
@@ -48,7 +48,7 @@ pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'
     usual.retain(|group| ceiling(group, &context.groups).is_some());
     let sockets: Vec<_> = usual
         .iter()
-        .filter_map(|group| on_socket(context, group))
+        .filter_map(|group| websocket_twin(context, group))
         .collect();
     [usual, sockets].concat()
 }
@@ -58,7 +58,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut groups = with_ceilings(context);
     if groups
         .iter()
-        .all(|group| is_socket(group) == is_socket(groups[0]))
+        .all(|group| is_websocket(group) == is_websocket(groups[0]))
     {
         groups.clear();
     }
@@ -83,7 +83,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             }),
             cells::pooled(pooled.as_deref(), P50),
             cells::pooled(pooled.as_deref(), P99),
-            cells::own_figures(share),
+            cells::ratio_basis(share),
         ]);
     }
     table.without_empty_columns()
@@ -92,10 +92,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns a sentence for each transport: its ceiling, and how close the cluster comes to it.
 pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
     let groups = with_ceilings(context);
-    let sentence = |same: &[&Group<'_>]| {
+    let sentence = |same_transport: &[&Group<'_>]| {
         let mut rates = Vec::new();
         let mut shares = Vec::new();
-        for group in same {
+        for group in same_transport {
             let op = main_op(group);
             let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);
             let unit = text_if(rates.is_empty(), phrases::PER_SECOND);
@@ -108,16 +108,16 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
             shares.push(format!(
                 "{} %{}",
                 percent_of_ceiling(share.ratio),
-                own_figures(share)
+                ratio_basis(share)
             ));
         }
         Some(phrases::capitalized(&format!(
             "{}, the ceiling is {}, and the cluster reaches {} of it.",
-            over_transport(same[0]),
+            over_transport(same_transport[0]),
             listed(&rates, "and"),
             listed(&shares, "and")
         )))
     };
-    let by_transport = groups.chunk_by(|one, other| is_socket(one) == is_socket(other));
+    let by_transport = groups.chunk_by(|one, other| is_websocket(one) == is_websocket(other));
     by_transport.filter_map(sentence).collect()
 }

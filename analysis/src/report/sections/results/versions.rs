@@ -83,26 +83,29 @@ impl Pair<'_, '_> {
     }
 
     fn difference(&self, metric: Metric) -> Option<Difference> {
-        let found = difference(&self.after, &self.before, main_op(&self.after), metric)?;
+        let comparison = difference(&self.after, &self.before, main_op(&self.after), metric)?;
         // The table shows the values behind this ratio, so sentences need not repeat them.
         Some(Difference {
             has_own_figures: false,
-            ..found
+            ..comparison
         })
     }
 
     /// Returns the values before and after, their ratio, and its CI.
     fn cells(&self, metric: Metric) -> [Cell; 4] {
-        let found = self.difference(metric);
+        let comparison = self.difference(metric);
         let pooled = |group: &Group<'_>| match metric {
             Metric::Response(at) => cells::latency(cells::response(group, main_op(group), at)),
             _ => Cell::number(group.ok_per_s(main_op(group))),
         };
-        let [after, before] = match found {
-            Some(found) => cells::both_figures(found).0.map(Cell::Number),
+        let [after, before] = match comparison {
+            Some(comparison) => {
+                let (values, _unit) = cells::ratio_operands(comparison);
+                values.map(Cell::Number)
+            }
             None => [&self.after, &self.before].map(pooled),
         };
-        let [ratio, interval] = cells::ratio(found, Number::sig3);
+        let [ratio, interval] = cells::ratio(comparison, Number::sig3);
         [before, after, ratio, interval]
     }
 
@@ -110,34 +113,34 @@ impl Pair<'_, '_> {
     /// `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
         let [before, after] = self.all_trials.map(|group| group.config().system.as_str());
-        let found = self.difference(self.after.main_metric())?;
+        let comparison = self.difference(self.after.main_metric())?;
         let change = if self.after.is_open() {
-            let how = phrases::latency(found);
-            format!("from {before} to {after}, median latency is {how}")
+            let effect = phrases::latency(comparison);
+            format!("from {before} to {after}, median latency is {effect}")
         } else {
-            let how = phrases::throughput(found, PER_SECOND, Some(before));
-            format!("{after} handles {how}")
+            let effect = phrases::throughput(comparison, PER_SECOND, Some(before));
+            format!("{after} handles {effect}")
         };
-        if found.is_significant()
-            && let Some(interval) = found.ratio.interval
+        if comparison.is_significant()
+            && let Some(interval) = comparison.ratio.interval
         {
             let [low, high] =
                 [interval.low, interval.high].map(|end| Number::sig3(end).apart_from(1.0));
-            let ratio = sig3(found.ratio.value);
+            let ratio = sig3(comparison.ratio.value);
             return Some(format!("{change} (ratio {ratio}, 95 % CI {low} to {high})"));
         }
-        Some(change + &phrases::limits(&[found]))
+        Some(change + &phrases::limits(&[comparison]))
     }
 
-    /// Says how the response times changed, as far as [`Pair::change`] does not.
+    /// Describes the change in p50 and p99, except for the metric that [`Pair::change`] covers.
     fn response_times(&self) -> Option<String> {
         let named = [("median latency", Metric::P50), ("p99", Metric::P99)];
         let rest = named
             .iter()
             .filter(|(_, metric)| *metric != self.after.main_metric());
         let sentences = rest.filter_map(|(name, metric)| {
-            let how = phrases::latency(self.difference(*metric)?);
-            Some(format!("The {name} is {how}."))
+            let effect = phrases::latency(self.difference(*metric)?);
+            Some(format!("The {name} is {effect}."))
         });
         sentences.reduce(|first, next| format!("{first} {next}"))
     }
@@ -254,23 +257,23 @@ impl<'c, 'a> Versions<'c, 'a> {
         both.collect()
     }
 
-    /// Whether other directories have the other experiments.
+    /// Whether the report has other directories besides the one with this comparison.
     fn is_separate(&self) -> bool {
         self.context.data.sources.len() > 1
     }
 
     pub(crate) fn caveats(&self) -> Vec<String> {
-        let mut found = caveats::sentences(self.context, &self.groups());
-        found.extend(caveats::delayed_ack(&self.groups()));
+        let mut sentences = caveats::sentences(self.context, &self.groups());
+        sentences.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
         let slow = build.iter().filter(|build| build.profile != "release");
-        found.extend(
+        sentences.extend(
             slow.map(|build| format!("The load generator was a slow {} build.", build.profile)),
         );
         if self.is_separate() {
-            found.push("Machine performance may differ from the other experiments.".to_owned());
+            sentences.push("Machine performance may differ from the other experiments.".to_owned());
         }
-        found
+        sentences
     }
 
     /// Gives the main change under the first load, and names a version that is not consistent.
@@ -279,8 +282,8 @@ impl<'c, 'a> Versions<'c, 'a> {
         let load = pair.load(self.context);
         let change = pair.change()?;
         let is_broken = |name: &&str| {
-            let own = (self.context.data).of_system(&Subject::Program((*name).to_owned()));
-            Summary::new(&Context::new(&own)).consistent == Some(false)
+            let program_data = (self.context.data).of_system(&Subject::Program((*name).to_owned()));
+            Summary::new(&Context::new(&program_data)).consistent == Some(false)
         };
         let broken = self.names().into_iter().filter(is_broken);
         let broken: String = broken
@@ -308,17 +311,17 @@ impl<'c, 'a> Versions<'c, 'a> {
             .into_iter()
             .map(|group| group.config().warmup_s);
         let warmup = span(warmups, all_digits).unwrap_or_default();
-        let mut found = vec![format!(
+        let mut sentences = vec![format!(
             "Trials of {before} (before) and {after} (after) were interleaved, each with a warm-up of {warmup} s."
         )];
         for pair in self.pairs.iter().take(MAX_DESCRIBED) {
             let load = pair.load(self.context);
             if let Some(change) = pair.change() {
-                found.push(format!("In {load}, {change}."));
-                found.extend(pair.response_times());
+                sentences.push(format!("In {load}, {change}."));
+                sentences.extend(pair.response_times());
             }
         }
-        found
+        sentences
     }
 
     pub(crate) fn table(&self) -> Table {
@@ -385,7 +388,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         });
         let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
-        Figure::from_plot(plot, "Latencies are geometric means over trials.").noting(note)
+        Figure::from_plot(plot, "Latencies are geometric means over trials.").with_note(note)
     }
 
     /// Returns the results of the first load, with their names in `values.tex`.

@@ -63,7 +63,7 @@ impl Fact {
 
 const CEILING: &str = "throughput of the same HTTP server without consensus or a log";
 
-const SEEN: &str =
+const DELIVERY: &str =
     "time from a send until a room member receives it; other latencies are per request";
 
 /// Explains the table, and names the settings that it has no columns for.
@@ -73,7 +73,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let mut columns: Vec<Setting> = settings.map(|column| column.setting).collect();
     if context.is_sweep() {
-        // Its table has every configuration, and names what varies.
+        // A sweep's table has every configuration, and a column for each varied setting.
         groups = sweep::groups(context);
         hidden = None;
         columns = Key::varying(&groups)
@@ -84,7 +84,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         // The table of elections has a row for each timeout.
         columns.push(Setting::ElectionTimeout);
     }
-    let has_seen = rows.iter().any(|row| row.seen_p50 != LatencyUs::None);
+    let has_delivery = rows.iter().any(|row| row.seen_p50 != LatencyUs::None);
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
@@ -96,8 +96,8 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         (Label::Trials, trials(&groups)),
         (Label::Clusters, reused),
         (Label::Ceiling, ceiling(context, &groups)),
-        (Label::Seen, has_seen.then(|| SEEN.to_owned())),
-        (Label::Noise, disturbed::harmless_in_short(context)),
+        (Label::Seen, has_delivery.then(|| DELIVERY.to_owned())),
+        (Label::Noise, disturbed::short_noise_note(context)),
         (Label::P99, generator_delay(&groups)),
         (Label::LeftOut, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
@@ -116,12 +116,13 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
 /// For example `64 clients, 128-byte messages, fsync on a majority (chat: 90-byte messages)`.
 fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
     // The rate of an open loop is in its row.
-    let said = [columns, &[Setting::Rate]].concat();
-    let mut usual = Vec::new();
+    let already_named = [columns, &[Setting::Rate]].concat();
+    let mut common = Vec::new();
     let mut exceptions = Vec::new();
-    for SharedSettings { indexes, phrases } in unusual(context, groups, &said) {
+    for SharedSettings { indexes, phrases } in non_default_settings(context, groups, &already_named)
+    {
         if indexes.len() == groups.len() {
-            usual.extend(phrases);
+            common.extend(phrases);
         } else {
             exceptions.push(format!(
                 "{}: {}",
@@ -131,7 +132,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         }
     }
     if context.is_sweep() {
-        // Its table has no column for what all rows share.
+        // A sweep's table has no column for a setting that all rows share.
         let varying = Key::varying(groups);
         let subject = [
             Key::Workload,
@@ -141,22 +142,22 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         let shared = subject.into_iter().filter(|key| {
             !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
         });
-        usual.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
+        common.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
-            usual.insert(0, groups[0].config().system.to_string());
+            common.insert(0, groups[0].config().system.to_string());
         }
     }
-    usual.extend(defaults(context, groups, columns));
+    common.extend(defaults(context, groups, columns));
     // With several curves, the table of replica costs also has a row with CPU limits.
     if replicas::curves(context).len() > 1
         && groups.iter().all(|group| group.config().cpus().is_none())
     {
-        usual.push("no CPU limit".to_owned());
+        common.push("no CPU limit".to_owned());
     }
-    match (usual.is_empty(), clauses(exceptions)) {
+    match (common.is_empty(), clauses(exceptions)) {
         (true, exceptions) => exceptions,
-        (false, None) => Some(usual.join(", ")),
-        (false, Some(exceptions)) => Some(format!("{} ({exceptions})", usual.join(", "))),
+        (false, None) => Some(common.join(", ")),
+        (false, Some(exceptions)) => Some(format!("{} ({exceptions})", common.join(", "))),
     }
 }
 
@@ -197,13 +198,17 @@ struct SharedSettings {
     phrases: Vec<String>,
 }
 
-/// Returns the settings that differ from their defaults, except those in `said`.
-fn unusual(context: &Context<'_>, groups: &[&Group<'_>], said: &[Setting]) -> Vec<SharedSettings> {
+/// Returns the settings that differ from their defaults, except those in `already_named`.
+fn non_default_settings(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    already_named: &[Setting],
+) -> Vec<SharedSettings> {
     // Among closed loops, readers would mistake an offered rate for the maximum throughput.
     let has_closed = groups.iter().any(|group| !group.is_open());
     let mut by_group = Vec::new();
     for group in groups {
-        let mut settings = phrases::settings(context, group, said);
+        let mut settings = phrases::settings(context, group, already_named);
         if has_closed && group.is_open() {
             settings.insert(0, "open loop".to_owned());
         }
@@ -242,8 +247,8 @@ fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
 /// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system
 /// file.
 fn syncs(groups: &[&Group<'_>]) -> Option<String> {
-    let stores = groups.iter().filter(|group| !group.is_null_system());
-    let systems = grouped_by(stores, |group| &group.config().system);
+    let clusters = groups.iter().filter(|group| !group.is_null_system());
+    let systems = grouped_by(clusters, |group| &group.config().system);
     let mut parts = Vec::new();
     for same_system in systems {
         let system = &same_system[0].config().system;
@@ -296,8 +301,8 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
         .iter()
         .filter_map(|group| share_of_ceiling(group, phrases::main_op(group), context))
         .collect();
-    let has_own = shares.iter().any(|share| share.has_own_figures);
-    let paired = text_if(has_own, "; percentages use paired trials only");
+    let uses_paired_values = shares.iter().any(|share| share.has_own_figures);
+    let paired = text_if(uses_paired_values, "; percentages use paired trials only");
     (!shares.is_empty() && !context.is_sweep()).then(|| format!("{CEILING}{paired}"))
 }
 

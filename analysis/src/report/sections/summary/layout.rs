@@ -89,9 +89,9 @@ pub(crate) struct Layout {
     pub(crate) warnings_below: usize,
     /// Takes the place of the summary's rows in a sweep.
     pub(crate) results: Option<Table>,
-    /// The tables on what the results are mainly about, unless the main table has all of that.
+    /// The tables on the main question, if the main table does not answer it.
     pub(crate) further_tables: Vec<Table>,
-    /// The notes with a warning mark that only the other tables have.
+    /// The warnings of the tables that are not printed.
     pub(crate) marked_notes: Vec<Text>,
     pub(crate) headlines: Vec<Headline>,
     pub(crate) facts: Vec<Fact>,

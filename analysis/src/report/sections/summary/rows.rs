@@ -101,13 +101,16 @@ impl Interrupted {
         Some(Interrupted {
             seconds,
             ops_per_s: stats::rate(&[(run.ok_per_s_of(op)? * seconds, seconds)]),
-            percentiles: shown.iter().map(|at| (*at, latencies.at(*at))).collect(),
+            percentiles: shown
+                .iter()
+                .map(|percentile| (*percentile, latencies.at(*percentile)))
+                .collect(),
         })
     }
 }
 
 impl Row {
-    /// Returns the row for a table, with the figures of an interrupted run. The table must also
+    /// Returns the row for a table, with the results of an interrupted run. The table must also
     /// have [`Row::interruption`].
     pub(crate) fn shown(&self) -> Row {
         let mut row = self.clone();
@@ -120,11 +123,11 @@ impl Row {
 
     /// Returns the cell of the `nth` percentile that the table shows.
     pub(crate) fn percentile(&self, nth: usize) -> Cell {
-        let Some((at, us)) = self.percentiles.get(nth) else {
+        let Some((percentile, us)) = self.percentiles.get(nth) else {
             return Cell::Unknown;
         };
         match cells::latency(*us) {
-            Cell::Number(number) if self.sparse.contains(at) => Cell::Sparse(number),
+            Cell::Number(number) if self.sparse.contains(percentile) => Cell::Sparse(number),
             cell => cell,
         }
     }
@@ -206,7 +209,7 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
         .swept()
         .filter(|varied| varied.setting != Setting::Replicas);
     let curves = swept.flat_map(|varied| context.curves(varied));
-    // The load before elections is only a prelude.
+    // An election experiment measures elections, so the load before them gets no row.
     let curves = curves.filter(|curve| !curve[0].has_elections());
     distinct(curves.chain(usual_curves(context)).flatten())
 }
@@ -251,7 +254,11 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
         let shown = context.data.percentiles_or(&[P50, P99]);
         let pooled = group.latencies(op, "");
         let mut sparse = shown.clone();
-        sparse.retain(|at| pooled.as_ref().is_some_and(|all| all.has_few_samples(*at)));
+        sparse.retain(|percentile| {
+            pooled
+                .as_ref()
+                .is_some_and(|all| all.has_few_samples(*percentile))
+        });
         Row {
             sparse,
             workload: group.config().workload.clone(),
@@ -264,7 +271,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             p99: cells::response(group, op, P99),
             percentiles: shown
                 .iter()
-                .map(|at| (*at, cells::response(group, op, *at)))
+                .map(|percentile| (*percentile, cells::response(group, op, *percentile)))
                 .collect(),
             seen_p50: cells::response(group, &seen(), P50),
             trials: group.valid_runs.len(),
@@ -312,7 +319,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::number("of_ceiling_percent", "of ceiling", "%"),
     ]);
     let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);
-    columns.extend(shown.map(|(at, _)| Column::percentile("", *at)));
+    columns.extend(shown.map(|(percentile, _)| Column::percentile("", *percentile)));
     columns.push(Column::text("audit", "audit"));
     columns.push(Column::text("interrupted", "interrupted"));
     columns.push(Column::text("remark", "remark"));
@@ -349,7 +356,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
             table.usual_rows.push(at);
         }
         if row.open_loop {
-            table.set_rates.push(at);
+            table.fixed_rate_rows.push(at);
         }
         table.row(cells);
     }

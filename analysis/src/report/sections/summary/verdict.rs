@@ -12,7 +12,7 @@ use crate::report::wording::phrases::{pluralize, some_of};
 /// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
 /// program uses only its results, and then names each other system that failed.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
-    let (mut consistent, mut text) = judged(context.for_answers());
+    let (mut consistent, mut text) = combined_verdict(context.for_answers());
     let runs = context.for_answers().data.runs_with_failed_attempts();
     if runs > 0 && consistent != Some(false) {
         text += &format!(
@@ -22,8 +22,11 @@ pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
     }
     if context.data.of_program.is_some() {
         for other in context.data.of_others() {
-            if let (Some(false), found) = judged(&Context::new(&other)) {
-                text += &format!(" Another system, {}, failed. {found}", other.subject.name());
+            if let (Some(false), other_verdict) = combined_verdict(&Context::new(&other)) {
+                text += &format!(
+                    " Another system, {}, failed. {other_verdict}",
+                    other.subject.name()
+                );
                 consistent = Some(false);
             }
         }
@@ -32,53 +35,53 @@ pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
 }
 
 /// Combines the verdicts of audits, stress runs and fault scenarios. The worst one decides.
-fn judged(context: &Context<'_>) -> (Option<bool>, String) {
+fn combined_verdict(context: &Context<'_>) -> (Option<bool>, String) {
     let data = context.data;
-    let stressed = stress::verdict(context);
-    let has_failed = data
+    let stress_verdict = stress::verdict(context);
+    let has_failed_audit = data
         .runs
         .iter()
         .any(|run| !run.is_stress() && !run.audit_fine());
     // The history of a stress run shows more than an audit after the load.
-    let audits_matter = has_failed || stressed.is_none() && !data.runs.is_empty();
-    let mut found = Vec::new();
+    let audits_matter = has_failed_audit || stress_verdict.is_none() && !data.runs.is_empty();
+    let mut verdicts = Vec::new();
     if audits_matter {
-        found.push(audits(context));
+        verdicts.push(audit_verdict(context));
     }
-    found.extend(stressed);
+    verdicts.extend(stress_verdict);
     if let Some(row) = data.failed_audits.first()
-        && found
+        && verdicts
             .iter()
             .all(|(consistent, _)| *consistent != Some(false))
     {
         let run = &row.run_id;
         let finding = &row.audit;
         let text = format!("{MARK} Inconsistent: the audit of {run} failed: {finding}.");
-        found.push((Some(false), text));
+        verdicts.push((Some(false), text));
     }
-    found.extend(situations::verdict(context));
-    found.sort_by_key(|(consistent, _)| match consistent {
+    verdicts.extend(situations::verdict(context));
+    verdicts.sort_by_key(|(consistent, _)| match consistent {
         Some(false) => 0,
         None => 1,
         Some(true) => 2,
     });
-    let Some(&(worst, _)) = found.first() else {
-        return audits(context);
+    let Some(&(worst, _)) = verdicts.first() else {
+        return audit_verdict(context);
     };
-    found.retain(|(consistent, _)| *consistent == worst);
-    let texts: Vec<String> = found.into_iter().map(|(_, text)| text).collect();
+    verdicts.retain(|(consistent, _)| *consistent == worst);
+    let texts: Vec<String> = verdicts.into_iter().map(|(_, text)| text).collect();
     (worst, texts.join(" "))
 }
 
-fn audits(context: &Context<'_>) -> (Option<bool>, String) {
+fn audit_verdict(context: &Context<'_>) -> (Option<bool>, String) {
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
     let clusters = || runs().filter(|run| run.has_replicas_to_audit());
     if clusters().next().is_none() {
-        let why = match runs().next() {
+        let reason = match runs().next() {
             Some(_) => "No cluster was measured, so there was nothing to audit.",
             None => "There are no results.",
         };
-        return (None, why.to_owned());
+        return (None, reason.to_owned());
     }
     let (impossible, violated): (Vec<&Run>, Vec<&Run>) = clusters()
         .filter(|run| !run.audit_fine())

@@ -18,7 +18,7 @@ use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::Figure;
 use crate::report::sections::preconditions::Claim;
-use crate::report::sections::results::settings::twin_without_syncs;
+use crate::report::sections::results::settings::twin_without_fsync;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
@@ -131,15 +131,15 @@ fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Optio
                 with,
                 without,
             };
-            if control.span() > 0.0 && same_but(with, without, &[choice.setting()]) {
+            if control.setting_distance() > 0.0 && same_but(with, without, &[choice.setting()]) {
                 candidates.push(control);
             }
         }
     }
     candidates.into_iter().max_by(|one, other| {
-        one.span()
-            .total_cmp(&other.span())
-            .then(one.is_synced().cmp(&other.is_synced()))
+        one.setting_distance()
+            .total_cmp(&other.setting_distance())
+            .then(one.has_fsync().cmp(&other.has_fsync()))
             .then(one.queue_depth().total_cmp(&other.queue_depth()))
     })
 }
@@ -150,11 +150,11 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 
     /// How far apart the two values of the setting are.
-    fn span(&self) -> f64 {
+    fn setting_distance(&self) -> f64 {
         self.choice.rank(self.with) - self.choice.rank(self.without)
     }
 
-    fn is_synced(&self) -> bool {
+    fn has_fsync(&self) -> bool {
         self.with.config().durability != LogStorage::NotSynced
     }
 
@@ -162,13 +162,14 @@ impl<'c, 'a> Control<'c, 'a> {
     fn unsynced(&self, context: &'c Context<'a>) -> Option<Self> {
         Some(Control {
             choice: self.choice,
-            with: twin_without_syncs(context, self.with)?,
-            without: twin_without_syncs(context, self.without)?,
+            with: twin_without_fsync(context, self.with)?,
+            without: twin_without_fsync(context, self.without)?,
         })
     }
 
     fn difference(&self, measure: RunMetric) -> Option<Difference> {
-        let of_clients = |metric| difference(self.with, self.without, main_op(self.with), metric);
+        let client_difference =
+            |metric| difference(self.with, self.without, main_op(self.with), metric);
         // Equal weights turn the pooled rate into a mean. The values are compared like a p99, so
         // they must be in microseconds.
         let means = |group: &Group<'_>| {
@@ -178,8 +179,8 @@ impl<'c, 'a> Control<'c, 'a> {
             })
         };
         match measure {
-            RunMetric::Throughput => of_clients(Metric::OkPerS),
-            RunMetric::P99 => of_clients(Metric::P99),
+            RunMetric::Throughput => client_difference(Metric::OkPerS),
+            RunMetric::P99 => client_difference(Metric::P99),
             RunMetric::OfActor(_) => {
                 let sides = [self.with, self.without].map(means);
                 SharedTrials::new([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
@@ -197,21 +198,24 @@ impl<'c, 'a> Control<'c, 'a> {
         } = metric;
         let with = shown(self.with, measure)?;
         let without = shown(self.without, measure)?;
-        let found = self.difference(measure);
-        let doubt = found.and_then(phrases::insignificant).unwrap_or_default();
-        let basis = match (measure, found) {
+        let comparison = self.difference(measure);
+        let insignificance = comparison
+            .and_then(phrases::insignificant)
+            .unwrap_or_default();
+        let basis = match (measure, comparison) {
             (RunMetric::P99, Some(change)) if !change.is_significant() => {
                 phrases::basis_clause(change)
             }
             _ => Default::default(),
         };
-        let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
+        let text =
+            format!("{name} is {with} {unit}, compared with {without}{basis}{insignificance}");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
 
     /// Returns the name of the batching hypothesis, and a sentence that splits the gain between
     /// batching itself and the shared fsync.
-    fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
+    fn batching_breakdown(&self, context: &'c Context<'a>) -> (&'static str, String) {
         let gain = |control: &Self| Some(control.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
             let batch_gain = gain(&unsynced)?;
@@ -219,21 +223,19 @@ impl<'c, 'a> Control<'c, 'a> {
         });
         match parts {
             Some((rates, batch_gain, fsync_gain)) => {
-                let [of_batches, of_sync] = [batch_gain, fsync_gain].map(times);
+                let [batch_factor, fsync_factor] = [batch_gain, fsync_gain].map(times);
                 let text = format!(
-                    " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {of_batches}, and the \
-                     shared fsync a further factor of {of_sync}."
+                    " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {batch_factor}, and the \
+                     shared fsync a further factor of {fsync_factor}."
                 );
-                (
-                    if fsync_gain > batch_gain {
-                        "group commit"
-                    } else {
-                        "batching"
-                    },
-                    text,
-                )
+                let name = if fsync_gain > batch_gain {
+                    "group commit"
+                } else {
+                    "batching"
+                };
+                (name, text)
             }
-            None if self.is_synced() => {
+            None if self.has_fsync() => {
                 let text =
                     " No run here separates the effect of batching from that of the shared fsync.";
                 ("group commit", text.to_owned())
@@ -258,7 +260,7 @@ impl<'c, 'a> Control<'c, 'a> {
         };
         let reason = self.reason(outcome(deciding.measure), is_slower);
         let (name, breakdown) = match self.choice {
-            DesignChoice::Batches => self.batches(context),
+            DesignChoice::Batches => self.batching_breakdown(context),
             DesignChoice::SmallMailbox => ("a small mailbox", String::new()),
             DesignChoice::Lanes => ("the priority mailbox", String::new()),
         };
@@ -268,7 +270,7 @@ impl<'c, 'a> Control<'c, 'a> {
             RunMetric::Throughput => ["raises", "lowers"],
             _ => ["lowers", "raises"],
         };
-        let found = self
+        let significance = self
             .difference(measure)
             .map(|difference| difference.change());
         let (outcome, judgement) = match outcome(measure) {
@@ -280,7 +282,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 "hypothesis is contradicted",
                 format!("{name} {worse} {metric}"),
             ),
-            _ if matches!(found, Some(Change::Small(_) | Change::Negligible(_))) => (
+            _ if matches!(significance, Some(Change::Small(_) | Change::Negligible(_))) => (
                 "hypothesis is not supported",
                 format!("{name} has no significant effect on {metric}"),
             ),
@@ -323,7 +325,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let is_supported = outcome == Some(stats::Verdict::Faster);
         let is_undecided = !is_supported && outcome != Some(stats::Verdict::Slower);
         Some(match self.choice {
-            DesignChoice::Batches if is_supported && self.is_synced() => format!(
+            DesignChoice::Batches if is_supported && self.has_fsync() => format!(
                 "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
                  {} messages, and one fsync can cover several batches.",
                 nonzero(SYNCS)?,
@@ -394,7 +396,7 @@ fn panel<'c, 'a>(
     let mut points = vec![Vec::new(); 2];
     for variant in [control].into_iter().chain(&control.unsynced(context)) {
         let bars = [variant.without, variant.with].into_iter().enumerate();
-        points[usize::from(!variant.is_synced())] = bars.map(point).collect();
+        points[usize::from(!variant.has_fsync())] = bars.map(point).collect();
     }
     let (title, name) = match control.choice {
         DesignChoice::Batches => ("Batching", "batch"),
@@ -447,5 +449,5 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {}.",
         listed(loads, "and")
     );
-    Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))
+    Some(Figure::from_plot(plot, &what).with_note(trials::in_caption(&groups)))
 }

@@ -183,14 +183,14 @@ fn has_lanes(group: &Group<'_>) -> bool {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = format!("{CAPTION}{DETAILS}");
     let groups = overloaded(context);
-    let is_one_set = groups
+    let is_one_experiment = groups
         .iter()
         .all(|group| same_but(group, groups[0], &VARIED));
     let settings = |group: &Group<'_>| -> Vec<String> {
-        let unusual = VARIED[2..]
+        let non_default = VARIED[2..]
             .iter()
             .filter(|setting| setting.is_unusual(group.config()));
-        unusual
+        non_default
             .map(|setting| setting.phrase(group.config()))
             .collect()
     };
@@ -198,12 +198,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Actors, &caption, &groups, &COLUMNS);
     for group in groups {
         let row = group.config();
-        let named = |text: String| Cell::Text(text).only_if(!is_one_set);
+        let id_cell = |text: String| Cell::Text(text).only_if(!is_one_experiment);
         let [[rate, rate_ci], [p99, p99_ci], [heartbeat, heartbeat_ci]] = estimates(group);
         let max_lag = group.per_trial(lag).into_iter().max();
         table.row(vec![
-            named(format!("{}{}", row.workload, group.label)),
-            named(row.replicas.to_string()),
+            id_cell(format!("{}{}", row.workload, group.label)),
+            id_cell(row.replicas.to_string()),
             match row.clients {
                 AS_NEEDED => Cell::text("as needed"),
                 clients => Cell::text(count(clients as u64)),
@@ -234,12 +234,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns a narrower table, with each confidence interval beside its value.
 pub(crate) fn paper_table(context: &Context<'_>) -> Table {
     let groups = overloaded(context);
-    let is_one_set = groups
+    let is_one_experiment = groups
         .iter()
         .all(|group| same_but(group, groups[0], &VARIED));
     let mut table = context.table(TableId::Actors, CAPTION, &groups, &PAPER_COLUMNS);
     for group in groups {
-        let name = if is_one_set {
+        let name = if is_one_experiment {
             conditions(group, None)
         } else {
             workload_and_load(context, group)
@@ -279,14 +279,14 @@ pub(crate) fn evidence(context: &Context<'_>) -> Vec<Text> {
 /// Gives the evidence for the verdicts, the reasons of rejections, and any replica that lags.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let groups = overloaded(context);
-    let mut found = evidence(context);
+    let mut findings = evidence(context);
     let rejections = groups.iter().filter_map(|group| rejections(context, group));
-    found.extend(
+    findings.extend(
         rejections
             .chain(far_behind(context, &groups))
             .map(Text::plain),
     );
-    found
+    findings
 }
 
 /// Names the recorded reasons of rejections, each with its share of the rejected requests.

@@ -20,10 +20,10 @@ use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 const MAX_DESCRIBED: usize = 20;
 
 /// The rule that stale linearizable and lease reads break.
-const STALE: &str = "stale-read";
+const STALE_READ_RULE: &str = "stale-read";
 
 /// The rule that differing replicas break.
-const DIGEST: &str = "digest";
+const DIGEST_RULE: &str = "digest";
 
 /// What a consistent run shows.
 const GUARANTEES_HELD: &str =
@@ -44,12 +44,12 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
     if stress.is_empty() {
         return Vec::new();
     }
-    let mut found = vec![answer(stress)];
-    found.extend(exceptions(stress));
-    found.push(Text::plain(extent(stress)));
-    found.extend(on_fresh_reads(stress));
-    found.extend(on_local_reads(stress));
-    found
+    let mut findings = vec![answer(stress)];
+    findings.extend(problem_runs(stress));
+    findings.push(Text::plain(extent(stress)));
+    findings.extend(on_fresh_reads(stress));
+    findings.extend(on_local_reads(stress));
+    findings
 }
 
 /// Returns the [`gaps`] as a paragraph, if there are any.
@@ -79,9 +79,9 @@ fn missed_scenarios(stress: &[Stress]) -> String {
 pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     let data = context.for_answers().data;
     let missed = missed_scenarios(&data.stress);
-    let mut found = Vec::new();
+    let mut findings = Vec::new();
     if !missed.is_empty() {
-        found.push(format!("no stress run reached the scenario {missed}"));
+        findings.push(format!("no stress run reached the scenario {missed}"));
     }
     let runs: Vec<_> = data
         .stress
@@ -90,24 +90,23 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
         .collect();
     let kept_leader = |run: &&Run| run.config().replicas > 1 && run.leader_changes() == 0;
     // Without events.csv, the changes of the leader are unknown.
-    if !runs.is_empty()
-        && runs
-            .iter()
-            .all(|run| kept_leader(run) && !run.events.is_empty())
-    {
-        found.push("the leader never changed".to_owned());
+    let has_stable_leader = runs
+        .iter()
+        .all(|run| kept_leader(run) && !run.events.is_empty());
+    if !runs.is_empty() && has_stable_leader {
+        findings.push("the leader never changed".to_owned());
     }
     let notes = verdicts(&data.stress).flat_map(|verdict| &verdict.skipped);
-    found.extend(distinct(notes.map(|note| truncated(note))));
-    if let passed_over @ 1.. = verdicts(&data.stress)
+    findings.extend(distinct(notes.map(|note| truncated(note))));
+    let passed_over: usize = verdicts(&data.stress)
         .map(|verdict| verdict.passed_over.len())
-        .sum()
-    {
+        .sum();
+    if passed_over > 0 {
         let faults = pluralize(passed_over, "planned fault");
-        found.push(format!("{faults} did not start"));
+        findings.push(format!("{faults} did not start"));
     }
-    found.extend(situations::gaps(data));
-    found
+    findings.extend(situations::gaps(data));
+    findings
 }
 
 /// Returns whether all stress runs were consistent (`None` if some of them show too little), and
@@ -128,12 +127,12 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 /// Returns the findings that follow the main ones.
 pub(super) fn further_findings(context: &Context<'_>) -> Vec<Text> {
     let stress = &context.for_answers().data.stress;
-    let mut found = Vec::new();
-    found.extend(gaps_in_sentences(context).map(Text::plain));
-    found.extend(on_unknown_sends(stress));
-    found.extend(digests(stress));
-    found.extend(outage(stress));
-    found
+    let mut findings = Vec::new();
+    findings.extend(gaps_in_sentences(context).map(Text::plain));
+    findings.extend(on_unknown_sends(stress));
+    findings.extend(digests(stress));
+    findings.extend(outage(stress));
+    findings
 }
 
 /// Returns the verdicts that could be read.
@@ -231,13 +230,13 @@ fn answer(stress: &[Stress]) -> Text {
 }
 
 /// Returns the runs that were not consistent, with the reason for each.
-fn exceptions(stress: &[Stress]) -> Vec<Text> {
-    let mut worse: Vec<&Stress> = runs_with(stress, StressAnswer::Violated).collect();
+fn problem_runs(stress: &[Stress]) -> Vec<Text> {
+    let mut not_consistent: Vec<&Stress> = runs_with(stress, StressAnswer::Violated).collect();
     // The answer has the reasons of a single run.
     if stress.len() > 1 {
-        worse.extend(runs_with(stress, StressAnswer::Inconclusive));
+        not_consistent.extend(runs_with(stress, StressAnswer::Inconclusive));
     }
-    let mut sentences: Vec<Text> = worse
+    let mut sentences: Vec<Text> = not_consistent
         .iter()
         .take(MAX_DESCRIBED)
         .map(|stress| {
@@ -251,7 +250,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
             Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
         })
         .collect();
-    let more = worse.len().saturating_sub(MAX_DESCRIBED);
+    let more = not_consistent.len().saturating_sub(MAX_DESCRIBED);
     if more > 0 {
         sentences.push(Text::plain(format!(
             "{MARK} {more} more runs: see the table."
@@ -283,7 +282,7 @@ fn violated_rules(stress: &Stress) -> String {
     }
 }
 
-fn violated(stress: &[Stress], rule: &str) -> u64 {
+fn violation_count(stress: &[Stress], rule: &str) -> u64 {
     sum(verdicts(stress).filter_map(|verdict| verdict.check.violated.get(rule).copied()))
 }
 
@@ -309,7 +308,7 @@ fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
         "The replicas served {} linearizable{lease} reads",
         count(linearizable)
     );
-    let stale = violated(stress, STALE);
+    let stale = violation_count(stress, STALE_READ_RULE);
     let is_violated = runs_with(stress, StressAnswer::Violated).next().is_some();
     Some(Text::plain(match (stale, is_violated) {
         (0, false) => {
@@ -319,7 +318,7 @@ fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
             format!("{MARK} {reads}. None was stale, but the cluster violated other guarantees.")
         }
         (stale, _) => format!(
-            "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE}).",
+            "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE_READ_RULE}).",
             count(stale)
         ),
     }))
@@ -357,7 +356,7 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
         });
     }
     let ms = staleness(stress, |stale| stale.milliseconds)?;
-    let several = text_if(stress.len() > 1, " Each value is from the worst run.");
+    let worst_run_note = text_if(stress.len() > 1, " Each value is from the worst run.");
     let messages = staleness(stress, |stale| stale.messages)?;
     let shares = [
         ("99 %", messages.p99),
@@ -373,7 +372,7 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
     };
     Some(Text::plain(format!(
         "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. Reads \
-         were stale by up to {} in one room.{several}",
+         were stale by up to {} in one room.{worst_run_note}",
         count(reads),
         pluralize(messages.max as usize, "message"),
     )))
@@ -435,18 +434,20 @@ pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
 fn digests(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
     let compared = total(stress, |verdict| verdict.check.digests_compared);
-    Some(Text::plain(match (compared, violated(stress, DIGEST)) {
-        (0, _) => format!("{MARK} The states of the replicas were never compared."),
-        (compared, 0) => format!(
-            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests (state hashes).",
-            count(compared)
-        ),
-        (compared, differ) => format!(
-            "{MARK} In {} comparisons of digests, replicas with the same log entries differed {} times.",
-            count(compared),
-            count(differ)
-        ),
-    }))
+    Some(Text::plain(
+        match (compared, violation_count(stress, DIGEST_RULE)) {
+            (0, _) => format!("{MARK} The states of the replicas were never compared."),
+            (compared, 0) => format!(
+                "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests (state hashes).",
+                count(compared)
+            ),
+            (compared, mismatches) => format!(
+                "{MARK} In {} comparisons of digests, replicas with the same log entries differed {} times.",
+                count(compared),
+                count(mismatches)
+            ),
+        },
+    ))
 }
 
 /// Returns the longest time without a successful send: `4.27 s`.

@@ -55,9 +55,9 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
         if input.replicas.is_empty() {
             return Figure::from_plot(plot, "The faults by kind, above the successful sends.");
         }
-        let what = "Each replica has three rows: its role and term, its faults, and its lag.";
+        let caption = "Each replica has three rows: its role and term, its faults, and its lag.";
         let lanes = text_if(!input.lanes.is_empty(), OTHER_FAULTS);
-        Figure::from_plot(plot, what).noting(Text::plain(format!("{ROWS}{lanes}")))
+        Figure::from_plot(plot, caption).with_note(Text::plain(format!("{ROWS}{lanes}")))
     });
     drawn.collect()
 }
@@ -85,7 +85,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
     });
     let kinds = FaultKind::ALL
         .iter()
-        .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(own, _)| own != *kind))
+        .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(lettered, _)| lettered != *kind))
         .map(|kind| (kind.begin(), kind.end()));
     let lanes = kinds
         .chain([(EventKind::Died, EventKind::Start)])
@@ -101,7 +101,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
     let faults = || replicas.iter().flat_map(|replica| &replica.faults);
     let used = LETTERS
         .iter()
-        .filter(|(_, letter)| faults().any(|fault| fault.2 == *letter));
+        .filter(|(_, letter)| faults().any(|(_, _, drawn)| drawn == letter));
     faults::Faults {
         letters: used
             .map(|(kind, letter)| format!("{letter}: {kind}"))
@@ -120,13 +120,13 @@ fn replicas(run: &Run) -> Vec<Replica> {
     let Some(timeline) = &run.timeline else {
         return Vec::new();
     };
-    let mut highest: BTreeMap<u32, u64> = BTreeMap::new();
+    let mut max_applied: BTreeMap<u32, u64> = BTreeMap::new();
     for sample in timeline.replicas.values().flatten() {
-        let index = highest.entry(sample.second).or_default();
+        let index = max_applied.entry(sample.second).or_default();
         *index = sample.applied_index.unwrap_or(0).max(*index);
     }
     let second = |sample: &ReplicaSecond| {
-        let unapplied = highest[&sample.second] - sample.applied_index?;
+        let unapplied = max_applied[&sample.second] - sample.applied_index?;
         Some(Second {
             begins_s: f64::from(sample.second),
             leads: sample.leads(),
@@ -138,11 +138,19 @@ fn replicas(run: &Run) -> Vec<Replica> {
     let lane = |(id, seconds): (&u64, &Vec<ReplicaSecond>)| {
         let mut faults = Vec::new();
         for (kind, letter) in LETTERS {
-            let own = run.events.iter().filter(|event| concerns(event, *id));
-            let bands = bands(own, kind.begin(), kind.end(), run.config().duration_s);
+            let lane_events = run
+                .events
+                .iter()
+                .filter(|event| belongs_to_lane(event, *id));
+            let bands = bands(
+                lane_events,
+                kind.begin(),
+                kind.end(),
+                run.config().duration_s,
+            );
             faults.extend(bands.into_iter().map(|(from, to)| (from, to, letter)));
         }
-        faults.sort_by(|one, other| one.0.total_cmp(&other.0));
+        faults.sort_by(|(one_s, ..), (other_s, ..)| one_s.total_cmp(other_s));
         Replica {
             label: format!("replica {id}"),
             seconds: seconds.iter().filter_map(second).collect(),
@@ -154,7 +162,7 @@ fn replicas(run: &Run) -> Vec<Replica> {
 
 /// Whether an event belongs into a replica's lane. A partition belongs to the replicas that lose
 /// the most links, which are the smaller side. Its detail lists the links: `1–2 3→1`.
-fn concerns(event: &EventRow, id: u64) -> bool {
+fn belongs_to_lane(event: &EventRow, id: u64) -> bool {
     if event.replica != 0 {
         return event.replica == id;
     }
@@ -162,20 +170,20 @@ fn concerns(event: &EventRow, id: u64) -> bool {
         .detail
         .split(' ')
         .filter_map(|word| word.split_once(['–', '→']));
-    let mut lost: BTreeMap<u64, usize> = BTreeMap::new();
+    let mut lost_links: BTreeMap<u64, usize> = BTreeMap::new();
     for end in links
         .flat_map(<[&str; 2]>::from)
         .filter_map(|end| end.parse().ok())
     {
-        *lost.entry(end).or_default() += 1;
+        *lost_links.entry(end).or_default() += 1;
     }
     // The end of a fault lists no links, and so reaches every lane.
-    lost.get(&id) == lost.values().max()
+    lost_links.get(&id) == lost_links.values().max()
 }
 
-/// Returns when faults of one kind began and ended, in seconds. The event that ends a replica's
-/// fault has the replica's id; the one that ends a fault of links has a detail with which the
-/// detail of its beginning starts. Faults without an end lasted until the load was over.
+/// Returns when faults of one kind began and ended, in seconds. An end event matches a replica
+/// fault by the replica's id, and a link fault by a prefix of its detail. Faults without an end
+/// lasted until the load was over.
 fn bands<'a>(
     events: impl Iterator<Item = &'a EventRow>,
     begin: EventKind,
@@ -188,17 +196,18 @@ fn bands<'a>(
         if event.event == begin {
             open.push(event);
         } else if event.event == end {
-            let ends = |begun: &&EventRow| {
-                let of_links = begun.replica == 0 && begun.detail.starts_with(&event.detail);
-                begun.replica == event.replica && (begun.replica > 0 || of_links)
+            let is_ended = |begun: &&EventRow| {
+                let is_same_link_fault =
+                    begun.replica == 0 && begun.detail.starts_with(&event.detail);
+                begun.replica == event.replica && (begun.replica > 0 || is_same_link_fault)
             };
-            if let Some(at) = open.iter().position(ends) {
+            if let Some(at) = open.iter().position(is_ended) {
                 bands.push((open.remove(at).at_s, event.at_s));
             }
         }
     }
     bands.extend(open.iter().map(|begun| (begun.at_s, end_s.max(begun.at_s))));
-    bands.sort_by(|one, other| one.0.total_cmp(&other.0));
+    bands.sort_by(|(one_s, _), (other_s, _)| one_s.total_cmp(other_s));
     bands
 }
 
@@ -232,7 +241,7 @@ mod tests {
                 0,
                 &format!("partition: silent drop: {links} (2 leads)"),
             );
-            let shown: Vec<u64> = (1..=5).filter(|id| concerns(&cut, *id)).collect();
+            let shown: Vec<u64> = (1..=5).filter(|id| belongs_to_lane(&cut, *id)).collect();
             assert_eq!(shown, expected, "{links}");
         }
     }

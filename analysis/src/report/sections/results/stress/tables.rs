@@ -82,15 +82,15 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             let stored = check.unknown_appeared.saturating_add(check.unknown_implied);
             check.unknown_sends.saturating_sub(stored)
         };
-        let words = |field: fn(&StressVerdict) -> String| {
+        let text = |field: fn(&StressVerdict) -> String| {
             verdict.map_or(Cell::Unknown, |verdict| Cell::Text(field(verdict)))
         };
         table.row(vec![
             Cell::text(marked(stress)),
             Cell::text(stress.answer().to_string()),
             Cell::count(stress.violations()).only_if(verdict.is_some()),
-            words(|verdict| verdict.replicas.to_string()),
-            words(|verdict| verdict.seed.to_string()),
+            text(|verdict| verdict.replicas.to_string()),
+            text(|verdict| verdict.seed.to_string()),
             Cell::number(verdict.map(|verdict| verdict.duration_s)),
             Cell::count(stress.operations()).only_if(verdict.is_some()),
             number(|verdict| verdict.check.acknowledged),
@@ -159,7 +159,7 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         };
         let runs = match runs_without_effect {
             0 => runs.to_string(),
-            never => format!("{runs}, in {never} without an effect"),
+            ineffective => format!("{runs}, in {ineffective} without an effect"),
         };
         table.row(vec![
             Cell::text(name),
@@ -199,9 +199,13 @@ fn proxy_total(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 /// Describes the observed effects of a kind of fault. Events of processes come from `events.csv`,
 /// those of frames from the links.
 fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
-    let several = |n: u64, what| pluralize(n as usize, what);
-    let frames =
-        |counter, how: &str| format!("{} {how}", several(proxy_total(context, counter), "frame"));
+    let with_noun = |n: u64, what| pluralize(n as usize, what);
+    let frames = |counter, how: &str| {
+        format!(
+            "{} {how}",
+            with_noun(proxy_total(context, counter), "frame")
+        )
+    };
     let events = || {
         let runs = context.data.stress.iter();
         let runs = runs.filter_map(|stress| context.data.run_of(stress));
@@ -210,16 +214,16 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
         of_kind.count() as u64
     };
     match kind {
-        FaultKind::Kill => format!("{} killed", several(events(), "process")),
-        FaultKind::Pause => format!("{} paused", several(events(), "process")),
-        FaultKind::Restart => format!("{} terminated", several(events(), "process")),
-        FaultKind::DiskFull => format!("{} filled", several(events(), "disk")),
-        FaultKind::Members => format!("{} removed", several(events(), "replica")),
+        FaultKind::Kill => format!("{} killed", with_noun(events(), "process")),
+        FaultKind::Pause => format!("{} paused", with_noun(events(), "process")),
+        FaultKind::Restart => format!("{} terminated", with_noun(events(), "process")),
+        FaultKind::DiskFull => format!("{} filled", with_noun(events(), "disk")),
+        FaultKind::Members => format!("{} removed", with_noun(events(), "replica")),
         FaultKind::Partition => {
             let by_proxies = format!(
                 "{}, {} broken",
                 frames(|links| links.dropped_by_cuts, "dropped"),
-                several(proxy_total(context, |links| links.broken), "connection")
+                with_noun(proxy_total(context, |links| links.broken), "connection")
             );
             let has_counts =
                 |verdict: &&StressVerdict| in_namespaces(verdict) && verdict.cuts_counted;
@@ -230,16 +234,15 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
             };
             let by_kernel = format!(
                 "in network namespaces {} dropped, {} rejected with a reset",
-                several(
+                with_noun(
                     sum(kernel_totals().map(|links| links.dropped_by_cuts)),
                     "packet"
                 ),
-                several(sum(kernel_totals().map(|links| links.broken)), "packet")
+                with_noun(sum(kernel_totals().map(|links| links.broken)), "packet")
             );
-            match (
-                verdicts(context).any(|verdict| !in_namespaces(verdict)),
-                kernel_totals().next().is_some(),
-            ) {
+            let has_proxies = verdicts(context).any(|verdict| !in_namespaces(verdict));
+            let has_kernel_counts = kernel_totals().next().is_some();
+            match (has_proxies, has_kernel_counts) {
                 (true, true) => format!("{by_proxies}; {by_kernel}"),
                 (false, true) => by_kernel,
                 (true, false) => by_proxies,
@@ -266,9 +269,9 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         Column::text("promise", "guarantee"),
     ];
     let mut table = table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
-    let mut found: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
+    let mut outcome_counts: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
     for outcomes in verdicts(context).flat_map(|verdict| &verdict.check.operations) {
-        let counts = found
+        let counts = outcome_counts
             .entry((outcomes.kind, outcomes.consistency))
             .or_default();
         for (sum, more) in counts
@@ -278,7 +281,7 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
             *sum = sum.saturating_add(more);
         }
     }
-    for ((kind, consistency), [ok, failed, unknown]) in found {
+    for ((kind, consistency), [ok, failed, unknown]) in outcome_counts {
         let (name, guarantee) = match consistency {
             None if kind == Kind::Send => (
                 "–",

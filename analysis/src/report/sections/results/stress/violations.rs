@@ -92,8 +92,8 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
 }
 
 fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &mut Section) {
-    let what = first_line(&violation.text);
-    let text = format!("{}: {}: {what}", stress.name, violation.rule);
+    let description = first_line(&violation.text);
+    let text = format!("{}: {}: {description}", stress.name, violation.rule);
     section.warnings(vec![warning(text)]);
     let lines = lines(violation);
     if !lines.is_empty() {
@@ -103,7 +103,7 @@ fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &m
     section.blocks.extend(picture.map(|picture| {
         Block::Picture(Picture {
             file: picture.file.clone(),
-            alt: format!("Timeline of this violation: {what}"),
+            alt: format!("Timeline of this violation: {description}"),
             svg: picture.svg.clone(),
         })
     }));
@@ -148,12 +148,12 @@ fn lines(violation: &Violation) -> String {
 /// For example `   4,711   12.345678 s  process 3   ok      read of room 7: …`.
 fn excerpt_line(line: &Excerpt) -> String {
     let seconds = line.at_ns as f64 / 1e9;
-    let who = line.process.map(|process| format!("process {process}"));
-    let who = who.unwrap_or_default();
+    let process_name = line.process.map(|process| format!("process {process}"));
+    let process_name = process_name.unwrap_or_default();
     let number = count(line.line as u64);
     let text = &line.text;
     format!(
-        "{number:>9} {seconds:>12.6} s  {who:<13} {:<6} {text}",
+        "{number:>9} {seconds:>12.6} s  {process_name:<13} {:<6} {text}",
         line.kind
     )
 }

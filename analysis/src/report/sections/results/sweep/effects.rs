@@ -53,17 +53,17 @@ fn curve_effects<'c>(
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.head(),
-        with: join_filled([label(context, first, Some(setting)), unpaired], ", "),
+        label: join_filled([label(context, first, Some(setting)), unpaired], ", "),
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         points: (0..points.len())
             .map(|at| point(counted(at), setting, metric))
             .collect(),
     };
     let comparisons = curve.comparisons(|from, to| {
-        let found = difference(counted(to), counted(from), ALL, metric)?;
+        let change = difference(counted(to), counted(from), ALL, metric)?;
         Some(Ratio {
-            mean: found.mean,
-            noise: found.noise,
+            mean: change.mean,
+            noise: change.noise,
         })
     });
     let effects = comparisons.into_iter().map(|comparison| Effect {
@@ -101,12 +101,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
-        for same in grouped_by(&effects, |effect| baseline(effect)) {
+        for same_baseline in grouped_by(&effects, |effect| baseline(effect)) {
             let layout = TableLayout {
-                metrics: distinct(same.iter().map(|effect| effect.metric.name())),
+                metrics: distinct(same_baseline.iter().map(|effect| effect.metric.name())),
                 ..TableLayout::default()
             };
-            let relative = view.relative_to(setting.name(), &baseline(same[0]));
+            let relative = view.relative_to(setting.name(), &baseline(same_baseline[0]));
             commands.push(relative.table_command(&layout));
         }
         comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
@@ -117,7 +117,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     }
 }
 
-/// Words the effect of a setting, unless a sweep has others.
+/// Describes the effect of a setting. Returns `None` if a sweep varies other settings too.
 pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String> {
     if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
         return None;
@@ -126,7 +126,7 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
     effects::finding(&effects.map(|effect| effect.comparison).collect::<Vec<_>>())
 }
 
-/// Returns the finding on a setting, or else names the table that stands for it.
+/// Returns the finding on a setting, or else refers to the table with its results.
 pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
     if setting_effects(context, setting).is_empty() {
         let curves = context.curves_of(setting);

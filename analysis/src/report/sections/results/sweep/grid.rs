@@ -1,4 +1,4 @@
-//! A sweep as a grid. Only files and JSON have it, with keys that differ from those of `table`.
+//! Tabulates a sweep as a grid, for `tables/` and JSON. Its keys differ from `telegraft table`'s.
 
 use std::cmp::Reverse;
 
@@ -15,14 +15,14 @@ use crate::report::wording::varied::{Varied, distinguishing, phrase};
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
 /// columns.
 pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
-    let widest = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
-    let across = context
+    let value_count = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
+    let column_setting = context
         .swept()
-        .min_by_key(|varied| (widest(varied), Reverse(varied.setting)));
+        .min_by_key(|varied| (value_count(varied), Reverse(varied.setting)));
     if !context.is_sweep() {
         return None;
     }
-    let setting = across?.setting;
+    let setting = column_setting?.setting;
     let value = |group: &Group<'_>| setting.of(group.config());
     let mut groups = context
         .select(|group| !group.is_null_system() && !group.has_faults() && value(group).is_some());
@@ -30,9 +30,11 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         groups.retain(|group| !group.is_open());
     }
     let metric = groups.first()?.main_metric();
-    let mut heads = groups.clone();
-    heads.sort_by(|a, b| Key::Of(setting).order(a, b));
-    let heads = grouped_by_fit(heads, |same, group| value(same[0]) == value(group));
+    let mut column_groups = groups.clone();
+    column_groups.sort_by(|a, b| Key::Of(setting).order(a, b));
+    let column_groups = grouped_by_fit(column_groups, |same_value, group| {
+        value(same_value[0]) == value(group)
+    });
     let all = super::groups(context);
     let mut keys = distinct(groups.iter().flat_map(|group| distinguishing(group, &all)));
     keys.retain(|key| *key != Key::Of(setting));
@@ -40,13 +42,13 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         .iter()
         .map(|key| Column::text(key.column_key(), key.head()))
         .collect();
-    for same in &heads {
-        let id = value(same[0])?
+    for same_value in &column_groups {
+        let id = value(same_value[0])?
             .to_string()
             .replace(',', "")
             .replace([' ', '/', '–'], "_");
         let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
-        let head = phrase(Key::Of(setting), same[0]);
+        let head = phrase(Key::Of(setting), same_value[0]);
         columns.push(Column::owned_number(key, head, ""));
     }
     let mut table = context.table(
@@ -65,8 +67,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         let ids = keys
             .iter()
             .map(|key| Some(Cell::text(key.value(row[0])?.to_string())));
-        let results = heads.iter().map(|same| {
-            let group = row.iter().find(|group| same.contains(group))?;
+        let results = column_groups.iter().map(|same_value| {
+            let group = row.iter().find(|group| same_value.contains(group))?;
             let [cell, _] = cells::measurement(&group.measure(ALL, metric));
             Some(cell.marked_if(cells::has_many_invalid(group)))
         });

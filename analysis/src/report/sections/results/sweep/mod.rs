@@ -68,11 +68,8 @@ fn results(context: &Context<'_>) -> Option<Table> {
     metrics.push(Metric::AchievedPerS);
     let percentiles = context.data.percentiles_or(&[P50, P99]);
     metrics.extend(percentiles.into_iter().map(Metric::Response));
-    if groups
-        .iter()
-        .flat_map(|group| &group.runs)
-        .any(|run| run.total(missed) > 0)
-    {
+    let mut runs = groups.iter().flat_map(|group| &group.runs);
+    if runs.any(|run| run.total(missed) > 0) {
         metrics.push(Metric::ErrorRate);
     }
     metrics.retain(|metric| groups.iter().any(|group| group.has(*metric)));
@@ -150,16 +147,16 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
         (failover::faults(group), failover::is_outage(group))
     });
     let mut notes = Vec::new();
-    for same in &kinds {
+    for same_fault in &kinds {
         let mut note = format!(
             "Write outage: the longest gap between writes after {}",
-            failover::faults(same[0])
+            failover::faults(same_fault[0])
         );
-        if !failover::is_outage(same[0]) {
+        if !failover::is_outage(same_fault[0]) {
             note += "; writes continued as before";
         }
         if kinds.len() > 1 {
-            let rows = same.iter().map(|group| label(context, group, None));
+            let rows = same_fault.iter().map(|group| label(context, group, None));
             note += &format!(" ({})", join_filled(rows, "; "));
         }
         notes.push(Text::plain(note + "."));
@@ -174,10 +171,13 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
 /// Names a group, or its curve `along` a setting.
 fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> String {
     let groups = groups(context);
-    let has_pools = groups
+    let has_several_pools = groups
         .iter()
         .any(|other| other.runs[0].pool() != group.runs[0].pool());
-    let directory = text_if(has_pools, format!("in {}", context.source(group).name));
+    let directory = text_if(
+        has_several_pools,
+        format!("in {}", context.source(group).name),
+    );
     join_filled([label_among(group, &groups, along), directory], ", ")
 }
 

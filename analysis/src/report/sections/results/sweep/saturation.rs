@@ -30,18 +30,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     // The results have the note on invalid runs.
     table.notes.clear();
     for curve in &curves {
-        let found = Saturation::find(curve);
+        let saturation = Saturation::find(curve);
         let name = match label(context, curve[0], Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
         };
         table.row(vec![
             Cell::text(name),
-            rate(found.sustained_per_s),
-            rate(found.overloaded_per_s),
-            Cell::number(found.peak_per_s),
+            rate(saturation.sustained_per_s),
+            rate(saturation.overloaded_per_s),
+            Cell::number(saturation.peak_per_s),
         ]);
-        if found.overloaded_per_s.is_none() {
+        if saturation.overloaded_per_s.is_none() {
             table.notes = vec![Text::plain(UNSATURATED)];
         }
     }
