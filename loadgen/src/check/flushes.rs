@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 /// In each round the client writes, and then stays idle for the same time.
 const ROUNDS: usize = 5;
 /// The writes of a round, one after the other.
-const WRITES: u32 = 10;
+const WRITES_PER_ROUND: u32 = 10;
 /// A round with a slow cluster ends after this time, with fewer writes.
 const LONGEST_ROUND: Duration = Duration::from_millis(300);
 /// Up to this many idle flushes per write, background load cannot change the result.
@@ -65,10 +65,10 @@ impl Disk {
             file.write_all(b"sync")?;
             file.sync_data()?;
         }
-        let counted = disk
+        let counts_flushes = disk
             .flushes()
             .is_some_and(|now| now >= before + TEST_FSYNCS);
-        Ok(counted.then_some(disk))
+        Ok(counts_flushes.then_some(disk))
     }
 
     fn flushes(&self) -> Option<u64> {
@@ -95,14 +95,14 @@ impl Disk {
             let began = Instant::now();
             let before = self.flushes()?;
             let mut writes = 0;
-            while writes == 0 || (writes < WRITES && began.elapsed() <= LONGEST_ROUND) {
+            while writes == 0 || (writes < WRITES_PER_ROUND && began.elapsed() <= LONGEST_ROUND) {
                 client.send_to(user, room_id, MESSAGE_BYTES).await.ok()?;
                 writes += 1;
             }
-            let between = self.flushes()?;
+            let after_writes = self.flushes()?;
             sleep(began.elapsed()).await;
-            round.busy = between.checked_sub(before)? as f64 / f64::from(writes);
-            round.idle = self.flushes()?.checked_sub(between)? as f64 / f64::from(writes);
+            round.busy = after_writes.checked_sub(before)? as f64 / f64::from(writes);
+            round.idle = self.flushes()?.checked_sub(after_writes)? as f64 / f64::from(writes);
         }
         caused_by_writes(rounds)
     }

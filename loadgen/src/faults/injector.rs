@@ -51,7 +51,7 @@ pub enum FaultError {
     NoFollower,
 }
 
-fn cannot(action: &'static str, id: NodeId) -> impl FnOnce(LocalError) -> FaultError {
+fn replica_error(action: &'static str, id: NodeId) -> impl FnOnce(LocalError) -> FaultError {
     move |source| FaultError::Replica { action, id, source }
 }
 
@@ -138,7 +138,10 @@ impl<'a> Injector<'a> {
     /// first.
     pub(crate) async fn kill(&mut self, ids: &[NodeId]) -> Result<(), FaultError> {
         let killed = self.cluster.kill(ids).await;
-        killed.map_err(cannot("kill", ids.first().copied().unwrap_or_default()))?;
+        killed.map_err(replica_error(
+            "kill",
+            ids.first().copied().unwrap_or_default(),
+        ))?;
         self.down.extend(ids);
         Ok(())
     }
@@ -164,7 +167,10 @@ impl<'a> Injector<'a> {
     /// Ends a replica with SIGTERM. It is down afterwards, also if it did not end cleanly.
     pub(crate) async fn terminate(&mut self, id: NodeId) -> Result<(), FaultError> {
         self.down.insert(id);
-        self.cluster.terminate(id).await.map_err(cannot("end", id))
+        self.cluster
+            .terminate(id)
+            .await
+            .map_err(replica_error("end", id))
     }
 
     /// Starts a replica that does not run.
@@ -175,11 +181,14 @@ impl<'a> Injector<'a> {
         self.cluster
             .restart(id)
             .await
-            .map_err(cannot("restart", id))
+            .map_err(replica_error("restart", id))
     }
 
     pub(crate) async fn pause(&mut self, id: NodeId) -> Result<(), FaultError> {
-        self.cluster.pause(id).await.map_err(cannot("pause", id))?;
+        self.cluster
+            .pause(id)
+            .await
+            .map_err(replica_error("pause", id))?;
         self.paused.insert(id);
         Ok(())
     }
@@ -190,7 +199,7 @@ impl<'a> Injector<'a> {
             self.cluster
                 .resume(id)
                 .await
-                .map_err(cannot("resume", id))?;
+                .map_err(replica_error("resume", id))?;
             self.record(EventKind::Resume, id, "");
         }
         Ok(())
@@ -198,7 +207,7 @@ impl<'a> Injector<'a> {
 
     pub(crate) fn fill_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
         let filled = self.cluster.set_disk_full(id, true);
-        filled.map_err(cannot("fill the disk of", id))?;
+        filled.map_err(replica_error("fill the disk of", id))?;
         self.full_disks.insert(id);
         Ok(())
     }
@@ -207,7 +216,7 @@ impl<'a> Injector<'a> {
     pub(crate) fn free_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
         if self.full_disks.remove(&id) {
             let freed = self.cluster.set_disk_full(id, false);
-            freed.map_err(cannot("free the disk of", id))?;
+            freed.map_err(replica_error("free the disk of", id))?;
             self.record(EventKind::Free, id, "");
         }
         Ok(())

@@ -20,7 +20,7 @@ use crate::launch::{Launcher, ResourceUsage};
 /// election timeout.
 const FIND_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 /// A fault that begins this much after its time is reported as late.
-const LATE: Duration = Duration::from_millis(100);
+const LATE_THRESHOLD: Duration = Duration::from_millis(100);
 /// How often to poll for a leader, or for a restarted replica to become ready.
 const POLL: Duration = Duration::from_millis(10);
 /// The faults of a leader that last until another replica takes over.
@@ -70,13 +70,13 @@ pub(crate) async fn inject(
     slowness: u32,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
-    let on_hosts = if is_fixed {
+    let host_measurement = if is_fixed {
         cluster.measure_hosts(window.from, window.to)
     } else {
         None
     };
     let mut running = sleep_unless_stopped(window.from, stop).await;
-    let cpu_before = if on_hosts.is_none() {
+    let cpu_before = if host_measurement.is_none() {
         cluster.cpu_s()
     } else {
         0.0
@@ -86,7 +86,7 @@ pub(crate) async fn inject(
         injector: Injector::new(cluster, run_id, window.from),
         active: BTreeMap::new(),
         non_voters: BTreeSet::new(),
-        waiting: JoinSet::new(),
+        readiness_tasks: JoinSet::new(),
         elections: JoinSet::new(),
     };
     let mut fault_starts = Vec::new();
@@ -154,7 +154,7 @@ pub(crate) async fn inject(
         sleep_unless_stopped(window.to, stop).await;
     }
     let ended_at = Instant::now().clamp(window.from, window.to);
-    let used = match on_hosts {
+    let used = match host_measurement {
         Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
         None => ResourceUsage {
             cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
@@ -190,7 +190,7 @@ struct Injection<'a> {
     /// The replicas that others have replaced, and new ones that do not vote yet.
     non_voters: BTreeSet<NodeId>,
     /// Each task waits until a new replica votes, or until a restarted one is ready.
-    waiting: JoinSet<ReplicaEvent>,
+    readiness_tasks: JoinSet<ReplicaEvent>,
     /// Each task waits for a new leader, and returns the time since its fault.
     elections: JoinSet<Duration>,
 }
@@ -205,7 +205,7 @@ impl Injection<'_> {
     /// Returns the replicas that no current fault has hit, and their URLs.
     fn healthy(&self) -> (Vec<Replica>, Vec<String>) {
         let mut replicas = self.injector.running();
-        replicas.retain(|replica| self.cut_off().all(|id| id != replica.id));
+        replicas.retain(|replica| self.partitioned_replicas().all(|id| id != replica.id));
         let urls = replicas.iter().map(|replica| replica.url.clone()).collect();
         (replicas, urls)
     }
@@ -314,7 +314,7 @@ impl Injection<'_> {
     }
 
     /// Returns the replicas that a partition has cut off.
-    fn cut_off(&self) -> impl Iterator<Item = NodeId> {
+    fn partitioned_replicas(&self) -> impl Iterator<Item = NodeId> {
         let active = self.active.values();
         active.filter_map(|(action, id)| (*action == FaultAction::Partition).then_some(*id))
     }
@@ -322,7 +322,7 @@ impl Injection<'_> {
     /// Silently drops all traffic of the partitioned replicas, and heals the other links.
     fn set_cuts(&mut self) -> Result<(), FaultError> {
         let mut cuts = Vec::new();
-        for id in self.cut_off() {
+        for id in self.partitioned_replicas() {
             for other in self.injector.cluster.replicas() {
                 if other.id != id {
                     cuts.extend([(id, other.id), (other.id, id)]);
@@ -341,7 +341,7 @@ impl Injection<'_> {
         let admitted = self.driver.admit(&others, &replica, replaced);
         let admitted = admitted.ok_or(FaultError::FixedMembers)?;
         self.non_voters.insert(replica.id);
-        self.waiting.spawn(async move {
+        self.readiness_tasks.spawn(async move {
             admitted.await;
             ReplicaEvent {
                 at: Instant::now(),
@@ -361,7 +361,7 @@ impl Injection<'_> {
             .expect("it was started")
             .url;
         let driver = self.driver;
-        self.waiting.spawn(async move {
+        self.readiness_tasks.spawn(async move {
             while !driver.serves(&url).await {
                 sleep(POLL).await;
             }
@@ -376,7 +376,7 @@ impl Injection<'_> {
 
     /// Returns the replicas that have all messages, or will have them soon.
     fn members(&mut self) -> Vec<Replica> {
-        while let Some(Ok(ReplicaEvent { at, kind, id })) = self.waiting.try_join_next() {
+        while let Some(Ok(ReplicaEvent { at, kind, id })) = self.readiness_tasks.try_join_next() {
             if kind == EventKind::Vote {
                 self.non_voters.remove(&id);
             }
@@ -390,7 +390,7 @@ impl Injection<'_> {
 
 /// Formats a fault's start time, with the actual time if it was late.
 fn time_text(planned: Duration, actual: Duration) -> String {
-    if actual < planned + LATE {
+    if actual < planned + LATE_THRESHOLD {
         return format!("{planned:?}");
     }
     format!("{:.1}s instead of {planned:?}", actual.as_secs_f64())

@@ -22,7 +22,7 @@ pub(crate) const LEAD_IN: Duration = Duration::from_secs(1);
 /// The time after the last fault.
 pub(crate) const TAIL: Duration = Duration::from_secs(1);
 /// The shortest and the longest time from the beginning of a fault to that of the next.
-const GAP: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3));
+const GAP_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3));
 /// The pause after all earlier faults have ended, if there is no time for a usual gap.
 const SHORTEST_GAP: Duration = Duration::from_millis(500);
 /// The highest number of faults at the same time.
@@ -32,7 +32,8 @@ const MIN_STORM_FAULTS: u64 = 4;
 const MAX_STORM_FAULTS: u64 = 10;
 /// The shortest and the longest quiet window after a storm. It has time for an election and some
 /// progress.
-const QUIET: (Duration, Duration) = (Duration::from_millis(2_000), Duration::from_millis(4_000));
+const QUIET_RANGE: (Duration, Duration) =
+    (Duration::from_millis(2_000), Duration::from_millis(4_000));
 /// The shortest time from the end of a full disk to the next one. Each costs two segments on every
 /// replica.
 const BETWEEN_FULL_DISKS: Duration = Duration::from_secs(45);
@@ -133,15 +134,15 @@ fn names(kinds: &[FaultKind]) -> String {
 }
 
 impl Schedule {
-    /// Draws a schedule that may begin up to `delay` late. It begins with one fault of each of the
-    /// `first` kinds, and these fit into the run in any case. The later ones fit if it begins in
-    /// time.
+    /// Draws a schedule whose start may be delayed by up to `delay`. It begins with one fault of
+    /// each of the `required_kinds`, which fit into the run even after that delay. The later faults
+    /// may fit only if there is no delay.
     ///
     /// # Errors
     /// When the run is too short for each kind to happen.
     pub(crate) fn draw(
         options: &ScheduleOptions,
-        first: &[FaultKind],
+        required_kinds: &[FaultKind],
         delay: Duration,
     ) -> Result<Schedule, TooShort> {
         let min_duration = shortest(&options.kinds);
@@ -159,11 +160,11 @@ impl Schedule {
             faults: Vec::new(),
             active: Vec::new(),
             next_full_disk: Duration::ZERO,
-            bags: BTreeMap::new(),
+            undrawn_variants: BTreeMap::new(),
             faults_until_quiet: 0,
         };
         builder.faults_until_quiet = builder.draw_storm_size();
-        let mut order = first.to_vec();
+        let mut order = required_kinds.to_vec();
         builder.draws.shuffle(&mut order);
         for (index, kind) in order.iter().enumerate() {
             let reserve = time_needed(&order[index + 1..]);
@@ -242,7 +243,7 @@ struct ScheduleBuilder {
     next_full_disk: Duration,
     /// For each kind, the variants that have not been drawn in the current round. Each variant
     /// comes once in a round.
-    bags: BTreeMap<FaultKind, Vec<Variant>>,
+    undrawn_variants: BTreeMap<FaultKind, Vec<Variant>>,
     /// The number of faults until the next quiet window.
     faults_until_quiet: u64,
 }
@@ -293,13 +294,13 @@ impl ScheduleBuilder {
         let (shortest, longest) = kind.lengths();
         let action = self.draw_action(kind);
         let busy_until = self.busy_until();
-        let gap = self.draw_duration(GAP);
-        let quiet = self.draw_duration(QUIET);
+        let gap = self.draw_duration(GAP_RANGE);
+        let quiet = self.draw_duration(QUIET_RANGE);
         let earliest_end = |start: Duration| (start + shortest).max(busy_until) + reserve;
         let mut start = match self.faults.last() {
             None => LEAD_IN,
             Some(_) if self.faults_until_quiet == 0 => busy_until + quiet,
-            Some(before) => self.first_fit(&action, before.at + gap),
+            Some(previous) => self.first_fit(&action, previous.at + gap),
         };
         if earliest_end(start) > self.end {
             // There is no time for a quiet window or a random gap: begin soon after all others have
@@ -324,7 +325,7 @@ impl ScheduleBuilder {
         if kind == FaultKind::DiskFull {
             self.next_full_disk = fault.ends() + BETWEEN_FULL_DISKS;
         }
-        self.active.retain(|before| before.ends() > start);
+        self.active.retain(|previous| previous.ends() > start);
         self.active.push(fault);
         self.faults.push(fault);
         true
@@ -401,18 +402,18 @@ impl ScheduleBuilder {
     /// Draws a variant that has not come in the current round.
     fn variant(&mut self, kind: FaultKind) -> Variant {
         let mut all = variants(kind, self.replicas);
-        let bag = self.bags.entry(kind).or_insert_with(|| {
+        let undrawn = self.undrawn_variants.entry(kind).or_insert_with(|| {
             // The first round begins with the hardest variant, so that a short run has it, too.
-            let mut first = all.clone();
-            self.draws.shuffle(&mut first[1..]);
-            first.reverse();
-            first
+            let mut first_round = all.clone();
+            self.draws.shuffle(&mut first_round[1..]);
+            first_round.reverse();
+            first_round
         });
-        if bag.is_empty() {
+        if undrawn.is_empty() {
             self.draws.shuffle(&mut all);
-            *bag = all;
+            *undrawn = all;
         }
-        let variant = bag.pop();
+        let variant = undrawn.pop();
         variant.expect("each kind has a variant for any number of replicas")
     }
 }

@@ -25,7 +25,7 @@ pub(crate) struct TargetPicker {
     pub(crate) leader: Option<NodeId>,
     /// Whether no fault of this kind has had an effect yet. A partition then cuts links that are in
     /// use.
-    pub(crate) first: bool,
+    pub(crate) is_first_of_kind: bool,
     /// The fault's seed for random choices.
     pub(crate) draw: u64,
 }
@@ -210,7 +210,11 @@ impl TargetPicker {
             Shape::Bridge => {
                 // If the bridge is the leader, the cut links are hardly used. So for the first
                 // partition choose a follower.
-                let follower = if self.first { others.pop() } else { None };
+                let follower = if self.is_first_of_kind {
+                    others.pop()
+                } else {
+                    None
+                };
                 let mut all = others;
                 all.push(leader);
                 self.draws().shuffle(&mut all);
@@ -261,7 +265,7 @@ mod tests {
             all: (1..=replicas).collect(),
             up: (1..=replicas).collect(),
             leader,
-            first: false,
+            is_first_of_kind: false,
             draw,
         }
     }
@@ -297,7 +301,7 @@ mod tests {
             assert_eq!(sizes(Shape::Bridge).1, [3, 3, 3, 3, 5]);
             for replicas in [3, 5] {
                 let mut picker = new_picker(replicas, Some(2), draw);
-                picker.first = true;
+                picker.is_first_of_kind = true;
                 let cuts = picker.cuts(Shape::Bridge);
                 assert!(cuts.iter().any(|(from, _)| *from == 2), "{cuts:?}");
             }

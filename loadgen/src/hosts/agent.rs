@@ -41,13 +41,14 @@ pub(crate) type Generate = fn(Arc<Hosts>, Stop, &Path, Value) -> Result<Value, S
 
 /// Executes the first generator's order on an additional generator's host. Its arguments are the
 /// hosts, the working directory, and the order.
-pub(crate) type Obey = Box<dyn Fn(&Hosts, &Path, Value) -> Result<Value, String> + Send + Sync>;
+pub(crate) type ExecuteOrder =
+    Box<dyn Fn(&Hosts, &Path, Value) -> Result<Value, String> + Send + Sync>;
 
 struct Agent {
     binary: PathBuf,
     build: BuildInfo,
     generate: Generate,
-    obey: Obey,
+    execute_order: ExecuteOrder,
     workspace: Workspace,
     command: Arc<Channel>,
     runtime: Handle,
@@ -60,9 +61,9 @@ struct Agent {
     programs: Mutex<BTreeMap<System, PathBuf>>,
     /// This host's part of the current cluster. The outer option is none once the agent has cleaned
     /// up, and the inner one between two runs.
-    part: Mutex<Option<Option<HostReplicas>>>,
+    host_replicas: Mutex<Option<Option<HostReplicas>>>,
     /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait
-    /// for `part` while a replica stops.
+    /// for `host_replicas` while a replica stops.
     dialers: Mutex<Option<FindDialer>>,
 }
 
@@ -88,8 +89,10 @@ struct CpuSample {
 /// completes. The agent's files are below `directory`.
 pub(crate) async fn serve(
     directory: &Path,
-    (binary, build): (PathBuf, BuildInfo),
-    (generate, obey): (Generate, Obey),
+    binary: PathBuf,
+    build: BuildInfo,
+    generate: Generate,
+    execute_order: ExecuteOrder,
     interrupt: impl Future<Output = ()>,
 ) -> io::Result<()> {
     let (command, queued) = Channel::new();
@@ -97,7 +100,7 @@ pub(crate) async fn serve(
         binary,
         build,
         generate,
-        obey,
+        execute_order,
         workspace: Workspace::create(directory)?,
         command,
         runtime: Handle::current(),
@@ -106,7 +109,7 @@ pub(crate) async fn serve(
         role: OnceLock::new(),
         echoes: Mutex::default(),
         programs: Mutex::default(),
-        part: Mutex::new(Some(None)),
+        host_replicas: Mutex::new(Some(None)),
         dialers: Mutex::default(),
     });
     let (serving, ended) = oneshot::channel::<()>();
@@ -151,13 +154,13 @@ impl Agent {
             }
             Request::Install(name, batch) => {
                 // Under this lock, no file is written after the clean-up.
-                let slot = lock(&self.part);
+                let slot = lock(&self.host_replicas);
                 slot.as_ref().ok_or("the agent has stopped")?;
                 self.role()?.hosts.write_files(&name, &batch).map(json)
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
             Request::Control(step) => self
-                .with_part(|part| part.control(step, &self.runtime))?
+                .with_host_replicas(|host_replicas| host_replicas.control(step, &self.runtime))?
                 .map_err(error_text),
             Request::FindDialer { source, proxy } => {
                 let find = lock(&self.dialers).clone();
@@ -173,9 +176,9 @@ impl Agent {
             Request::Measure(from, to) => self.measure(from, to).map(json),
             Request::TearDown { cleanly, keep_data } => {
                 // The lock is held until the replicas are gone, so that cleaning up waits for that.
-                let mut slot = lock(&self.part);
-                if let Some(part) = slot.as_mut().and_then(Option::take) {
-                    part.tear_down(cleanly, keep_data, &self.runtime)?;
+                let mut slot = lock(&self.host_replicas);
+                if let Some(host_replicas) = slot.as_mut().and_then(Option::take) {
+                    host_replicas.tear_down(cleanly, keep_data, &self.runtime)?;
                 }
                 Ok(Value::Null)
             }
@@ -184,7 +187,9 @@ impl Agent {
                 let hosts = Arc::clone(&self.role()?.hosts);
                 (self.generate)(hosts, self.stop.clone(), self.workspace.path(), task)
             }
-            Request::Order(order) => (self.obey)(&self.role()?.hosts, self.workspace.path(), order),
+            Request::Order(order) => {
+                (self.execute_order)(&self.role()?.hosts, self.workspace.path(), order)
+            }
             Request::Interrupt => {
                 self.stop.stop();
                 Ok(Value::Null)
@@ -203,8 +208,11 @@ impl Agent {
             .ok_or_else(|| error_text("the agent is not prepared"))
     }
 
-    fn with_part<T>(&self, work: impl FnOnce(&mut HostReplicas) -> T) -> Result<T, String> {
-        let mut slot = lock(&self.part);
+    fn with_host_replicas<T>(
+        &self,
+        work: impl FnOnce(&mut HostReplicas) -> T,
+    ) -> Result<T, String> {
+        let mut slot = lock(&self.host_replicas);
         slot.as_mut()
             .and_then(Option::as_mut)
             .map(work)
@@ -304,9 +312,9 @@ impl Agent {
             cluster_id: Some(cluster_id),
             ..spec.extras(role.certs.clone())
         };
-        let mut slot = lock(&self.part);
+        let mut slot = lock(&self.host_replicas);
         let slot = slot.as_mut().ok_or("the agent has stopped")?;
-        let part = HostReplicas::reserve(
+        let host_replicas = HostReplicas::reserve(
             options,
             extras,
             Arc::clone(&role.hosts),
@@ -314,10 +322,10 @@ impl Agent {
             reservation.placement,
             kept.clone(),
         );
-        let part = slot.insert(part.map_err(error_text)?);
-        *lock(&self.dialers) = part.local.cluster.own_dialers();
+        let host_replicas = slot.insert(host_replicas.map_err(error_text)?);
+        *lock(&self.dialers) = host_replicas.local.cluster.own_dialers();
         Ok(Reserved {
-            replicas: part.local.replicas(),
+            replicas: host_replicas.local.replicas(),
             now: self.started.elapsed(),
             kept: kept.display().to_string(),
         })
@@ -346,8 +354,8 @@ impl Agent {
     /// Waits until `time` on the agent's clock, and then reads the CPU counters.
     fn sample_cpu_at(&self, time: Duration) -> Result<CpuSample, String> {
         thread::sleep(time.saturating_sub(self.started.elapsed()));
-        self.with_part(|part| CpuSample {
-            replicas_cpu_s: part.local.cpu_s(),
+        self.with_host_replicas(|host_replicas| CpuSample {
+            replicas_cpu_s: host_replicas.local.cpu_s(),
             machine: Reading::now(),
             taken_at: Instant::now(),
         })
@@ -356,7 +364,7 @@ impl Agent {
     fn clean_up(&self) {
         self.stop.stop();
         // Dropping the replicas sends SIGKILL, which also ends a paused one.
-        *lock(&self.part) = None;
+        *lock(&self.host_replicas) = None;
         self.workspace.remove();
     }
 }

@@ -58,7 +58,7 @@ pub(super) struct Channel {
 
 /// A request that was sent, and whose response has not been taken yet.
 pub(super) struct Pending {
-    replied: Receiver<Reply>,
+    reply_receiver: Receiver<Reply>,
     limit: Duration,
 }
 
@@ -69,17 +69,17 @@ struct Calls {
     /// Why the channel has ended.
     ended: Option<String>,
     /// When this process was last seen running, in seconds since the machine started.
-    awake_s: Option<i64>,
+    last_running_s: Option<i64>,
 }
 
 impl Calls {
     /// Ends the channel if this process was suspended for so long that the other end has given up,
     /// so that the error does not blame the other end. Unlike `Instant`, the clock used here keeps
     /// running while the machine sleeps.
-    fn check_awake(&mut self) {
+    fn end_if_suspended(&mut self) {
         let now_s = clock_gettime(ClockId::Boottime).tv_sec;
         let gap_s = self
-            .awake_s
+            .last_running_s
             .replace(now_s)
             .map_or(0, |then| now_s.abs_diff(then));
         if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
@@ -114,7 +114,7 @@ impl Channel {
         let handler = Arc::new(handler);
         let mut last_received = Instant::now();
         let why = loop {
-            lock(&self.calls).check_awake();
+            lock(&self.calls).end_if_suspended();
             let message = incoming.recv_timeout(HEARTBEAT / 2);
             if message.is_ok() {
                 last_received = Instant::now();
@@ -169,7 +169,7 @@ impl Channel {
 
     /// Sends a request. The other end handles pending requests in any order.
     pub(super) fn send(&self, request: Request) -> Result<Pending, ChannelError> {
-        let (reply, replied) = mpsc::sync_channel(1);
+        let (reply, reply_receiver) = mpsc::sync_channel(1);
         let id = {
             let mut calls = lock(&self.calls);
             if let Some(why) = &calls.ended {
@@ -187,12 +187,21 @@ impl Channel {
         };
         // If the writer has ended, the reader will notice the loss too.
         drop(self.outgoing.send(Message::Ask(id, request)));
-        Ok(Pending { replied, limit })
+        Ok(Pending {
+            reply_receiver,
+            limit,
+        })
     }
 
     /// Waits for a response. The timeout begins with this call.
-    pub(super) fn wait(&self, Pending { replied, limit }: &Pending) -> Result<Value, ChannelError> {
-        match replied.recv_timeout(*limit) {
+    pub(super) fn wait(
+        &self,
+        Pending {
+            reply_receiver,
+            limit,
+        }: &Pending,
+    ) -> Result<Value, ChannelError> {
+        match reply_receiver.recv_timeout(*limit) {
             Ok(reply) => reply.map_err(ChannelError::Refused),
             Err(_) => Err(ChannelError::Ended(
                 self.end(format!("it did not respond within {} s", limit.as_secs())),
@@ -204,7 +213,7 @@ impl Channel {
     /// channel first ended.
     pub(super) fn end(&self, why: String) -> String {
         let mut calls = lock(&self.calls);
-        calls.check_awake();
+        calls.end_if_suspended();
         calls.waiting.clear();
         // This wakes the writer. If the queue is full, the writer is awake already.
         drop(self.outgoing.try_send(Message::Heartbeat));
@@ -265,7 +274,8 @@ mod tests {
     fn a_suspended_process_does_not_blame_the_other_end() {
         for (pause_s, why) in [(0, "it is silent"), (13, "this command was suspended for ")] {
             let (channel, _queued) = Channel::new();
-            lock(&channel.calls).awake_s = Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);
+            lock(&channel.calls).last_running_s =
+                Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);
             let found = channel.end("it is silent".to_owned());
             assert!(found.starts_with(why), "{found}");
         }

@@ -15,7 +15,7 @@ use telegraft_formats::systems::Promise;
 use telegraft_generator::driver;
 use tokio::time::{Instant, sleep};
 
-use super::protocol::{PartState, Request, Reservation, Reserved, Step};
+use super::protocol::{HostState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
 use crate::launch::{Launcher, Launching, ResourceUsage, Spec, combine_faults, delay_links};
 
@@ -44,7 +44,7 @@ pub(crate) async fn start(
         spec,
         replicas: Vec::new(),
         clocks: BTreeMap::new(),
-        kept: String::new(),
+        kept_dir: String::new(),
         keeps_data: false,
         cpu_s: 0.0,
         is_torn_down: false,
@@ -66,7 +66,7 @@ struct RemoteCluster {
     replicas: Vec<Replica>,
     clocks: BTreeMap<HostIndex, AgentClock>,
     /// The directory on the hosts to which the replicas' data is moved if it is kept.
-    kept: String,
+    kept_dir: String,
     keeps_data: bool,
     /// The replicas' CPU time at the last successful poll, in seconds.
     cpu_s: f64,
@@ -109,7 +109,7 @@ impl RemoteCluster {
             let (reserved, clock) = result?;
             self.replicas.extend(reserved.replicas);
             self.clocks.insert(*host, clock);
-            self.kept = reserved.kept;
+            self.kept_dir = reserved.kept;
         }
         self.replicas.sort_by_key(|replica| replica.id);
         // Start replica 1 last: it begins the first election, which needs the other replicas.
@@ -156,7 +156,7 @@ impl RemoteCluster {
                 return Ok(());
             };
             if let Some((_, description)) =
-                self.exited_replicas(self.part_states()?).into_iter().next()
+                self.exited_replicas(self.host_states()?).into_iter().next()
             {
                 return Err(LocalError::NotServing(description));
             }
@@ -185,12 +185,12 @@ impl RemoteCluster {
         }))
     }
 
-    fn part_states(&self) -> Result<Vec<PartState>, HostError> {
+    fn host_states(&self) -> Result<Vec<HostState>, HostError> {
         self.hosts
             .ask_all(&self.replica_hosts, |_| Request::Control(Step::ReportState))
     }
 
-    fn exited_replicas(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
+    fn exited_replicas(&self, states: Vec<HostState>) -> Vec<(NodeId, String)> {
         let mut ended = Vec::new();
         for (host, state) in self.replica_hosts.iter().zip(states) {
             for (id, text) in state.ended {
@@ -218,11 +218,11 @@ impl RemoteCluster {
 /// begins within one round trip.
 fn control_all<T: Clone + Sync>(
     hosts: &Hosts,
-    placed: Vec<(HostIndex, T)>,
+    items_with_host: Vec<(HostIndex, T)>,
     step: fn(Vec<T>) -> Step,
 ) -> Result<(), LocalError> {
     let mut by_host = BTreeMap::<_, Vec<T>>::new();
-    for (host, item) in placed {
+    for (host, item) in items_with_host {
         by_host.entry(host).or_default().push(item);
     }
     let asked: Vec<_> = by_host.keys().copied().collect();
@@ -286,11 +286,13 @@ impl Launcher for RemoteCluster {
 
     fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
         let hosts = Arc::clone(&self.hosts);
-        let placed = ids
+        let items_with_host = ids
             .iter()
             .map(|id| self.host_of(*id).map(|host| (host, *id)));
-        let placed: Result<Vec<_>, _> = placed.collect();
-        Box::pin(blocking(move || control_all(&hosts, placed?, Step::Kill)))
+        let items_with_host: Result<Vec<_>, _> = items_with_host.collect();
+        Box::pin(blocking(move || {
+            control_all(&hosts, items_with_host?, Step::Kill)
+        }))
     }
 
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {
@@ -320,18 +322,18 @@ impl Launcher for RemoteCluster {
     }
 
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
-        let mut placed = Vec::new();
+        let mut items_with_host = Vec::new();
         for &(from, to, fault) in links {
             // Either replica may have opened the connection, so the proxies on both hosts get the
             // fault.
             let link = (from, to, combine_faults(self.spec.delay, fault));
-            placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
+            items_with_host.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
         }
-        control_all(&self.hosts, placed, Step::SetLinks)
+        control_all(&self.hosts, items_with_host, Step::SetLinks)
     }
 
     fn link_counts(&self) -> Result<LinkCounts, LocalError> {
-        Ok(self.part_states()?.iter().map(|state| state.links).sum())
+        Ok(self.host_states()?.iter().map(|state| state.links).sum())
     }
 
     fn counts_cuts(&self) -> bool {
@@ -339,7 +341,7 @@ impl Launcher for RemoteCluster {
     }
 
     fn carried_bytes(&self) -> u64 {
-        let states = self.part_states().unwrap_or_default();
+        let states = self.host_states().unwrap_or_default();
         states.iter().map(|state| state.carried_bytes).sum()
     }
 
@@ -350,11 +352,11 @@ impl Launcher for RemoteCluster {
     }
 
     fn ended(&self) -> Vec<(NodeId, String)> {
-        self.exited_replicas(self.part_states().unwrap_or_default())
+        self.exited_replicas(self.host_states().unwrap_or_default())
     }
 
     fn cpu_s(&mut self) -> f64 {
-        if let Ok(states) = self.part_states() {
+        if let Ok(states) = self.host_states() {
             self.cpu_s = states.iter().map(|state| state.cpu_s).sum();
         }
         self.cpu_s
@@ -362,11 +364,13 @@ impl Launcher for RemoteCluster {
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
         // ⚠ If a host was lost, the run is invalid, and no data may be left on the hosts.
-        self.part_states().map_err(io::Error::other)?;
+        self.host_states().map_err(io::Error::other)?;
         self.keeps_data = true;
         let names = self.hosts();
         let names = &names[..names.len().min(self.replica_hosts.len())];
-        Ok(Some(format!("{}:{}", names.join(","), self.kept).into()))
+        Ok(Some(
+            format!("{}:{}", names.join(","), self.kept_dir).into(),
+        ))
     }
 
     fn stop(mut self: Box<Self>) -> Launching<'static> {

@@ -122,7 +122,7 @@ impl Hosts {
             self.start_agent(*host, list, &binary)
                 .map_err(|why| self.failed(*host, why))
         });
-        super::survey::all_or_problems(connected).map(drop)
+        super::survey::collect_responses(connected).map(drop)
     }
 
     fn start_agent(
@@ -418,11 +418,13 @@ fn explain_script_failure(line: &str, data_dir: &str) -> String {
 fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let advice = "Build telegraft on such a machine, and run the command there";
+    let is_own_arch = |machine: &str| {
+        machine
+            .replace("ppc", "powerpc")
+            .starts_with(env::consts::ARCH)
+    };
     if let [_, kernel, machine, ..] = words[..]
-        && (kernel != "Linux"
-            || !machine
-                .replace("ppc", "powerpc")
-                .starts_with(env::consts::ARCH))
+        && (kernel != "Linux" || !is_own_arch(machine))
     {
         return Err(format!(
             "it runs {kernel} on {machine}, but this binary is for Linux on {}. {advice}",
@@ -431,9 +433,9 @@ fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
     }
     let installed = words.get(4).and_then(|text| version(text.as_bytes()));
     match (installed, needed) {
-        (Some(has @ [major, minor]), Some(needs)) if has < needs => Err(format!(
+        (Some(installed @ [major, minor]), Some(needed)) if installed < needed => Err(format!(
             "it has glibc {major}.{minor}, but this binary needs {}.{}. {advice}",
-            needs[0], needs[1]
+            needed[0], needed[1]
         )),
         _ => Ok(()),
     }

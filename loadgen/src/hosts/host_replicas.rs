@@ -13,7 +13,7 @@ use telegraft_cluster::raft::NodeId;
 use tokio::runtime::Handle;
 
 use super::programs::start::inspect;
-use super::protocol::{PartState, Request, Step, json};
+use super::protocol::{HostState, Request, Step, json};
 use super::{HostIndex, Hosts};
 use crate::launch::Launcher;
 use crate::launch::local::Local;
@@ -43,11 +43,11 @@ impl HostReplicas {
         let ids: Vec<NodeId> = ids.map(|(id, _)| id).collect();
         let data_dir = options.data_dir.clone();
         let addresses = Arc::new(OnceLock::new());
-        let known: Arc<OnceLock<Vec<IpAddr>>> = Arc::clone(&addresses);
+        let shared_addresses: Arc<OnceLock<Vec<IpAddr>>> = Arc::clone(&addresses);
         let public_address = extras.public_address;
         let find: FindDialer = Arc::new(move |source, proxy| {
             let proxy = with_ip(proxy, public_address);
-            let addresses = known.get().map_or(&[][..], Vec::as_slice);
+            let addresses = shared_addresses.get().map_or(&[][..], Vec::as_slice);
             find_dialer(&hosts, &placement, addresses, source, proxy)
         });
         Ok(HostReplicas {
@@ -61,7 +61,7 @@ impl HostReplicas {
 
     pub(super) fn control(&mut self, step: Step, runtime: &Handle) -> Result<Value, LocalError> {
         let local = &mut self.local;
-        let done = match step {
+        let result = match step {
             Step::Start(replicas) => {
                 self.addresses
                     .get_or_init(|| replicas.iter().filter_map(peer_ip).collect());
@@ -88,7 +88,7 @@ impl HostReplicas {
                 let current_path = self.data_dir.display().to_string();
                 let kept_path = self.kept.display().to_string();
                 let ended = local.ended().into_iter();
-                return Ok(json(PartState {
+                return Ok(json(HostState {
                     ended: ended
                         .map(|(id, text)| (id, text.replace(&current_path, &kept_path)))
                         .collect(),
@@ -98,7 +98,7 @@ impl HostReplicas {
                 }));
             }
         };
-        done.map(json)
+        result.map(json)
     }
 
     /// Ends the replicas, and removes their data or keeps it.

@@ -97,7 +97,7 @@ pub(crate) struct Hosts {
     stop: Stop,
     lost: OnceLock<HostError>,
     /// The directory that gets the generator's files.
-    inbox: Mutex<Option<PathBuf>>,
+    download_dir: Mutex<Option<PathBuf>>,
     /// The user's own programs.
     programs: OnceLock<Vec<System>>,
 }
@@ -118,7 +118,7 @@ impl Hosts {
             routing,
             stop,
             lost: OnceLock::new(),
-            inbox: Mutex::default(),
+            download_dir: Mutex::default(),
             programs: OnceLock::new(),
         }
     }
@@ -174,8 +174,10 @@ impl Hosts {
                 Ok(protocol::json(self.ask::<Value>(host, *request)))
             }
             Request::Store(piece) => {
-                let inbox = lock(&self.inbox).clone().ok_or("no files are expected")?;
-                piece.store(&inbox).map(protocol::json)
+                let download_dir = lock(&self.download_dir)
+                    .clone()
+                    .ok_or("no files are expected")?;
+                piece.store(&download_dir).map(protocol::json)
             }
             _ => Err("only an agent can do this".to_owned()),
         }

@@ -35,15 +35,27 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
     }
 }
 
-/// Warns if an election timeout is below three round trips, as for simulated sites. Each item of
-/// `clusters` has a system, its number of replicas, and its settings.
-pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, usize, &Added)]) {
+/// A cluster that a job will start.
+#[derive(Clone, Copy)]
+pub(crate) struct PlannedCluster<'a> {
+    pub(crate) system: System,
+    pub(crate) replicas: usize,
+    pub(crate) settings: &'a Added,
+}
+
+/// Warns if an election timeout is below three round trips, as for simulated sites.
+pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[PlannedCluster<'_>]) {
     let Some(testbed) = testbed else {
         return;
     };
-    let systems: Vec<_> = clusters.iter().map(|(system, ..)| *system).collect();
+    let systems: Vec<_> = clusters.iter().map(|cluster| cluster.system).collect();
     let mut warnings = BTreeSet::new();
-    for &(system, replicas, settings) in clusters {
+    for &PlannedCluster {
+        system,
+        replicas,
+        settings,
+    } in clusters
+    {
         if let Some(timeouts) = settings.election_timeout_of(system) {
             warnings.extend(timeout_warning(
                 testbed,

@@ -144,7 +144,7 @@ pub(crate) enum Step {
     Pause(NodeId),
     Resume(NodeId),
     SetLinks(Vec<(NodeId, NodeId, LinkFault)>),
-    /// Reports the state of this host's replicas and proxies. The response is [`PartState`].
+    /// Reports the state of this host's replicas and proxies. The response is [`HostState`].
     ReportState,
     /// Asks this host's replicas of a user's program for their status. The response has a
     /// [`StartupStatus`](super::programs::start::StartupStatus) of each.
@@ -153,7 +153,7 @@ pub(crate) enum Step {
 
 /// The state of a host's replicas and proxies.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct PartState {
+pub(super) struct HostState {
     /// The replicas that have ended by themselves, each with a description.
     pub(super) ended: Vec<(NodeId, String)>,
     pub(super) cpu_s: f64,

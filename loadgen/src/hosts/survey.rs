@@ -54,10 +54,10 @@ impl Hosts {
                 programs: uploads.iter().map(Upload::description).collect(),
             }))
         };
-        let descriptions: Vec<HostDescription> = all_or_problems(self.ask_each(&all, prepare))?;
+        let descriptions: Vec<HostDescription> = collect_responses(self.ask_each(&all, prepare))?;
 
         let listening: Vec<Vec<[SocketAddr; 2]>> =
-            all_or_problems(self.ask_each(&replica_hosts, |_| Request::Echo(replicas_per_host)))?;
+            collect_responses(self.ask_each(&replica_hosts, |_| Request::Echo(replicas_per_host)))?;
         let mut client_ports: Vec<Port> = Vec::new();
         let mut peer_ports: Vec<Port> = Vec::new();
         for (&host, addresses) in replica_hosts.iter().zip(listening) {
@@ -79,11 +79,11 @@ impl Hosts {
                 .collect();
             round_trips.push(self.round_trips(Some(*host), &needed));
         }
-        let further = &self.roster.further_generators;
-        for host in further {
+        let further_generators = &self.roster.further_generators;
+        for host in further_generators {
             round_trips.push(self.round_trips(Some(*host), &client_ports));
         }
-        let mut round_trips = all_or_problems(round_trips)?.into_iter();
+        let mut round_trips = collect_responses(round_trips)?.into_iter();
         // Stop the echo servers.
         self.ask_all::<Vec<[SocketAddr; 2]>>(&replica_hosts, |_| Request::Echo(0))?;
 
@@ -103,7 +103,7 @@ impl Hosts {
         let generator = self.roster.generator;
         let name = generator.map(|host| names[host].clone());
         let mut testbed = Testbed::new(name, round_trips_us, hosts.collect());
-        for (host, round_trips_us) in further.iter().zip(round_trips) {
+        for (host, round_trips_us) in further_generators.iter().zip(round_trips) {
             testbed.further_generators.push(TestbedGenerator {
                 name: names[*host].clone(),
                 round_trips_us,
@@ -143,7 +143,7 @@ impl Hosts {
         if blocked.is_empty() {
             return Ok(round_trips);
         }
-        let (host, or_generator) = match from {
+        let (host, generator_advice) = match from {
             Some(host) => (self.roster.names[host].clone(), ""),
             None => (
                 "this machine".to_owned(),
@@ -151,7 +151,7 @@ impl Hosts {
             ),
         };
         let why = format!(
-            "cannot reach {}. Open these ports in the firewall, or set another address or base_port in a hosts file. A host behind NAT needs a public_address there.{or_generator}",
+            "cannot reach {}. Open these ports in the firewall, or set another address or base_port in a hosts file. A host behind NAT needs a public_address there.{generator_advice}",
             blocked.join(", ")
         );
         Err(HostError::Failed { host, why })
@@ -196,14 +196,16 @@ pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
 /// Returns the addresses of a name like `me@h1`, those of IPv4 first.
 pub(super) fn resolve(name: &str) -> Vec<IpAddr> {
     let host = name.rsplit('@').next().unwrap_or(name);
-    let found = (host, 0).to_socket_addrs().into_iter().flatten();
-    let mut found: Vec<IpAddr> = found.map(|address| address.ip()).collect();
-    found.sort_by_key(IpAddr::is_ipv6);
-    found
+    let addresses = (host, 0).to_socket_addrs().into_iter().flatten();
+    let mut addresses: Vec<IpAddr> = addresses.map(|address| address.ip()).collect();
+    addresses.sort_by_key(IpAddr::is_ipv6);
+    addresses
 }
 
 /// Returns all responses, or an error that lists every failure.
-pub(super) fn all_or_problems<T>(results: Vec<Result<T, HostError>>) -> Result<Vec<T>, HostError> {
+pub(super) fn collect_responses<T>(
+    results: Vec<Result<T, HostError>>,
+) -> Result<Vec<T>, HostError> {
     let problems: Vec<HostError> = results
         .iter()
         .filter_map(|result| result.as_ref().err().cloned())

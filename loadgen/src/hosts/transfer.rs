@@ -130,7 +130,7 @@ impl Hosts {
 
     /// Sets the directory in which the files from the generator's host are stored.
     pub(crate) fn receive_in(&self, directory: &Path) {
-        *lock(&self.inbox) = Some(directory.to_owned());
+        *lock(&self.download_dir) = Some(directory.to_owned());
     }
 
     /// Moves the files in `directory` to the user's machine, if this is the generator's host.

@@ -8,13 +8,14 @@ pub(super) use telegraft_cluster::descriptors::SERVER_RESERVE;
 pub(super) const GENERATOR_RESERVE: u64 = 128;
 /// The open files of a generator's thread: its event queue, its timers, and the sockets that its
 /// clients share.
-const PER_THREAD: usize = 12;
+const FILES_PER_THREAD: usize = 12;
 
 /// Returns the most clients that can each have a connection, if `others` files are open already and
 /// each of the `threads` needs its own. The replicas on this machine have the same limit. A client
 /// with an added round trip also needs a file for its timer.
 pub(super) fn max_clients(others: usize, threads: usize, have_timers: bool) -> usize {
-    let reserve = GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * PER_THREAD) as u64);
+    let reserve =
+        GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * FILES_PER_THREAD) as u64);
     let server = available_files(SERVER_RESERVE).saturating_sub(others);
     let generator = available_files(reserve).saturating_sub(others);
     let files_per_client = if have_timers { 2 } else { 1 };
@@ -24,7 +25,7 @@ pub(super) fn max_clients(others: usize, threads: usize, have_timers: bool) -> u
 /// Returns the most threads for which the generator has enough open files, if its clients use
 /// `in_use` files.
 pub(super) fn max_threads(in_use: usize) -> usize {
-    available_files(GENERATOR_RESERVE / 2).saturating_sub(in_use) / PER_THREAD
+    available_files(GENERATOR_RESERVE / 2).saturating_sub(in_use) / FILES_PER_THREAD
 }
 
 fn available_files(reserve: u64) -> usize {

@@ -131,7 +131,7 @@ pub enum ResumeError {
         /// The suite's file, with which the user can begin it anew.
         suite: PathBuf,
     },
-    /// Something that no run has made is where the replicas' data goes.
+    /// The replicas' data directory contains an entry that no run has created.
     #[error("{} was not made by an interrupted run: move it away", .0.display())]
     NotOurs(PathBuf),
     /// The suite has a system that is not built in, and the user gave no file for it.

@@ -20,7 +20,7 @@ use telegraft_generator::engine::findings::Findings;
 use tokio::runtime::Handle;
 
 use super::run::RunError;
-use super::run::generators::{FurtherGenerator, brief_further};
+use super::run::generators::{FurtherGenerator, prepare_remote_generators};
 use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::note_distances;
@@ -31,7 +31,7 @@ use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
 pub(super) enum Delegation {
     Pilots(bench::PilotList),
     Bench(bench::RunList),
-    FindMax(find_max::job::SearchRuns),
+    FindMax(find_max::job::SearchTask),
     Stress(Box<stress::StressRun>),
 }
 
@@ -70,10 +70,11 @@ pub async fn serve_as_agent(
     build: BuildInfo,
     interrupt: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    let further = FurtherGenerator::new();
-    let obey: agent::Obey =
-        Box::new(move |hosts, directory, order| further.obey(hosts, directory, order));
-    agent::serve(directory, (binary, build), (execute, obey), interrupt).await
+    let remote_generator = FurtherGenerator::new();
+    let execute_order: agent::ExecuteOrder = Box::new(move |hosts, directory, order| {
+        remote_generator.execute_order(hosts, directory, order)
+    });
+    agent::serve(directory, binary, build, execute, execute_order, interrupt).await
 }
 
 impl JobContext {
@@ -111,9 +112,9 @@ impl JobContext {
         let task_hosts = Arc::clone(hosts);
         let interrupt_hosts = Arc::clone(hosts);
         let mut working = Box::pin(blocking(move || {
-            brief_further(&task_hosts, task.testbed.as_ref(), &recordings)?;
-            for (file, path) in recordings {
-                task_hosts.upload(generator, &file, &path)?;
+            prepare_remote_generators(&task_hosts, task.testbed.as_ref(), &recordings)?;
+            for (local_path, remote_path) in recordings {
+                task_hosts.upload(generator, &local_path, &remote_path)?;
             }
             task_hosts.ask(generator, Request::Generate(json(task)))
         }));
@@ -126,8 +127,8 @@ impl JobContext {
         };
         match outcome? {
             Outcome::Done(outcome) => Ok(outcome),
-            Outcome::WrongInPilot(id, wrong) => {
-                Err(JobError::in_run(&id)(RunError::WrongInPilot(wrong)))
+            Outcome::WrongInPilot(id, findings) => {
+                Err(JobError::in_run(&id)(RunError::WrongInPilot(findings)))
             }
         }
     }
@@ -170,7 +171,7 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
     task.testbed.iter().for_each(note_distances);
     let path = directory.join("results");
     let overrides = Overrides {
-        systems: hosts.own_systems(&task.systems)?,
+        systems: hosts.system_overrides(&task.systems)?,
         ..Overrides::default()
     };
     let work = || -> Result<Value, Box<dyn std::error::Error>> {
@@ -180,7 +181,7 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
         let mut context =
             JobContext::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
         context.is_in_memory = task.is_in_memory;
-        let suite = || -> Result<Suite, JobError> {
+        let load_suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();
             fs::write(&file, text).map_err(ResultsError::io("write", &file))?;
@@ -189,13 +190,13 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
         let outcome = Handle::current().block_on(async {
             Ok::<_, Box<dyn std::error::Error>>(match task.work {
                 Delegation::Pilots(work) => {
-                    json(work.execute_on_generator(&suite()?, &context).await?)
+                    json(work.execute_on_generator(&load_suite()?, &context).await?)
                 }
                 Delegation::Bench(work) => {
-                    json(work.execute_on_generator(&suite()?, &context).await?)
+                    json(work.execute_on_generator(&load_suite()?, &context).await?)
                 }
                 Delegation::FindMax(work) => {
-                    json(work.execute_on_generator(suite()?, &context).await?)
+                    json(work.execute_on_generator(load_suite()?, &context).await?)
                 }
                 Delegation::Stress(work) => json(work.execute(&context).await?),
             })
@@ -209,15 +210,15 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
         Ok(done) => Outcome::Done(done),
         Err(error) => wrong_in_pilot(&*error).ok_or_else(|| with_user_paths(&error.to_string()))?,
     });
-    rewrite(&mut outcome, &with_user_paths);
+    rewrite_strings(&mut outcome, &with_user_paths);
     Ok(outcome)
 }
 
 fn wrong_in_pilot(error: &(dyn std::error::Error + 'static)) -> Option<Outcome<Value>> {
     match error.downcast_ref()? {
         JobError::Run { run_id, reason } => match &**reason {
-            RunError::WrongInPilot(wrong) => {
-                Some(Outcome::WrongInPilot(run_id.clone(), wrong.clone()))
+            RunError::WrongInPilot(findings) => {
+                Some(Outcome::WrongInPilot(run_id.clone(), findings.clone()))
             }
             _ => None,
         },
@@ -225,12 +226,16 @@ fn wrong_in_pilot(error: &(dyn std::error::Error + 'static)) -> Option<Outcome<V
     }
 }
 
-/// Changes all texts in a value.
-fn rewrite(value: &mut Value, change: &impl Fn(&str) -> String) {
+/// Applies `change` to every string in a JSON value.
+fn rewrite_strings(value: &mut Value, change: &impl Fn(&str) -> String) {
     match value {
         Value::String(text) => *text = change(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| rewrite(item, change)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| rewrite(field, change)),
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|item| rewrite_strings(item, change)),
+        Value::Object(fields) => fields
+            .values_mut()
+            .for_each(|field| rewrite_strings(field, change)),
         _ => {}
     }
 }

@@ -40,8 +40,9 @@ pub(crate) struct Configuration<'a> {
     pub(crate) workload: &'a Workload,
     /// The ids of its runs. Some may have no results.
     pub(crate) runs: Vec<&'a str>,
-    /// Whether a bound on a percentile decides only if the median exceeds it too. The default suite
-    /// must pass on a noisy machine, and one stall of the disk is more than 1 % of its few seconds.
+    /// Whether a missed percentile bound fails the job only if the median exceeds it too. The
+    /// default suite must pass on a noisy machine, where one disk stall covers more than 1 % of a
+    /// short run.
     pub(crate) tolerates_stalls: bool,
 }
 
@@ -67,10 +68,10 @@ pub(crate) fn judge(
     let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
-        let mut valid = Pool::default();
-        let mut invalid = Pool::default();
+        let mut valid = PooledTrials::default();
+        let mut invalid = PooledTrials::default();
         for rows in configuration.runs.iter().filter_map(|id| rows.get(*id)) {
-            let trial = match Pool::read(results, rows, workload) {
+            let trial = match PooledTrials::read(results, rows, workload) {
                 Ok(trial) => trial,
                 Err(error) => {
                     notes.push(format!("{}: SLO not evaluated: {error}", rows[0].run_id));
@@ -119,32 +120,32 @@ struct SystemRuns<'a> {
     verdicts: BTreeSet<&'a str>,
 }
 
-/// The operations of some trials together.
+/// The pooled operation counts and latencies of one or more trials.
 #[derive(Clone, Default)]
-struct Pool {
+struct PooledTrials {
     trials: usize,
     total: ByKind,
     seen: Counts,
     length: Duration,
 }
 
-impl Pool {
+impl PooledTrials {
     /// Reads the trial that has these rows. Its response times are read only if the workload has
     /// SLOs.
     fn read(
         results: &ResultDir,
         rows: &[RunRow],
         workload: &Workload,
-    ) -> Result<Pool, ResultsError> {
+    ) -> Result<PooledTrials, ResultsError> {
         let hlog = if workload.slo.is_empty() {
             None
         } else {
             Some(results.read_total_hlog(&rows[0].run_id)?)
         };
-        let mut pool = Pool {
+        let mut pool = PooledTrials {
             trials: 1,
             length: Duration::try_from_secs_f64(rows[0].duration_s).unwrap_or_default(),
-            ..Pool::default()
+            ..PooledTrials::default()
         };
         for row in rows {
             let counts = match row.op.known() {
@@ -164,7 +165,7 @@ impl Pool {
         Ok(pool)
     }
 
-    fn add(&mut self, other: &Pool) {
+    fn add(&mut self, other: &PooledTrials) {
         self.trials += other.trials;
         recorder::add(&mut self.total, &other.total);
         self.seen.add(&other.seen);
@@ -180,7 +181,12 @@ impl Pool {
 }
 
 impl Configuration<'_> {
-    fn judge(&self, valid: &Pool, invalid: &Pool, notes: &mut Vec<String>) -> GoalOutcome {
+    fn judge(
+        &self,
+        valid: &PooledTrials,
+        invalid: &PooledTrials,
+        notes: &mut Vec<String>,
+    ) -> GoalOutcome {
         let name = self.name;
         let pooled_note = match valid.trials {
             1 => String::new(),
@@ -190,8 +196,8 @@ impl Configuration<'_> {
         for miss in &misses {
             notes.push(format!("{name}: SLO missed: {miss}{pooled_note}"));
         }
-        let deciding = self.deciding_goals();
-        if !valid.misses(&deciding).is_empty() {
+        let enforced = self.workload_with_enforced_slos();
+        if !valid.misses(&enforced).is_empty() {
             return GoalOutcome::Missed;
         }
         if !misses.is_empty() {
@@ -210,7 +216,7 @@ impl Configuration<'_> {
         }
         let mut all_trials = valid.clone();
         all_trials.add(invalid);
-        let misses = all_trials.misses(&deciding);
+        let misses = all_trials.misses(&enforced);
         let note = |miss| {
             format!(
                 "{name}: SLO not evaluated, because some runs are invalid. With them it would be missed: {miss}"
@@ -225,7 +231,7 @@ impl Configuration<'_> {
     }
 
     /// Returns the workload with the SLOs that decide the outcome.
-    fn deciding_goals(&self) -> Workload {
+    fn workload_with_enforced_slos(&self) -> Workload {
         let mut workload = self.workload.clone();
         if !self.tolerates_stalls {
             return workload;

@@ -39,6 +39,15 @@ pub(crate) struct Machines {
     survey: Option<Survey>,
 }
 
+/// What the clusters of a job require of its machines.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ClusterNeeds {
+    /// The size of the largest cluster.
+    pub(crate) replicas: usize,
+    /// Whether any cluster uses TLS.
+    pub(crate) tls: bool,
+}
+
 /// What all runs of a job share, on the machine that generates their load.
 #[derive(Clone, Debug)]
 pub(crate) struct JobContext {
@@ -131,14 +140,15 @@ impl Machines {
         binary: &Path,
         list: Option<&HostList>,
         uploads: &[Upload],
-        (replicas, tls): (usize, bool),
+        ClusterNeeds { replicas, tls }: ClusterNeeds,
         stop: &Stop,
         quiet: bool,
     ) -> Result<Arc<Machines>, JobError> {
         let mut machines = Machines::new(list.map(|list| Hosts::from_list(list, stop.clone())));
         binary.clone_into(&mut machines.binary);
-        let files = tls.then(|| machines.make_certs()).transpose();
-        let files = files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;
+        let cert_files = tls.then(|| machines.make_certs()).transpose();
+        let cert_files =
+            cert_files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;
         let Some((hosts, list)) = machines.hosts.clone().zip(list.cloned()) else {
             return Ok(Arc::new(machines));
         };
@@ -152,7 +162,7 @@ impl Machines {
         let programs = uploads.to_vec();
         let checking = blocking(move || {
             survey_hosts.connect(&list, program, quiet)?;
-            survey_hosts.survey(&list, replicas, files.as_ref(), &programs)
+            survey_hosts.survey(&list, replicas, cert_files.as_ref(), &programs)
         });
         let survey = machines.unless_ended(stop, checking).await??;
         note_distances(&survey.testbed);
@@ -184,7 +194,7 @@ impl Machines {
         }
     }
 
-    /// Uploads the programs, and starts a cluster of each with the job's most `replicas`. Otherwise
+    /// Uploads the programs, and starts a test cluster of each at the job's largest size. Otherwise
     /// a program that cannot run on a host would fail in every run of a suite, one after the other.
     async fn install(
         &self,
@@ -193,8 +203,8 @@ impl Machines {
         replicas: usize,
         quiet: bool,
     ) -> Result<(), JobError> {
-        let all = uploads.to_vec();
-        blocking(move || hosts.install(&all, replicas, quiet)).await?;
+        let programs = uploads.to_vec();
+        blocking(move || hosts.install(&programs, replicas, quiet)).await?;
         for upload in uploads {
             let system = System::File(upload.file);
             if !quiet {
@@ -205,9 +215,13 @@ impl Machines {
                 replicas,
                 ..Spec::default()
             };
-            let failed = JobError::in_run(system.name());
+            let job_error = JobError::in_run(system.name());
             let started = self.start(spec, None, Path::new("")).await;
-            started.map_err(&failed)?.kill_all().await.map_err(failed)?;
+            started
+                .map_err(&job_error)?
+                .kill_all()
+                .await
+                .map_err(job_error)?;
         }
         Ok(())
     }
@@ -254,19 +268,23 @@ impl Machines {
             return find(system, programs, durabilities);
         };
         let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
-        let found = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);
-        let same_version = |mut found: Vec<Installed>| {
-            found.dedup_by(|one, other| one.version == other.version);
-            match &found[..] {
+        let installations = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);
+        let same_version = |mut installations: Vec<Installed>| {
+            installations.dedup_by(|one, other| one.version == other.version);
+            match &installations[..] {
                 [one, other, ..] => Err(format!(
                     "the hosts have the versions {} and {} of {system}",
                     one.version, other.version
                 )),
-                _ => Ok(found.remove(0)),
+                _ => Ok(installations.remove(0)),
             }
         };
-        let found = found.map_err(|error| error.to_string());
-        Some(found.and_then(same_version).map_err(NotInstalled::OnHost))
+        let installations = installations.map_err(|error| error.to_string());
+        Some(
+            installations
+                .and_then(same_version)
+                .map_err(NotInstalled::OnHost),
+        )
     }
 
     /// Starts a cluster, and waits until it serves. `program` and `data_dir` are used only for a
@@ -292,13 +310,13 @@ impl Machines {
     }
 
     /// Returns the most replicas that share one machine in a cluster of this size.
-    pub(crate) fn per_machine(&self, replicas: usize) -> usize {
+    pub(crate) fn replicas_per_machine(&self, replicas: usize) -> usize {
         let hosts = self.hosts.as_ref();
         let machines = hosts.map_or(1, |hosts| hosts.roster.for_replicas().len());
         replicas.div_ceil(machines).max(1)
     }
 
-    pub(crate) fn are_hosts(&self) -> bool {
+    pub(crate) fn are_remote(&self) -> bool {
         self.hosts.is_some()
     }
 

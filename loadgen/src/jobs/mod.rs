@@ -75,7 +75,8 @@ pub(crate) async fn environment(
     build: &BuildInfo,
     job_length: Option<Duration>,
 ) -> Result<Probed, ResultsError> {
-    let (directory, build) = (directory.to_owned(), build.clone());
+    let directory = directory.to_owned();
+    let build = build.clone();
     crate::hosts::blocking(move || Probed::measure(&directory, &build, job_length)).await
 }
 

@@ -110,7 +110,8 @@ impl Replayed {
             return Ok(());
         }
         let Replayed(before) = ResultDir::open(directory)?.read_json(FILE)?;
-        let is_new = |now: &&HashedFile| before.iter().all(|earlier| earlier.xxh3 != now.xxh3);
+        let is_new =
+            |current: &&HashedFile| before.iter().all(|earlier| earlier.xxh3 != current.xxh3);
         match self.0.iter().find(is_new) {
             Some(changed) => Err(ResumeError::RecordingChanged(PathBuf::from(&changed.file))),
             None => Ok(()),

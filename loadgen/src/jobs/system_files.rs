@@ -72,7 +72,7 @@ pub(super) fn resumed(
     if let Some(other) = given.iter().find(|system| !names.contains(&system.name())) {
         return Err(ResumeError::OtherSystem(other.name().to_owned()));
     }
-    let system = |name: &&str| {
+    let resolve_system = |name: &&str| {
         if let Ok(built_in) = name.parse() {
             return Ok(built_in);
         }
@@ -87,5 +87,5 @@ pub(super) fn resumed(
         }
         Ok(System::File(file))
     };
-    names.iter().map(system).collect()
+    names.iter().map(resolve_system).collect()
 }

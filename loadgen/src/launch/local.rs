@@ -22,10 +22,10 @@ pub(crate) async fn start(
     extras: Extras,
     delay: LinkFault,
 ) -> Result<Box<Local>, LocalError> {
-    let vanishing_data = options.disk.map(|_| options.data_dir.clone());
+    let volatile_data_dir = options.disk.map(|_| options.data_dir.clone());
     let mut local = Local {
         delay,
-        vanishing_data,
+        volatile_data_dir,
         ..Local::new(LocalCluster::start_with(options, extras).await?)
     };
     delay_links(&mut local, delay)?;
@@ -36,7 +36,7 @@ pub(crate) struct Local {
     pub(crate) cluster: LocalCluster,
     delay: LinkFault,
     /// The directory of the replicas' data, if their disks vanish with the cluster.
-    vanishing_data: Option<PathBuf>,
+    volatile_data_dir: Option<PathBuf>,
     /// The CPU time of each process when it was last read, in seconds, by process id.
     cpu_s: BTreeMap<u32, f64>,
 }
@@ -46,7 +46,7 @@ impl Local {
         Local {
             cluster,
             delay: LinkFault::default(),
-            vanishing_data: None,
+            volatile_data_dir: None,
             cpu_s: BTreeMap::new(),
         }
     }
@@ -134,7 +134,7 @@ impl Launcher for Local {
     }
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
-        let data_dir = self.vanishing_data.as_ref();
+        let data_dir = self.volatile_data_dir.as_ref();
         let kept = data_dir.map(|data_dir| keep(data_dir, self.replicas().len()));
         kept.transpose()
     }

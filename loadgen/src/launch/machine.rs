@@ -119,7 +119,10 @@ impl Ticks {
             |now: u64, before: u64| (now.saturating_sub(before) as f64 / total as f64).min(1.0);
         let idle = share(self.idle, earlier.idle);
         let stolen = share(self.stolen, earlier.stolen);
-        (total > 0).then(|| MachineUse {
+        if total == 0 {
+            return None;
+        }
+        Some(MachineUse {
             busy: (1.0 - idle - stolen).max(0.0),
             stolen,
         })

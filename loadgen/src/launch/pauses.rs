@@ -13,12 +13,12 @@ const MIN_PAUSE: Duration = Duration::from_millis(500);
 
 /// Watches this process until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Pauses(Arc<Mutex<Watched>>);
+pub(crate) struct Pauses(Arc<Mutex<PauseLog>>);
 
 #[derive(Debug)]
-struct Watched {
+struct PauseLog {
     /// When the process was last seen running.
-    last: Instant,
+    last_tick: Instant,
     /// There is at most one for each [`MIN_PAUSE`] of a run, whose length is bounded.
     pauses: Vec<Range<Instant>>,
 }
@@ -27,8 +27,8 @@ impl Pauses {
     /// # Errors
     /// The watching thread cannot be started.
     pub(crate) fn watch() -> io::Result<Self> {
-        let shared = Arc::new(Mutex::new(Watched {
-            last: Instant::now(),
+        let shared = Arc::new(Mutex::new(PauseLog {
+            last_tick: Instant::now(),
             pauses: Vec::new(),
         }));
         let weak = Arc::downgrade(&shared);
@@ -55,18 +55,18 @@ impl Pauses {
     }
 }
 
-fn lock_and_tick(shared: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
-    let mut watched = shared.lock().unwrap_or_else(PoisonError::into_inner);
-    watched.tick(Instant::now());
-    watched
+fn lock_and_tick(shared: &Mutex<PauseLog>) -> MutexGuard<'_, PauseLog> {
+    let mut log = shared.lock().unwrap_or_else(PoisonError::into_inner);
+    log.tick(Instant::now());
+    log
 }
 
-impl Watched {
+impl PauseLog {
     fn tick(&mut self, now: Instant) {
-        if now - self.last >= MIN_PAUSE {
-            self.pauses.push(self.last..now);
+        if now - self.last_tick >= MIN_PAUSE {
+            self.pauses.push(self.last_tick..now);
         }
-        self.last = now;
+        self.last_tick = now;
     }
 
     fn within(&self, time: Range<Instant>) -> Duration {
@@ -86,16 +86,16 @@ mod tests {
 
     #[test]
     fn only_long_gaps_count_and_only_within_the_time_that_is_asked_for() {
-        let last = Instant::now();
-        let at = |ms| last + Duration::from_millis(ms);
-        let mut watched = Watched {
-            last,
+        let last_tick = Instant::now();
+        let at = |ms| last_tick + Duration::from_millis(ms);
+        let mut log = PauseLog {
+            last_tick,
             pauses: Vec::new(),
         };
         for ms in [50, 400, 3_400, 3_450, 4_450] {
-            watched.tick(at(ms));
+            log.tick(at(ms));
         }
-        let within = |from, to| watched.within(at(from)..at(to)).as_millis();
+        let within = |from, to| log.within(at(from)..at(to)).as_millis();
         assert_eq!(
             [within(0, 400), within(0, 9_000), within(3_000, 3_550)],
             [0, 4_000, 500]

@@ -15,15 +15,17 @@ impl Histogram {
     /// inconsistent or have a negative bound.
     pub(super) fn from_buckets(mut buckets: Vec<(f64, f64)>) -> Option<Histogram> {
         buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-        let ascend = buckets
-            .windows(2)
-            .all(|pair| pair[0].0 < pair[1].0 && pair[0].1 <= pair[1].1);
-        let (first_bound, first) = buckets.first()?;
-        let (last_bound, last) = buckets.last()?;
+        let ascend = buckets.windows(2).all(|pair| {
+            let (bound, count) = pair[0];
+            let (next_bound, next_count) = pair[1];
+            bound < next_bound && count <= next_count
+        });
+        let (first_bound, first_count) = buckets.first()?;
+        let (last_bound, last_count) = buckets.last()?;
         let is_complete = *first_bound >= 0.0
-            && *first >= 0.0
+            && *first_count >= 0.0
             && *last_bound == f64::INFINITY
-            && last.is_finite();
+            && last_count.is_finite();
         (ascend && is_complete).then_some(Histogram { buckets, sum: None })
     }
 
@@ -83,18 +85,21 @@ impl Histogram {
         if rank <= 0.0 {
             return None;
         }
-        let mut lower = 0.0;
-        let mut below = 0.0;
+        let mut lower_bound = 0.0;
+        let mut count_below = 0.0;
         for (bound, count) in &self.buckets {
             if *count >= rank {
                 return if bound.is_finite() {
-                    Some(lower + (bound - lower) * (rank - below) / (count - below))
+                    Some(
+                        lower_bound
+                            + (bound - lower_bound) * (rank - count_below) / (count - count_below),
+                    )
                 } else {
-                    (lower > 0.0).then_some(lower)
+                    (lower_bound > 0.0).then_some(lower_bound)
                 };
             }
-            lower = *bound;
-            below = *count;
+            lower_bound = *bound;
+            count_below = *count;
         }
         None
     }

@@ -19,7 +19,7 @@ impl Leader {
     /// Returns the leader that the replica with the highest term names. If several replicas have
     /// that term, the leader's own response is preferred.
     fn in_round(round: &Round) -> Option<Leader> {
-        let known = round.iter().flatten().filter_map(|scrape| {
+        let candidates = round.iter().flatten().filter_map(|scrape| {
             let status = &scrape.status;
             let id = status.leader.as_ref()?.id;
             let leader = Leader {
@@ -31,8 +31,8 @@ impl Leader {
             let rank = (status.term, is_own_claim, id);
             Some((rank, leader))
         });
-        let last = known.max_by_key(|(rank, _)| *rank);
-        last.map(|(_, leader)| leader)
+        let newest = candidates.max_by_key(|(rank, _)| *rank);
+        newest.map(|(_, leader)| leader)
     }
 }
 

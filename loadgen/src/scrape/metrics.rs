@@ -42,49 +42,49 @@ pub(super) struct Metrics {
 
 impl Metrics {
     pub(super) fn parse(text: &str) -> Metrics {
-        let mut found = Metrics::default();
+        let mut metrics = Metrics::default();
         let mut buckets: [Vec<(f64, f64)>; STAGES.len() + ACTOR_HISTOGRAMS.len()] =
             Default::default();
         let mut sums = [None; STAGES.len() + ACTOR_HISTOGRAMS.len()];
         for sample in samples(text) {
             let value = Some(sample.value).filter(|value| value.is_finite() && *value >= 0.0);
             match sample.name {
-                "process_cpu_seconds_total" => found.cpu_s = value,
+                "process_cpu_seconds_total" => metrics.cpu_s = value,
                 "process_resident_anonymous_bytes" => {
-                    found.anon_bytes = value.map(|bytes| bytes as u64);
+                    metrics.anon_bytes = value.map(|bytes| bytes as u64);
                 }
-                "telegraft_log_written_bytes_total" => found.log_bytes = value,
-                "telegraft_log_syncs_total" => found.syncs = value,
-                "telegraft_raft_messages_sent_total" => found.raft_messages = value,
-                "telegraft_checkpoint_index" => found.checkpoint = value,
-                "telegraft_checkpoint_seconds" => found.checkpoint_s = value,
+                "telegraft_log_written_bytes_total" => metrics.log_bytes = value,
+                "telegraft_log_syncs_total" => metrics.syncs = value,
+                "telegraft_raft_messages_sent_total" => metrics.raft_messages = value,
+                "telegraft_checkpoint_index" => metrics.checkpoint = value,
+                "telegraft_checkpoint_seconds" => metrics.checkpoint_s = value,
                 "telegraft_overloaded_total" => {
                     let reason = sample.label("reason").filter(|label| is_reason(label));
                     let reason = reason.unwrap_or("other").to_owned();
-                    found.refusals.insert(reason, value.unwrap_or(0.0) as u64);
+                    metrics.refusals.insert(reason, value.unwrap_or(0.0) as u64);
                 }
                 name => {
-                    if let Some(nth) = position(name.strip_suffix("_bucket"), &sample) {
+                    if let Some(nth) = histogram_index(name.strip_suffix("_bucket"), &sample) {
                         let bound = sample.label("le").and_then(|le| le.parse().ok());
                         buckets[nth].extend(bound.map(|bound| (bound, sample.value)));
-                    } else if let Some(nth) = position(name.strip_suffix("_sum"), &sample) {
+                    } else if let Some(nth) = histogram_index(name.strip_suffix("_sum"), &sample) {
                         sums[nth] = value;
                     }
                 }
             }
         }
-        let histograms = found.stages.iter_mut().chain(&mut found.actor);
+        let histograms = metrics.stages.iter_mut().chain(&mut metrics.actor);
         for ((slot, buckets), sum) in histograms.zip(buckets).zip(sums) {
             *slot = Histogram::from_buckets(buckets).map(|histogram| histogram.with_sum(sum));
         }
-        found
+        metrics
     }
 
     /// Returns each reason for which requests were refused since `before`, with their number.
     pub(super) fn refusals_since(&self, before: &Metrics) -> impl Iterator<Item = (&str, u64)> {
         self.refusals.iter().filter_map(|(reason, now)| {
-            let more = now.saturating_sub(*before.refusals.get(reason).unwrap_or(&0));
-            (more > 0).then_some((reason.as_str(), more))
+            let increase = now.saturating_sub(*before.refusals.get(reason).unwrap_or(&0));
+            (increase > 0).then_some((reason.as_str(), increase))
         })
     }
 
@@ -112,7 +112,7 @@ fn is_reason(label: &str) -> bool {
 
 /// Returns the position of a sample's histogram. Those of the stages come first, then those of the
 /// actor.
-fn position(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
+fn histogram_index(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
     match histogram? {
         "telegraft_stage_seconds" => {
             let label = sample.label("stage")?;

@@ -43,7 +43,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
 /// If the load ends this shortly before a scrape, that scrape still happens. Timers are not exact,
 /// and the last second of a run needs the scrape at its end.
-const LAST_WAIT: Duration = Duration::from_millis(50);
+const FINAL_SCRAPE_GRACE: Duration = Duration::from_millis(50);
 /// The most seconds that are recorded: no run is measured for more than an hour. A row needs about
 /// 300 bytes, so an hour of nine replicas needs about 10 MB.
 const MAX_SECONDS: u32 = 3600;
@@ -119,9 +119,9 @@ impl Scraper {
         let mut until = pin!(until);
         let mut ended = false;
         let mut rows = ScrapedRows::new(self.run_id.clone(), self.replicas.len(), from);
-        let mut number = 0;
-        while number <= MAX_SECONDS {
-            let due = from + SECOND * number;
+        let mut round_number = 0;
+        while round_number <= MAX_SECONDS {
+            let due = from + SECOND * round_number;
             if !ended {
                 tokio::select! {
                     biased;
@@ -130,16 +130,17 @@ impl Scraper {
                 }
             }
             // The replicas' CPU clocks are too coarse for a shorter load.
-            let lacks_row = self.needs_row && number == 1 && from.elapsed() >= LAST_WAIT;
+            let lacks_row =
+                self.needs_row && round_number == 1 && from.elapsed() >= FINAL_SCRAPE_GRACE;
             if ended && !lacks_row {
-                if due > Instant::now() + LAST_WAIT {
+                if due > Instant::now() + FINAL_SCRAPE_GRACE {
                     break;
                 }
                 sleep_until(due).await;
             }
             // A late scrape belongs to the second in which it happens.
             let late = due.elapsed().as_secs();
-            number = number.saturating_add(u32::try_from(late).unwrap_or(u32::MAX));
+            round_number = round_number.saturating_add(u32::try_from(late).unwrap_or(u32::MAX));
             let mut scraping = pin!(ask_all(self.client.clone(), self.replicas.clone()));
             let round = loop {
                 tokio::select! {
@@ -151,9 +152,9 @@ impl Scraper {
             };
             self.leader.send_replace(leader(&round));
             let joined = self.add_new_members(&round);
-            rows.add(number, round);
+            rows.add(round_number, round);
             rows.add_replicas(joined);
-            number = number.saturating_add(1);
+            round_number = round_number.saturating_add(1);
         }
         if !ended {
             until.await;
@@ -168,8 +169,8 @@ impl Scraper {
         let Some(newest) = statuses.max_by_key(|status| (status.term, status.last_index)) else {
             return Vec::new();
         };
-        let all = || newest.members.iter().map(|member| member.id).collect();
-        let known = self.members.get_or_insert_with(all);
+        let member_ids = || newest.members.iter().map(|member| member.id).collect();
+        let known = self.members.get_or_insert_with(member_ids);
         known.extend(round.iter().flatten().map(|scrape| scrape.status.id));
         let mut joined = Vec::new();
         for member in &newest.members {
@@ -248,7 +249,7 @@ impl ScrapedRows {
     }
 
     /// Adds a round. Round `n` ends second `n` − 1.
-    fn add(&mut self, number: u32, round: Round) {
+    fn add(&mut self, round_number: u32, round: Round) {
         for ((id, stages), scrape) in self.ids.iter_mut().zip(&mut self.stages).zip(&round) {
             if let Some(scrape) = scrape {
                 *id = scrape.status.id;
@@ -258,26 +259,31 @@ impl ScrapedRows {
         self.changes.observe(&round);
         let before = self.last.as_ref().map(|(_, round)| round);
         self.changes.observe_checkpoints(before, &round);
-        if let Some(second) = number.checked_sub(1) {
+        if let Some(second) = round_number.checked_sub(1) {
             let scrapes = round.iter().flatten();
-            let highest = scrapes.map(|scrape| scrape.status.last_index).max();
+            let highest_last_index = scrapes.map(|scrape| scrape.status.last_index).max();
             let previous = self.last.as_ref().filter(|(last, _)| *last == second);
             for (index, scrape) in round.iter().enumerate() {
                 let earlier = previous.and_then(|(_, round)| round.get(index)?.as_ref());
                 let row = match scrape {
-                    Some(scrape) => scrape.row(&self.run_id, second, highest.unwrap_or(0), earlier),
+                    Some(scrape) => scrape.row(
+                        &self.run_id,
+                        second,
+                        highest_last_index.unwrap_or(0),
+                        earlier,
+                    ),
                     None => ClusterLine::new(unreachable(&self.run_id, second), None),
                 };
                 if let (Some(now), Some(earlier), Some(_)) = (scrape, earlier, row.refusals_per_s) {
-                    for (reason, more) in now.metrics.refusals_since(&earlier.metrics) {
+                    for (reason, increase) in now.metrics.refusals_since(&earlier.metrics) {
                         let sum = self.refusals.entry((index, reason.to_owned())).or_default();
-                        *sum = sum.saturating_add(more);
+                        *sum = sum.saturating_add(increase);
                     }
                 }
                 self.rows.push((index, row));
             }
         }
-        self.last = Some((number, round));
+        self.last = Some((round_number, round));
     }
 
     /// Returns all rows, each with its replica's id.

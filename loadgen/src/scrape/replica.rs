@@ -13,7 +13,7 @@ use super::metrics::Metrics;
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 /// The pause before a refused request is sent again.
-const AFTER_REFUSAL: Duration = Duration::from_millis(5);
+const RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// The responses of a replica.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ impl Scrape {
                         .problem()
                         .is_some_and(|problem| problem.name() == "overloaded") =>
                 {
-                    sleep(AFTER_REFUSAL).await
+                    sleep(RETRY_DELAY).await
                 }
                 response => break response.map_err(failed)?,
             }
@@ -63,13 +63,13 @@ impl Scrape {
         })
     }
 
-    /// Returns the row of the second from the scrape `earlier` to this one. `highest` is the
-    /// highest last index of all replicas.
+    /// Returns the row of the second from the scrape `earlier` to this one. `highest_last_index` is
+    /// the highest last index of all replicas.
     pub(super) fn row(
         &self,
         run_id: &str,
         second: u32,
-        highest: u64,
+        highest_last_index: u64,
         earlier: Option<&Scrape>,
     ) -> ClusterLine {
         let status = &self.status;
@@ -80,7 +80,7 @@ impl Scrape {
             commit_index: Some(status.commit_index),
             applied_index: Some(status.applied_index),
             last_index: Some(status.last_index),
-            lag_entries: Some(highest.saturating_sub(status.last_index)),
+            lag_entries: Some(highest_last_index.saturating_sub(status.last_index)),
             anon_bytes: self.metrics.anon_bytes,
             ..unreachable(run_id, second)
         };

@@ -11,12 +11,12 @@ use super::replica::{microseconds, rounded};
 #[derive(Debug, Default)]
 pub(super) struct Stages {
     last: Option<Metrics>,
-    sums: [Sum; STAGES.len()],
+    sums: [StageTotal; STAGES.len()],
 }
 
 /// The totals of one stage of a request.
 #[derive(Debug, Default)]
-struct Sum {
+struct StageTotal {
     /// The sum over the processes that have ended.
     ended: Option<Histogram>,
     /// The current process's histogram in its first scrape. None if the process started within the
@@ -35,7 +35,7 @@ impl Stages {
     pub(super) fn observe(&mut self, now: &Metrics) {
         let last = self.last.replace(now.clone());
         if last.is_some_and(|last| now.are_of_new_process(&last)) {
-            self.sums.iter_mut().for_each(Sum::end);
+            self.sums.iter_mut().for_each(StageTotal::end);
         }
         for (sum, stage) in self.sums.iter_mut().zip(&now.stages) {
             if let Some(stage) = stage {
@@ -51,7 +51,7 @@ impl Stages {
             let added = sum.total()?;
             // Prometheus counts in whole numbers.
             let count = added.count() as u64;
-            let at = |q: f64| added.quantile(q).map(microseconds);
+            let percentile_us = |q: f64| added.quantile(q).map(microseconds);
             Some(StageRow {
                 schema_version: SCHEMA_VERSION,
                 run_id: run_id.to_owned(),
@@ -60,15 +60,15 @@ impl Stages {
                 count,
                 // Rounded to a nanosecond.
                 mean_us: added.mean().map(|seconds| rounded(seconds * 1e6, 1e3)),
-                p50_us: at(0.5),
-                p90_us: at(0.9),
-                p99_us: at(0.99),
+                p50_us: percentile_us(0.5),
+                p90_us: percentile_us(0.9),
+                p99_us: percentile_us(0.99),
             })
         })
     }
 }
 
-impl Sum {
+impl StageTotal {
     fn observe(&mut self, now: &Histogram) {
         let before = self.last.as_ref().or(self.first.as_ref());
         if before.is_some_and(|before| now.since(before).is_none()) {

@@ -136,11 +136,11 @@ impl<'a> Cluster<'a> {
     /// Waits until each replica has applied its whole log, with the room's last message. Returns
     /// the lowest applied index.
     pub(super) async fn settle(&mut self, room: &Room) -> Result<u64, Mistake> {
-        let mut wait = StallDetector::new(TIMEOUT);
+        let mut stall_detector = StallDetector::new(TIMEOUT);
         loop {
             let mut statuses = Statuses::new();
             for (id, replica) in (1..).zip(0..self.urls.len()) {
-                let (_, status) = self.status(replica, wait.began + TIMEOUT).await?;
+                let (_, status) = self.status(replica, stall_detector.began + TIMEOUT).await?;
                 statuses.insert(id, status);
             }
             let lags = |status: &Status| {
@@ -153,18 +153,18 @@ impl<'a> Cluster<'a> {
                     .min()
                     .unwrap_or(0));
             };
-            if wait.has_stalled(&statuses) {
+            if stall_detector.has_stalled(&statuses) {
                 let ids: Vec<_> = statuses.keys().copied().collect();
-                let states = wait.explain(&statuses, &ids);
+                let states = stall_detector.explain(&statuses, &ids);
                 let index = room.index;
                 let defect =
                     Defect::Stalled(format!("\n  the last send got the index {index}{states}"));
                 return Err(Mistake { replica, defect });
             }
-            if let Some((id, term)) = wait.leader_to_read(&statuses) {
+            if let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
                 let leader = usize::try_from(id - 1).expect("replicas are few");
                 let exchange = self.ask_once(leader, &room.read_request("limit=1")).await;
-                wait.last_read_term = (exchange.status() == Some(200)).then_some(term);
+                stall_detector.last_read_term = (exchange.status() == Some(200)).then_some(term);
             }
             sleep(POLL).await;
         }

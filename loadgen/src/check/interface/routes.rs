@@ -47,13 +47,14 @@ impl Room {
         let sent: MessageSent = exchange.body(201, SENT_EXAMPLE)?;
         let id = self.id;
         let seq = self.count + 1;
-        let before = self.index;
+        let previous_index = self.index;
         exchange.expect(sent.room_id == id, format_args!("room_id {id}"))?;
         let expected = format_args!("seq {seq}: it counts the messages of each room from 1");
         exchange.expect(sent.seq == seq, expected)?;
-        let expected =
-            format_args!("an index above {before}: it orders the messages of all rooms, from 1");
-        exchange.expect(sent.index > before, expected)?;
+        let expected = format_args!(
+            "an index above {previous_index}: it orders the messages of all rooms, from 1"
+        );
+        exchange.expect(sent.index > previous_index, expected)?;
         self.count = seq;
         self.index = sent.index;
         Ok(sent)
@@ -96,7 +97,7 @@ impl Room {
 
 /// Checks sends and reads. Returns the second room, which then has all messages but one.
 pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Result<Room, Mistake> {
-    let [mut other, mut room] = accounts.rooms.map(|id| Room {
+    let [mut first_room, mut room] = accounts.rooms.map(|id| Room {
         id,
         author: accounts.user,
         count: 0,
@@ -112,8 +113,8 @@ pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Resu
         0..0,
         "nothing was sent, and the data directory is new",
     )?;
-    other.check_sent(&cluster.ask_leader(&other.send_request()).await?)?;
-    room.index = other.index;
+    first_room.check_sent(&cluster.ask_leader(&first_room.send_request()).await?)?;
+    room.index = first_room.index;
     for _ in 0..3 {
         room.check_sent(&cluster.ask_leader(&room.send_request()).await?)?;
     }

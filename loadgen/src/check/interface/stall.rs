@@ -236,11 +236,11 @@ mod tests {
 
     /// Polls replicas 1 and 2 each second until the wait is over, and returns its report.
     async fn report(poll: impl Fn(u64) -> Vec<(u64, u64, u64)>) -> String {
-        let mut wait = StallDetector::new(Duration::from_secs(5));
+        let mut detector = StallDetector::new(Duration::from_secs(5));
         for second in 0..100 {
             let statuses = statuses(&poll(second));
-            if wait.has_stalled(&statuses) {
-                return wait.explain(&statuses, &[1, 2]);
+            if detector.has_stalled(&statuses) {
+                return detector.explain(&statuses, &[1, 2]);
             }
             advance(Duration::from_secs(1)).await;
         }
@@ -277,9 +277,9 @@ mod tests {
 
     /// Polls each second, and returns the seconds after which a wait with a timeout of 5 s is over.
     async fn seconds_until_stalled(follower: impl Fn(u64) -> (u64, u64, u64)) -> u64 {
-        let mut wait = StallDetector::new(Duration::from_secs(5));
+        let mut detector = StallDetector::new(Duration::from_secs(5));
         let mut second = 0;
-        while !wait.has_stalled(&statuses(&[(2, 100, 100), follower(second)])) {
+        while !detector.has_stalled(&statuses(&[(2, 100, 100), follower(second)])) {
             advance(Duration::from_secs(1)).await;
             second += 1;
         }

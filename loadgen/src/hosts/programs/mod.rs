@@ -26,7 +26,7 @@ use telegraft_formats::workload::counted;
 use super::channel::QUEUE_CAPACITY;
 use super::meter::Meter;
 use super::protocol::Request;
-use super::survey::all_or_problems;
+use super::survey::collect_responses;
 use super::transfer::join_inside;
 use super::{HostError, HostIndex, Hosts, in_parallel};
 
@@ -198,7 +198,7 @@ impl Hosts {
             let meter = Meter::new(upload.title(), quiet);
             meter.add_to_total(upload.selection.bytes() * replica_hosts.len() as u64);
             let stream = |host: &HostIndex| self.stream(*host, upload, &meter);
-            all_or_problems(in_parallel(&replica_hosts, stream))?;
+            collect_responses(in_parallel(&replica_hosts, stream))?;
         }
         Ok(())
     }
@@ -206,7 +206,7 @@ impl Hosts {
     /// Sends the files to one host, with a sliding window of batches in flight.
     fn stream(&self, host: HostIndex, upload: &Upload, meter: &Meter) -> Result<(), HostError> {
         let channel = &self.login(host).channel;
-        let failed = |error| self.channel_error(host, error);
+        let host_error = |error| self.channel_error(host, error);
         let mut batches = copy::batches(&upload.file.directory, &upload.selection);
         let mut in_flight = VecDeque::new();
         let mut window = INITIAL_WINDOW;
@@ -215,12 +215,12 @@ impl Hosts {
                 let batch = batch.map_err(|why| self.failed(host, why))?;
                 let bytes = batch.bytes.len() as u64;
                 let pending = channel.send(Request::Install(upload.file.name.clone(), batch));
-                in_flight.push_back((pending.map_err(failed)?, bytes, Instant::now()));
+                in_flight.push_back((pending.map_err(host_error)?, bytes, Instant::now()));
             }
             let Some((pending, bytes, sent_at)) = in_flight.pop_front() else {
                 return Ok(());
             };
-            channel.wait(&pending).map_err(failed)?;
+            channel.wait(&pending).map_err(host_error)?;
             meter.advance(bytes);
             let is_slow = sent_at.elapsed() > TARGET_DELAY;
             window = if is_slow { window - 1 } else { window + 1 };
@@ -232,16 +232,16 @@ impl Hosts {
     /// Returns the system with this name: a built-in one, or a program that the user's command line
     /// has named.
     pub(crate) fn system(&self, name: &str) -> Result<System, String> {
-        let own = self.programs.get().into_iter().flatten().copied();
+        let user_programs = self.programs.get().into_iter().flatten().copied();
         let found = System::built_in()
-            .chain(own)
+            .chain(user_programs)
             .find(|system| system.name() == name);
         found.ok_or_else(|| format!("the command line has named no system {name:?}"))
     }
 
     /// Resolves `names` to the systems that override those in a suite's text. Returns `None` if all
     /// are built in, because the suite's text then names them itself.
-    pub(crate) fn own_systems(&self, names: &[String]) -> Result<Option<Vec<System>>, String> {
+    pub(crate) fn system_overrides(&self, names: &[String]) -> Result<Option<Vec<System>>, String> {
         let systems = names.iter().map(|name| self.system(name));
         let systems: Vec<System> = systems.collect::<Result<_, _>>()?;
         let has_user_program = systems.iter().any(|system| system.file().is_some());

@@ -87,18 +87,19 @@ impl Selection {
             bytes: 0,
         };
         for (index, word) in file.command.iter().enumerate() {
-            let mut for_hosts = word.clone();
+            let mut remote_word = word.clone();
             // A program without a slash comes from PATH.
             if index > 0 || word.contains('/') {
                 for name in path_candidates(root, word) {
                     let relative = relative_to(root, Path::new(name));
                     let is_uploaded = selection.add_named(root, relative)?;
                     if is_uploaded && relative != Path::new(name) {
-                        for_hosts = for_hosts.replace(name, &format!("./{}", relative.display()));
+                        remote_word =
+                            remote_word.replace(name, &format!("./{}", relative.display()));
                     }
                 }
             }
-            selection.command.push(for_hosts);
+            selection.command.push(remote_word);
         }
         for name in file.listed_files() {
             let refused = |why: Omission| Refusal::Listed(printable(&name), why.to_string());

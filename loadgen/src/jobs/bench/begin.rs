@@ -17,11 +17,11 @@ use crate::jobs::{JobContext, JobError, system_files};
 pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, JobError> {
     let mut plan = Plan::new(job, open_suite(job)?)?;
     let baseline = baseline::find(job, &plan.runs).await?;
-    checks::all(job, &plan.runs)?;
+    checks::validate_runs(job, &plan.runs)?;
     lengths::fit(&mut plan, &job.overrides)?;
     // This comes first, because a suite without its hosts or programs must not leave an empty
     // result directory.
-    let (machines, mut installed) = programs::get_ready(job, &mut plan, stop).await?;
+    let (machines, mut installed) = programs::prepare(job, &mut plan, stop).await?;
     installed.extend(baseline);
 
     let mut context = JobContext::create(
@@ -151,6 +151,9 @@ fn skipped_workload_notes(system: System, suite: &Suite) -> impl Iterator<Item =
             }
             _ => why.to_owned(),
         };
-        (!names.is_empty()).then(|| format!("{system} skips {}: {why}", names.join(" and ")))
+        if names.is_empty() {
+            return None;
+        }
+        Some(format!("{system} skips {}: {why}", names.join(" and ")))
     })
 }

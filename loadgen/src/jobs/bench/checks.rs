@@ -45,7 +45,8 @@ fn may_write(workload: &Workload) -> bool {
             .any(|kind| kind.is_write())
 }
 
-pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
+/// Checks the recording, the hosts and the limit of open files for all `runs`.
+pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     let workloads = runs.iter().map(|run| &run.settings.workload);
     recordings::check_record(job.record.as_deref(), workloads)?;
     on_hosts(job, runs)?;
@@ -53,8 +54,9 @@ pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
         let has_socket = settings.system.promises().has(Promise::Socket);
-        let enough = descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
-        enough.map_err(JobError::in_run(id))?;
+        let file_limit_check =
+            descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
+        file_limit_check.map_err(JobError::in_run(id))?;
     }
     if job.record.is_some() && runs.len() != 1 {
         return Err(JobError::Record { runs: runs.len() });

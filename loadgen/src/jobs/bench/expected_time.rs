@@ -20,14 +20,14 @@ struct Overhead {
     stress: f64,
 }
 
-const BUILT_IN: Overhead = Overhead {
+const BUILT_IN_OVERHEAD: Overhead = Overhead {
     cluster: 0.2,
     load: 0.2,
     restart: 0.1,
     stress: 10.0,
 };
 /// These are the times of a Raft in Java on two cores.
-const OWN_PROGRAM: Overhead = Overhead {
+const USER_PROGRAM_OVERHEAD: Overhead = Overhead {
     cluster: 5.0,
     load: 2.0,
     restart: 1.0,
@@ -38,9 +38,9 @@ const SITUATION_S: f64 = 9.0;
 
 fn overhead_for(system: System) -> Overhead {
     if system.file().is_some() {
-        OWN_PROGRAM
+        USER_PROGRAM_OVERHEAD
     } else {
-        BUILT_IN
+        BUILT_IN_OVERHEAD
     }
 }
 
@@ -73,12 +73,12 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
             seconds += overhead.cluster;
         }
     }
-    let situations = stress::situation_names(&plan.options).len() as f64 * SITUATION_S;
+    let situations_s = stress::situation_names(&plan.options).len() as f64 * SITUATION_S;
     for system in stress::systems(&plan.suite) {
         let length = plan.suite.stress.as_ref().map(|stress| stress.duration);
         seconds += length.unwrap_or_default().as_secs_f64() + overhead_for(system).stress;
         if system.file().is_some() {
-            seconds += situations;
+            seconds += situations_s;
         }
     }
     Some(Duration::from_secs_f64(seconds))
@@ -93,7 +93,7 @@ pub(super) fn describe(plan: &Plan) -> Option<String> {
     let longest = format_time(estimate(plan, u32::MAX)?);
     let shortest = plan
         .rounds
-        .and_then(|rounds| estimate(plan, rounds.fewest))
+        .and_then(|rounds| estimate(plan, rounds.min_trials))
         .map(format_time);
     let time = match shortest.filter(|shortest| *shortest != longest) {
         Some(shortest) => format!("from about {shortest} to {longest}"),

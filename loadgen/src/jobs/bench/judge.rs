@@ -36,7 +36,7 @@ pub(super) fn whole_suite(
             totals.notes.push(note);
         }
     }
-    let default = if plan.suite.name == DEFAULT_SUITE {
+    let default_suite = if plan.suite.name == DEFAULT_SUITE {
         suite::open(DEFAULT_SUITE, &Overrides::default()).ok()
     } else {
         None
@@ -44,15 +44,17 @@ pub(super) fn whole_suite(
     let mut configurations = BTreeMap::new();
     // Do not judge the baseline: it may miss an SLO that this build was changed to meet.
     for run in plan.runs.iter().filter(|run| !run.has_baseline()) {
-        let new = || Configuration {
+        let new_configuration = || Configuration {
             name: &run.settings.name,
             workload: &run.settings.workload,
             runs: Vec::new(),
-            tolerates_stalls: default
+            tolerates_stalls: default_suite
                 .as_ref()
                 .is_some_and(|opened| has_slos_and_duration_from(&opened.suite, run)),
         };
-        let configuration = configurations.entry(&run.settings.name).or_insert_with(new);
+        let configuration = configurations
+            .entry(&run.settings.name)
+            .or_insert_with(new_configuration);
         configuration.runs.push(&run.id);
     }
     let configurations: Vec<_> = configurations.into_values().collect();

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 /// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an
 /// election timeout. With the default timeout, this allows many attempts.
-const LIMIT: Duration = Duration::from_secs(20);
+const TRANSFER_LIMIT: Duration = Duration::from_secs(20);
 /// How often to poll which replica leads.
 const POLL: Duration = Duration::from_millis(20);
 
@@ -30,20 +30,28 @@ pub(super) async fn move_to(
     urls: &[String],
     slowness: u32,
 ) -> Result<(), LocalError> {
-    let limit = (LIMIT + margin(urls)) * slowness;
+    let limit = (TRANSFER_LIMIT + margin(urls)) * slowness;
     let inspector = Inspector::new(urls);
-    let to = usize::try_from(id - 1).expect("replicas are few");
+    let target_index = usize::try_from(id - 1).expect("replicas are few");
     // Clients may send to a follower. One that has applied the leader's whole log knows the leader.
     let all_know_leader = || async {
         let statuses = inspector.statuses().await;
-        let last = statuses.get(&id).map(|status| status.last_index);
-        last.is_some_and(|last| statuses.values().all(|status| status.applied_index == last))
+        let last_index = statuses.get(&id).map(|status| status.last_index);
+        last_index.is_some_and(|last_index| {
+            statuses
+                .values()
+                .all(|status| status.applied_index == last_index)
+        })
     };
     let moving = async {
         loop {
             if find(system, urls).await != Some(id) {
                 // The next poll shows whether it worked.
-                let _ = timeout(ATTEMPT_LIMIT, driver::of(system).move_leader(urls, to)).await;
+                let _ = timeout(
+                    ATTEMPT_LIMIT,
+                    driver::of(system).move_leader(urls, target_index),
+                )
+                .await;
             } else if !system.promises().has(Promise::Members) || all_know_leader().await {
                 return;
             }
@@ -58,15 +66,15 @@ pub(super) async fn move_to(
     })
 }
 
-/// Returns a note if another replica than `id` led in the measured time, or is the `last` leader.
+/// Returns a note if a replica other than `id` led during the measured time, or at its end.
 pub(super) fn change_note(
     id: NodeId,
     rows: &[ClusterLine],
-    last: Option<NodeId>,
+    last_leader: Option<NodeId>,
 ) -> Option<String> {
     let leads = |row: &&ClusterLine| row.role == OrOther::Known(ReplicaRole::Leader);
     let leaders = rows.iter().filter(leads).map(|row| row.replica);
-    let other = leaders.chain(last).find(|leader| *leader != id)?;
+    let other = leaders.chain(last_leader).find(|leader| *leader != id)?;
     Some(format!(
         "replica {other} was leader instead of replica {id}, so the run does not measure the requested placement"
     ))

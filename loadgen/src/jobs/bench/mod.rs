@@ -128,7 +128,7 @@ pub struct SuiteTotals {
     pub has_failed_check: bool,
     /// Whether the runs meet their SLOs, including the runs from before a resume.
     pub goals: GoalOutcome,
-    /// The number of runs that had been finished before a resumed suite went on.
+    /// The number of runs that were finished before the resume.
     pub resumed: usize,
     /// The systems whose programs this machine lacks. Their runs are missing.
     pub missing: Vec<System>,
@@ -189,10 +189,10 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
     if let Some(rounds) = plan.rounds {
         text += &(rounds.describe() + "\n");
     }
-    if !pilots::wanted(&plan, &plan.runs).is_empty() {
+    if !pilots::runs_to_pilot(&plan, &plan.runs).is_empty() {
         text += if plan.given.warmup {
             "A pilot run comes first, to check your warm-up.\n"
-        } else if plan.is_own_exam && !plan.options.draft {
+        } else if plan.is_user_program_exam && !plan.options.draft {
             "Pilot runs come first, and may lengthen these times to half an hour for each program.\n"
         } else {
             "Pilot runs come first, and may lengthen these times.\n"

@@ -1,4 +1,4 @@
-//! Makes the pilot runs of a suite, and fits its times to them.
+//! Executes the pilot runs of a suite, and adjusts its warm-ups and durations to their results.
 
 use std::time::Duration;
 
@@ -24,14 +24,14 @@ const MIN_PREHEAT: Duration = Duration::from_secs(20);
 const MAX_TRIALS: u32 = 10;
 
 /// Returns those of the plan's `runs` that get a pilot.
-pub(super) fn wanted<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a PlannedRun> {
-    let mut chosen = choose(runs, plan.given);
-    if plan.is_own_exam && plan.options.draft {
+pub(super) fn runs_to_pilot<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a PlannedRun> {
+    let mut chosen = pilot_candidates(runs, plan.given);
+    if plan.is_user_program_exam && plan.options.draft {
         chosen.retain(|run| run.settings.system.file().is_none());
-    } else if plan.is_own_exam && plan.given.warmup {
+    } else if plan.is_user_program_exam && plan.given.warmup {
         // A paper must say if its warm-up was too short, and short runs of a cold program can look
         // steady.
-        let candidates = choose(runs, ExplicitOptions::default());
+        let candidates = pilot_candidates(runs, ExplicitOptions::default());
         chosen.clear();
         for &system in &plan.suite.systems {
             if system.file().is_some()
@@ -44,9 +44,9 @@ pub(super) fn wanted<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a Planned
     chosen
 }
 
-/// Returns the runs that get a pilot for their times. Of clusters that differ only in size, the
+/// Returns the runs whose warm-up needs calibration. Of clusters that differ only in size, the
 /// largest is taken as the slowest.
-fn choose(runs: &[PlannedRun], given: ExplicitOptions) -> Vec<&PlannedRun> {
+fn pilot_candidates(runs: &[PlannedRun], given: ExplicitOptions) -> Vec<&PlannedRun> {
     // A longer warm-up would leave more of a recording unmeasured.
     if runs.iter().any(|run| run.replay.is_some()) {
         return Vec::new();
@@ -97,7 +97,7 @@ impl PilotList {
             .iter()
             .filter(|run| self.ids.contains(&run.id))
             .collect();
-        let mut found = Vec::new();
+        let mut pilot_results = Vec::new();
         let mut runner = Runner::new(context, &suite.name);
         runner.installed = self.installed;
         // The programs that reached full throughput at once. Their later pilots only look for slow
@@ -124,13 +124,13 @@ impl PilotList {
                 if self.may_preheat && settling.rises_slowly() {
                     preheated.push(system);
                 }
-                found.push((name.to_owned(), settling));
+                pilot_results.push((name.to_owned(), settling));
             }
             if context.stop.is_stopped() {
                 break;
             }
         }
-        Ok(found)
+        Ok(pilot_results)
     }
 
     /// Plans the runs once more from the suite's text, and makes the pilots of the listed ones.
@@ -153,14 +153,14 @@ pub(super) async fn fit(
 ) -> Result<(), JobError> {
     let runs: Vec<_> = plan.runs_left().cloned().collect();
     let list = PilotList {
-        ids: wanted(plan, &runs)
+        ids: runs_to_pilot(plan, &runs)
             .iter()
             .map(|run| run.id.clone())
             .collect(),
-        may_preheat: plan.is_own_exam,
+        may_preheat: plan.is_user_program_exam,
         installed: installed.to_vec(),
     };
-    let found: PilotResults = if list.ids.is_empty() {
+    let pilot_results: PilotResults = if list.ids.is_empty() {
         PilotResults::new()
     } else if context.has_generator() {
         let work = Delegation::Pilots(list);
@@ -174,7 +174,7 @@ pub(super) async fn fit(
     if context.stop.is_stopped() {
         return Err(JobError::in_run("pilot runs")(RunError::Interrupted));
     }
-    let has_changed = apply(plan, found)?;
+    let has_changed = apply(plan, pilot_results)?;
     if context.quiet {
         return Ok(());
     }
@@ -183,7 +183,7 @@ pub(super) async fn fit(
             "The pilot runs call for longer runs or more warm-up. New plan for {}",
             plan.outline()?
         );
-    } else if plan.is_own_exam {
+    } else if plan.is_user_program_exam {
         say!("Plan for {}", plan.outline()?);
     }
     Ok(())
@@ -191,9 +191,9 @@ pub(super) async fn fit(
 
 /// Fits the plan to what the pilots of these configurations have found. Returns whether its runs
 /// have changed.
-fn apply(plan: &mut Plan, mut found: PilotResults) -> Result<bool, JobError> {
-    let rise = if plan.is_own_exam {
-        found
+fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobError> {
+    let ramp_up_time = if plan.is_user_program_exam {
+        pilot_results
             .iter()
             .filter(|(_, settling)| settling.rises_slowly())
             .map(|(_, settling)| settling.rise)
@@ -202,7 +202,7 @@ fn apply(plan: &mut Plan, mut found: PilotResults) -> Result<bool, JobError> {
         None
     };
     if plan.given.warmup {
-        let needed = rise.map(|time| Duration::from_secs(time.as_secs()));
+        let needed = ramp_up_time.map(|time| Duration::from_secs(time.as_secs()));
         plan.options.needed_warmup = needed.filter(|time| *time > plan.suite.warmup);
         if let Some(needed) = plan.options.needed_warmup {
             say!(
@@ -211,21 +211,22 @@ fn apply(plan: &mut Plan, mut found: PilotResults) -> Result<bool, JobError> {
         }
         return Ok(false);
     }
-    if let Some(rise) = rise {
+    if let Some(ramp_up_time) = ramp_up_time {
         reuse::begin(
             &mut plan.suite,
             &mut plan.options,
-            at_least(MIN_PREHEAT, rise),
+            at_least(MIN_PREHEAT, ramp_up_time),
         );
-        for (_, settling) in &mut found {
+        for (_, settling) in &mut pilot_results {
             settling.rise = Duration::ZERO;
         }
     }
-    let has_changed = lengthen(&mut plan.suite, &found, plan.given)? || rise.is_some();
+    let has_changed =
+        lengthen(&mut plan.suite, &pilot_results, plan.given)? || ramp_up_time.is_some();
     if has_changed {
         (plan.runs, _) = runs_of(&plan.suite)?;
     }
-    if rise.is_some() && !plan.given.trials {
+    if ramp_up_time.is_some() && !plan.given.trials {
         take_trials_that_fit(plan)?;
     }
     Ok(has_changed)
@@ -257,11 +258,11 @@ fn is_unthrottled(settings: &RunSettings) -> bool {
 /// Lengthens the suite's warm-ups and durations as the pilots require. Returns whether any changed.
 fn lengthen(
     suite: &mut Suite,
-    found: &[(String, Settling)],
+    pilot_results: &[(String, Settling)],
     given: ExplicitOptions,
 ) -> Result<bool, SuiteError> {
     let configurations = suite.resolve()?;
-    for (name, settling) in found {
+    for (name, settling) in pilot_results {
         let settings = configurations
             .iter()
             .find(|settings| settings.name == *name)
@@ -270,12 +271,12 @@ fn lengthen(
             short.warmup == settings.warmup && short.duration == settings.duration
         });
         let is_long = suite.warmup == settings.warmup && suite.duration == settings.duration;
-        if is_short && given.lengthen(suite, true, *settling)
-            || is_long && given.lengthen(suite, false, *settling)
-        {
+        let has_changed = (is_short && given.lengthen(suite, true, *settling))
+            || (is_long && given.lengthen(suite, false, *settling));
+        if has_changed {
             // Begin again, because lengthened short trials suit more workloads. The recursion ends
             // because the times only grow, in a few discrete steps.
-            lengthen(suite, found, given)?;
+            lengthen(suite, pilot_results, given)?;
             return Ok(true);
         }
     }
@@ -342,7 +343,7 @@ mod tests {
     #[test]
     fn no_pilot_fills_a_long_log_or_waits_for_a_load_that_never_settles() {
         let (mut runs, _) = runs_of(&load("growth", &Overrides::default()).unwrap()).unwrap();
-        let chosen = choose(&runs, ExplicitOptions::default());
+        let chosen = pilot_candidates(&runs, ExplicitOptions::default());
         let names: Vec<_> = chosen
             .iter()
             .map(|run| run.settings.workload.name.as_str())
@@ -355,14 +356,14 @@ mod tests {
             stages[0].rate = 0.0;
             stages[0].to = Some(100.0);
         }
-        assert!(choose(&runs, ExplicitOptions::default()).is_empty());
+        assert!(pilot_candidates(&runs, ExplicitOptions::default()).is_empty());
     }
 
     #[test]
     fn only_the_largest_clusters_get_pilots_and_none_with_a_given_warm_up() {
         let (runs, _) = runs_of(&load("default", &Overrides::default()).unwrap()).unwrap();
         let sizes = |given| -> Vec<usize> {
-            choose(&runs, given)
+            pilot_candidates(&runs, given)
                 .iter()
                 .map(|run| run.settings.replicas)
                 .collect()

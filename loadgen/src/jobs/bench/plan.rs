@@ -26,17 +26,17 @@ const DRAFT_PREHEAT: Duration = Duration::from_secs(10);
 pub(super) struct Plan {
     pub(super) suite: Suite,
     pub(super) options: JobOptions,
-    /// The times and trials that pilot runs must not change.
+    /// Which of warm-up, duration and trials the user has set. Pilot runs must not change those.
     pub(super) given: ExplicitOptions,
     /// Whether this is a new exam of a user's program. Only its plan may decide to reuse clusters.
-    pub(super) is_own_exam: bool,
-    /// With a precision, `suite` and `runs` have the most trials that it may need.
+    pub(super) is_user_program_exam: bool,
+    /// The rounds of `--precision`. If set, `suite` and `runs` have the maximum number of trials.
     pub(super) rounds: Option<Rounds>,
     /// The runs in their order.
     pub(super) runs: Vec<PlannedRun>,
     /// The stress runs that follow them.
     pub(super) stress: Vec<StressRun>,
-    /// How the replayed files were understood, for the user.
+    /// A description of how the replayed files were parsed, for the user.
     pub(super) recordings: String,
     /// The ids of the runs that were finished before a resume.
     pub(super) finished: BTreeSet<String>,
@@ -59,9 +59,9 @@ impl Plan {
                 || options.precision.is_some(),
         };
         let has_program = suite.systems.iter().any(|system| system.file().is_some());
-        let is_own_exam = has_program && job.suite == "exam" && job.resume.is_none();
-        if is_own_exam && options.draft && !given.warmup {
-            // A draft has no time for pilot runs, so it takes every program for cold.
+        let is_user_program_exam = has_program && job.suite == "exam" && job.resume.is_none();
+        if is_user_program_exam && options.draft && !given.warmup {
+            // A draft has no time for pilot runs, so it assumes that every program needs a preheat.
             reuse::begin(&mut suite, &mut options, DRAFT_PREHEAT);
         }
         let rounds = options
@@ -86,7 +86,7 @@ impl Plan {
             suite,
             options,
             given,
-            is_own_exam,
+            is_user_program_exam,
             rounds,
             runs,
             recordings,
@@ -159,10 +159,10 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
         return Err(SuiteError::Override(why.to_owned()).into());
     }
     let mut traces = Traces::default();
-    let needs_proxies = configurations.iter().filter(|settings| {
+    let proxied_configurations = configurations.iter().filter(|settings| {
         settings.replicas > 1 && !settings.system.promises().has(Promise::Conditions)
     });
-    let needs_proxies: Vec<_> = needs_proxies.collect();
+    let proxied_configurations: Vec<_> = proxied_configurations.collect();
     let mut runs = Vec::new();
     for (trial, settings) in interleave(&configurations, |settings| {
         (&settings.workload, settings.trials)
@@ -173,7 +173,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
             trial,
             seed: suite.seed.wrapping_add(u64::from(trial) - 1),
             replay: traces.read(&settings.workload)?,
-            uses_proxies: needs_proxies.iter().any(|other| {
+            uses_proxies: proxied_configurations.iter().any(|other| {
                 other.workload.name == settings.workload.name
                     && other.conditions.cluster.network == settings.conditions.cluster.network
             }),

@@ -84,10 +84,10 @@ impl PreparedSuite {
                 say!("Sweeping {}.", sweeps.join(" and "));
             }
             let outcome = match plan.rounds {
-                None => self.make_list(list).await,
+                None => self.execute_list(list).await,
                 Some(rounds) => {
                     rounds
-                        .make_until_precise(self, list, job.measure_width)
+                        .execute_until_precise(self, list, job.measure_width)
                         .await
                 }
             };
@@ -114,7 +114,7 @@ impl PreparedSuite {
     }
 
     /// Makes the listed runs, here or on the generator's host.
-    pub(super) async fn make_list(&self, list: RunList) -> Result<SuiteTotals, JobError> {
+    pub(super) async fn execute_list(&self, list: RunList) -> Result<SuiteTotals, JobError> {
         let PreparedSuite { plan, context, .. } = self;
         if context.has_generator() {
             list.send_to_generator(&plan.suite, context).await
@@ -155,7 +155,7 @@ impl RunList {
                 _ => runner.run(run, &mut progress).await,
             };
             match outcome {
-                Ok(Some(done)) => totals.add(done),
+                Ok(Some(result)) => totals.add(result),
                 Ok(None) => totals.interrupted = true,
                 // Add no note: the job reports the lost host.
                 Err(error @ JobError::Run { .. })
@@ -197,11 +197,11 @@ impl RunList {
         runner.options.record.clone_from(&self.record);
         runner.options.writes_samples = self.writes_samples;
         // A comparison with other systems must show which of them fsync their writes.
-        let has_others = self
+        let has_other_systems = self
             .installed
             .iter()
             .any(|program| program.system != System::Telegraft);
-        if has_others || suite.systems.iter().any(|system| system.file().is_some()) {
+        if has_other_systems || suite.systems.iter().any(|system| system.file().is_some()) {
             runner.options.sync_check = Some(context.data_dir.clone());
         }
         runner
@@ -244,15 +244,15 @@ impl RunList {
         let mut totals: SuiteTotals = context
             .delegate(Delegation::Bench(self), Some(suite))
             .await?;
-        let arrived = context.results.path().join(RECORDING);
+        let downloaded = context.results.path().join(RECORDING);
         if let Some(file) = record
-            && arrived.exists()
+            && downloaded.exists()
         {
-            let moved = fs::copy(&arrived, &file).and_then(|_| fs::remove_file(&arrived));
+            let moved = fs::copy(&downloaded, &file).and_then(|_| fs::remove_file(&downloaded));
             moved.map_err(ResultsError::io("write", &file))?;
             let shown = |path: &Path| path.display().to_string();
             for note in &mut totals.notes {
-                *note = note.replace(&shown(&arrived), &shown(&file));
+                *note = note.replace(&shown(&downloaded), &shown(&file));
             }
         }
         Ok(totals)
@@ -282,20 +282,20 @@ fn expected_lengths(runs: &[&PlannedRun], nth: usize, preheat: Option<Duration>)
 fn stress_lengths(run: &StressRun) -> RunDurations {
     RunDurations {
         warmup: Duration::ZERO,
-        duration: run.extent().1,
+        duration: run.duration(),
     }
 }
 
 impl SuiteTotals {
     /// Counts a run whose results were written.
-    fn add(&mut self, done: RunResult) {
+    fn add(&mut self, result: RunResult) {
         self.runs += 1;
-        self.failed += usize::from(!done.stopped);
-        match done.audited.audit {
+        self.failed += usize::from(!result.stopped);
+        match result.audited.audit {
             audit::Verdict::Violated(_) => self.violated += 1,
             audit::Verdict::Impossible(_) => self.not_audited += 1,
             audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
         }
-        self.notes.extend(done.notes);
+        self.notes.extend(result.notes);
     }
 }

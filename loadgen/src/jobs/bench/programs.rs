@@ -13,20 +13,21 @@ use telegraft_generator::engine::Stop;
 use super::Job;
 use super::plan::Plan;
 use crate::check::interface::PeerLinks;
-use crate::hosts::overview::warn_of_timeouts;
+use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
+use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::run::RunError;
 use crate::jobs::{JobError, Machines, system_files};
 
 /// Returns the machines and the programs for the runs that are left. The plan loses the runs that
 /// cannot be made with them.
-pub(super) async fn get_ready(
+pub(super) async fn prepare(
     job: &Job,
     plan: &mut Plan,
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Vec<Installed>), JobError> {
     check_user_programs(job, plan, stop).await?;
     let runs: Vec<_> = plan.runs_left().map(|run| &run.settings).collect();
-    let stress_replicas = plan.stress_left().next().map_or(1, |run| run.extent().0);
+    let stress_replicas = plan.stress_left().next().map_or(1, |run| run.replicas());
     let replicas = runs
         .iter()
         .map(|run| run.replicas)
@@ -36,14 +37,18 @@ pub(super) async fn get_ready(
         &job.binary,
         job.hosts.as_ref(),
         &plan.uploads,
-        (replicas, tls),
+        ClusterNeeds { replicas, tls },
         stop,
         job.quiet,
     )
     .await?;
     let clusters: Vec<_> = runs
         .iter()
-        .map(|run| (run.system, run.replicas, &run.added))
+        .map(|run| PlannedCluster {
+            system: run.system,
+            replicas: run.replicas,
+            settings: &run.added,
+        })
         .collect();
     warn_of_timeouts(machines.testbed(), &clusters);
     let installed = find_programs(plan, &job.programs, &machines)?;
@@ -59,7 +64,7 @@ async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<
     let mut warned = Vec::new();
     for (system, size) in clusters {
         // Situations follow every stress run, and need proxies even if its own faults do not.
-        let needs_proxies = plan.stress_left().any(|run| run.extent().0 > 1)
+        let needs_proxies = plan.stress_left().any(|run| run.replicas() > 1)
             || plan
                 .runs_left()
                 .any(|run| run.settings.system == system && run.needs_proxies());
@@ -68,9 +73,9 @@ async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<
         if plan.suite.replicas != [1]
             && let Err(JobError::Run { reason, .. }) = &checked
             && let RunError::Interface(error) = &**reason
-            && let Some(kept) = error.data_of_lone_replica()
+            && let Some(data_dir) = error.data_of_lone_replica()
         {
-            let _ = std::fs::remove_dir_all(kept);
+            let _ = std::fs::remove_dir_all(data_dir);
             say!(
                 "runs with 1 replica are skipped, because a single replica of {system} elects no leader. --replicas 1 shows its log"
             );

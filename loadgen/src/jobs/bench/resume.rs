@@ -41,10 +41,10 @@ pub(super) async fn interrupted_suite(
     let mut plan = Plan::new(job, opened)?;
     plan.replayed().check(directory).map_err(refused)?;
     let baseline = baseline::find(job, &plan.runs).await?;
-    checks::all(job, &plan.runs)?;
+    checks::validate_runs(job, &plan.runs)?;
     lengths::fit(&mut plan, &job.overrides)?;
 
-    let (results, finished) = make_room(directory, &plan, job).map_err(refused)?;
+    let (results, finished) = prepare_directory(directory, &plan, job).map_err(refused)?;
     plan.finished = finished;
     let machines = Arc::new(Machines::new(None));
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
@@ -55,7 +55,7 @@ pub(super) async fn interrupted_suite(
             system_files::warn_of_changes(directory, &user_systems);
             keep_connections(&context.results, &mut plan.runs)?;
         }
-        (context.machines, installed) = programs::get_ready(job, &mut plan, stop).await?;
+        (context.machines, installed) = programs::prepare(job, &mut plan, stop).await?;
         installed.extend(baseline);
         let probed = context.probe(&job.build, plan.measured_time()).await?;
         record_environment(&context.results, &probed, &plan)?;
@@ -69,10 +69,10 @@ pub(super) async fn interrupted_suite(
 }
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load
-/// it. `given` are the systems of the user's system files.
+/// it. `user_systems` are the systems of the user's system files.
 fn read_stored_suite(
     directory: &Path,
-    given: &[System],
+    user_systems: &[System],
     hosts: Option<&HostList>,
 ) -> Result<(String, Overrides), ResumeError> {
     let results = ResultDir::open(directory)?;
@@ -113,9 +113,9 @@ fn read_stored_suite(
         .into_iter()
         .flatten()
         .filter_map(|name| name.as_str());
-    let systems = system_files::resumed(directory, &names.collect::<Vec<_>>(), given)?;
+    let systems = system_files::resumed(directory, &names.collect::<Vec<_>>(), user_systems)?;
     let overrides = Overrides {
-        systems: if given.is_empty() {
+        systems: if user_systems.is_empty() {
             None
         } else {
             Some(systems)
@@ -129,7 +129,7 @@ fn read_stored_suite(
 /// changed until everything is checked.
 ///
 /// Returns the directory, and the ids of the runs that are finished already.
-fn make_room(
+fn prepare_directory(
     directory: &Path,
     plan: &Plan,
     job: &Job,
@@ -168,11 +168,11 @@ fn make_room(
         if backup.is_none() && repeated.iter().any(|run| leftovers.has_data(run)) {
             backup = Some(recorded.create_backup_directory()?);
         }
-        if let Some(kept) = backup {
-            leftovers.move_data(&repeated, &kept)?;
+        if let Some(backup_dir) = backup {
+            leftovers.move_data(&repeated, &backup_dir)?;
             if !job.quiet {
-                let kept = kept.display();
-                say!("Files replaced on resume are kept in {kept}.");
+                let backup_dir = backup_dir.display();
+                say!("Files replaced on resume are kept in {backup_dir}.");
             }
         }
         leftovers.clear()?;
@@ -193,19 +193,22 @@ fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> 
     Ok(failed)
 }
 
-/// Gives each missing run the number of connections that its finished trials had. Earlier versions
-/// fixed that number even if the suite's file names none, namely for a closed workload of 64
-/// clients to which the suite gives a rate.
+/// Gives each missing run the number of connections that its finished trials had. When a suite
+/// set a rate for a closed workload, earlier versions used its client count as a fixed number of
+/// connections, and did not store that number in the suite's file.
 fn keep_connections(results: &ResultDir, runs: &mut [PlannedRun]) -> Result<(), ResultsError> {
-    let mut fixed = BTreeMap::new();
+    let mut connections_by_name = BTreeMap::new();
     results.for_each(|_, line: RunLine| {
-        fixed.insert(line.configuration_name().to_owned(), line.connections);
+        connections_by_name.insert(line.configuration_name().to_owned(), line.connections);
     })?;
     for run in runs {
         if let Arrival::Open { connections, .. } = &mut run.settings.workload.arrival
             && *connections == AS_NEEDED
         {
-            *connections = fixed.get(&run.settings.name).copied().unwrap_or(AS_NEEDED);
+            *connections = connections_by_name
+                .get(&run.settings.name)
+                .copied()
+                .unwrap_or(AS_NEEDED);
         }
     }
     Ok(())
@@ -221,12 +224,12 @@ fn record_environment(
     if plan.finished.is_empty() && !results.path().join("environment.json").exists() {
         return results.write_probed(probed);
     }
-    let now = &probed.environment;
-    let before = results.read_environment().and_then(|first| {
+    let current = &probed.environment;
+    let previous = results.read_environment().and_then(|first| {
         let later = results.read_later_environments()?.pop();
         Ok(later.map_or(first, |later| later.environment))
     });
-    match before.map(|before| before.differences(now)) {
+    match previous.map(|previous| previous.differences(current)) {
         Ok(differences) if differences.is_empty() => return Ok(()),
         Ok(differences) => say!(
             "The suite is resumed on another machine or with another build. Do not compare the earlier runs with the new ones:\n  {}",
@@ -235,7 +238,7 @@ fn record_environment(
         Err(error) => say!("The machine and build of the finished runs are unknown: {error}"),
     }
     results.add_environment(&LaterEnvironment {
-        environment: now.clone(),
+        environment: current.clone(),
         runs: plan.ids_left().into_iter().collect(),
     })
 }
@@ -251,16 +254,16 @@ fn record_hosts(context: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
     if plan.finished.is_empty() {
         return machines.record(results);
     }
-    let Some((first, mut now)) = first.zip(machines.testbed().cloned()) else {
+    let Some((first, mut current)) = first.zip(machines.testbed().cloned()) else {
         return machines.record(results);
     };
-    let before = results.read_later("hosts")?.pop().unwrap_or(first);
-    let mut changes = before.differences(&now);
+    let previous = results.read_later("hosts")?.pop().unwrap_or(first);
+    let mut changes = previous.differences(&current);
     let advice = match changes[..] {
         [] => "Their hardware and RTTs are similar",
         _ => "Do not compare the earlier runs with the new ones",
     };
-    for (old, new) in before.hosts.iter().zip(&now.hosts) {
+    for (old, new) in previous.hosts.iter().zip(&current.hosts) {
         let [old, new] = [old, new].map(|host| format!("{} at {}", host.name, host.address));
         if old != new {
             changes.push(format!("{new} replaces {old}"));
@@ -274,6 +277,6 @@ fn record_hosts(context: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
         .map(|change| format!("\n  {}", printable(change)))
         .collect();
     say!("The suite is resumed on other hosts. {advice}:{lines}");
-    now.runs = plan.ids_left().into_iter().collect();
-    results.write_testbed(&now)
+    current.runs = plan.ids_left().into_iter().collect();
+    results.write_testbed(&current)
 }

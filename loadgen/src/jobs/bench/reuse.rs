@@ -110,8 +110,8 @@ pub(super) fn preheat_before(
     nth: usize,
     preheat: Option<Duration>,
 ) -> Option<Duration> {
-    let follows = nth > 0 && share_cluster(runs[nth - 1], runs[nth]);
-    if can_share(runs[nth]) && !follows {
+    let reuses_previous_cluster = nth > 0 && share_cluster(runs[nth - 1], runs[nth]);
+    if can_share(runs[nth]) && !reuses_previous_cluster {
         preheat
     } else {
         None
@@ -165,15 +165,17 @@ impl Reuse {
         })
     }
 
-    /// Makes the first of the ordered runs that are `left`, as [`Runner::run`] does.
+    /// Makes the first of the ordered runs that are `remaining`, as [`Runner::run`] does.
     pub(super) async fn run(
         &mut self,
         runner: &Runner,
-        left: &[&PlannedRun],
+        remaining: &[&PlannedRun],
         progress: &mut Progress,
     ) -> Result<Option<RunResult>, JobError> {
-        let planned = left[0];
-        let has_next = left.get(1).is_some_and(|next| share_cluster(planned, next));
+        let planned = remaining[0];
+        let has_next = remaining
+            .get(1)
+            .is_some_and(|next| share_cluster(planned, next));
         let mut cluster = match self.idle.take() {
             Some(cluster) => cluster,
             None => match self.start(runner, planned, progress).await? {
@@ -295,11 +297,12 @@ impl SharedCluster {
         let inspector = Inspector::new(&urls);
         let waiting = async {
             loop {
-                let all = inspector.statuses().await;
-                let end = all.values().map(|status| status.last_index).max();
-                if all.len() == urls.len()
-                    && all.values().all(|status| Some(status.applied_index) == end)
-                {
+                let statuses = inspector.statuses().await;
+                let log_end = statuses.values().map(|status| status.last_index).max();
+                let all_applied = statuses
+                    .values()
+                    .all(|status| Some(status.applied_index) == log_end);
+                if statuses.len() == urls.len() && all_applied {
                     return;
                 }
                 sleep(POLL).await;

@@ -26,8 +26,8 @@ pub type MeasureWidth = fn(&Path) -> Option<f64>;
 pub(super) struct Rounds {
     /// The half width to reach, as a fraction.
     target_width: f64,
-    pub(super) fewest: u32,
-    most: u32,
+    pub(super) min_trials: u32,
+    max_trials: u32,
     has_elections: bool,
 }
 
@@ -36,8 +36,8 @@ impl Rounds {
     pub(super) fn plan(suite: &mut Suite, target_width: f64) -> Result<Rounds, SuiteError> {
         let configurations = suite.resolve()?;
         let planned = configurations.iter().map(|settings| settings.trials);
-        let fewest = planned.fold(MIN_ROUNDS, u32::max);
-        let most = fewest.max(MOST_ROUNDS);
+        let min_trials = planned.fold(MIN_ROUNDS, u32::max);
+        let max_trials = min_trials.max(MOST_ROUNDS);
         let count = configurations.len() as u64;
         let has_elections = configurations
             .iter()
@@ -46,17 +46,17 @@ impl Rounds {
         if target_width <= 0.0 {
             return refused("no number of trials reaches a precision of 0%: try 5%".to_owned());
         }
-        if count * u64::from(most) > MAX_RUNS {
+        if count * u64::from(max_trials) > MAX_RUNS {
             return refused(format!(
-                "--precision may need {most} trials of all {count} configurations, but a result directory is limited to \
+                "--precision may need {max_trials} trials of all {count} configurations, but a result directory is limited to \
                  {MAX_RUNS} runs: choose fewer, for example with --workload"
             ));
         }
-        suite.set_trials(most);
+        suite.set_trials(max_trials);
         Ok(Rounds {
             target_width,
-            fewest,
-            most,
+            min_trials,
+            max_trials,
             has_elections,
         })
     }
@@ -64,22 +64,22 @@ impl Rounds {
     /// Returns the suite with the minimum number of trials.
     pub(super) fn shortest(self, suite: &Suite) -> Suite {
         let mut suite = suite.clone();
-        suite.set_trials(self.fewest);
+        suite.set_trials(self.min_trials);
         suite
     }
 
     pub(super) fn describe(self) -> String {
-        if self.fewest == self.most {
+        if self.min_trials == self.max_trials {
             return format!(
                 "--precision adds no trials beyond the {} planned.",
-                self.most
+                self.max_trials
             );
         }
         format!(
             "After {} trials, more follow until the 95 % CIs are within ±{} %, up to {} trials.{}",
-            self.fewest,
+            self.min_trials,
             (self.target_width * 1e8).round() / 1e6,
-            self.most,
+            self.max_trials,
             if self.has_elections {
                 " This does not apply to election times."
             } else {
@@ -89,7 +89,7 @@ impl Rounds {
     }
 
     /// Executes rounds until the target width is reached, a run fails, or no round is left.
-    pub(super) async fn make_until_precise(
+    pub(super) async fn execute_until_precise(
         self,
         prepared: &PreparedSuite,
         mut list: RunList,
@@ -103,13 +103,17 @@ impl Rounds {
             .runs
             .iter()
             .filter(|run| plan.finished.contains(&run.id));
-        let begun = finished.map(|run| run.trial).fold(self.fewest, u32::max);
+        let first_round = finished
+            .map(|run| run.trial)
+            .fold(self.min_trials, u32::max);
         let mut totals = SuiteTotals::default();
-        let mut left = list.ids.clone();
-        for round in begun..=self.most {
-            let due = plan.runs.iter().filter(|run| run.trial <= round);
-            let due = due.filter_map(|run| left.take(&run.id)).collect();
-            totals.add_round(prepared.make_list(list.split_off(due)).await?);
+        let mut remaining_ids = list.ids.clone();
+        for round in first_round..=self.max_trials {
+            let round_runs = plan.runs.iter().filter(|run| run.trial <= round);
+            let round_runs = round_runs
+                .filter_map(|run| remaining_ids.take(&run.id))
+                .collect();
+            totals.add_round(prepared.execute_list(list.split_off(round_runs)).await?);
             // The exit code is decided, and further rounds would repeat the failure.
             if totals.interrupted || totals.failed + totals.violated + totals.not_audited > 0 {
                 break;
@@ -132,7 +136,7 @@ impl Rounds {
             }
             // The width of an interval falls with the square root of the number of rounds.
             let needed = f64::from(round) * (width / self.target_width).powi(2);
-            let rounds = (round..self.most).take_while(|next| f64::from(*next) < needed);
+            let rounds = (round..self.max_trials).take_while(|next| f64::from(*next) < needed);
             list.precision = Some(PrecisionProgress {
                 rounds: rounds.count(),
                 reached: if width.is_finite() {

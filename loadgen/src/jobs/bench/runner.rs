@@ -25,11 +25,11 @@ use crate::launch::{Launcher, Spec};
 
 /// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of
 /// such runs.
-const SHORTEST_LISTED: Duration = Duration::from_secs(2);
+const MIN_DURATION_TO_KEEP_SUMMARY: Duration = Duration::from_secs(2);
 
 /// Every cluster gets the number of HTTP threads that suits this many replicas. So the number
 /// depends neither on the cluster's size nor on the suite.
-const USUAL_REPLICAS: usize = 3;
+const REPLICAS_FOR_THREAD_COUNT: usize = 3;
 
 /// Executes runs, each on a fresh cluster.
 #[derive(Debug)]
@@ -87,19 +87,21 @@ impl Runner {
         launcher: &mut (dyn Launcher + 'static),
         progress: &mut Progress,
     ) -> Result<Option<Audited>, RunError> {
-        let first = self.user_program_leader(&run.planned, launcher).await;
+        let first_leader = self.user_program_leader(&run.planned, launcher).await;
         let mut audited = Box::pin(run.measure(Some(&mut *launcher), progress)).await?;
-        if let Some((audited, first)) = audited.as_mut().zip(first) {
+        if let Some((audited, first_leader)) = audited.as_mut().zip(first_leader) {
             let may_move =
                 !run.workload().faults.is_empty() || run.settings().added.elections() > 0;
             match self.user_program_leader(&run.planned, launcher).await {
-                Some(last) if last != first && !may_move && !run.stop.is_stopped() => {
+                Some(last_leader)
+                    if last_leader != first_leader && !may_move && !run.stop.is_stopped() =>
+                {
                     let note = format!(
-                        "leadership moved from replica {first} to replica {last} without a fault"
+                        "leadership moved from replica {first_leader} to replica {last_leader} without a fault"
                     );
                     audited.notes.push(note);
                 }
-                _ => audited.facts.leader = Some(first),
+                _ => audited.facts.leader = Some(first_leader),
             }
         }
         Ok(audited)
@@ -152,10 +154,10 @@ impl Runner {
             return Ok(None);
         };
         // Write the results first, so that no later failure loses them.
-        let mut done = self.conclude(run, audited, last_leader, progress)?;
-        self.clean_up(run, shutdown, data_dir.to_owned(), &mut done);
+        let mut result = self.conclude(run, audited, last_leader, progress)?;
+        self.clean_up(run, shutdown, data_dir.to_owned(), &mut result);
         self.context.hand_over()?;
-        Ok(Some(done))
+        Ok(Some(result))
     }
 
     /// Writes the results of a run whose cluster serves further runs.
@@ -167,9 +169,9 @@ impl Runner {
         progress: &Progress,
     ) -> Result<RunResult, JobError> {
         let last_leader = self.last_leader(&run.planned, launcher).await;
-        let done = self.conclude(run, audited, last_leader, progress)?;
+        let result = self.conclude(run, audited, last_leader, progress)?;
         self.context.hand_over()?;
-        Ok(done)
+        Ok(result)
     }
 
     /// Writes the results, gathers the notes on the run, and shows its summary.
@@ -182,24 +184,27 @@ impl Runner {
     ) -> Result<RunResult, JobError> {
         let planned = &run.planned;
         let id = &planned.id;
-        let mut done = run.conclude(audited)?;
-        let mut notes = done.audited.notes.clone();
+        let mut result = run.conclude(audited)?;
+        let mut notes = result.audited.notes.clone();
         // A lost host explains a new leader.
         if let Some(wanted) = self.lasting_leader(planned)
             && self.context.machines.lost().is_none()
         {
-            let rows = &done.audited.facts.scraped.cluster;
+            let rows = &result.audited.facts.scraped.cluster;
             notes.extend(leader::change_note(wanted, rows, last_leader));
         }
-        done.notes
+        result
+            .notes
             .splice(..0, notes.iter().map(|note| format!("{id}: {note}")));
-        done.notes.extend(findings(id, &done.audited.audit));
-        if planned.settings.duration >= SHORTEST_LISTED || done.judgement.flaw.is_some() {
-            progress.done(&summary(run, &done));
+        result.notes.extend(findings(id, &result.audited.audit));
+        if planned.settings.duration >= MIN_DURATION_TO_KEEP_SUMMARY
+            || result.judgement.flaw.is_some()
+        {
+            progress.done(&summary(run, &result));
         } else {
-            progress.done_briefly(&summary(run, &done));
+            progress.done_briefly(&summary(run, &result));
         }
-        Ok(done)
+        Ok(result)
     }
 
     /// Makes the pilot of a run. See [`pilot::outcome`].
@@ -217,15 +222,15 @@ impl Runner {
                 .await;
             let launcher = started.ok_or(RunError::Interrupted)??;
             let run = self.run_on(&*launcher, planned, scenario);
-            let found = run.pilot(Some(&*launcher), may_be_cold).await;
+            let pilot_result = run.pilot(Some(&*launcher), may_be_cold).await;
             let stopped = launcher.kill_all().await;
-            let found = found?;
+            let pilot_result = pilot_result?;
             stopped?;
-            Ok(found)
+            Ok(pilot_result)
         };
-        let found = piloting.await;
+        let pilot_result = piloting.await;
         let _ = fs::remove_dir_all(&data_dir);
-        Ok(pilot::outcome(found, &planned.id, stop)?.settling)
+        Ok(pilot::outcome(pilot_result, &planned.id, stop)?.settling)
     }
 
     async fn start_cluster(
@@ -237,7 +242,11 @@ impl Runner {
         let mut spec = Spec {
             system: settings.system,
             replicas: settings.replicas.max(1),
-            threads_for: Some(self.context.machines.per_machine(USUAL_REPLICAS)),
+            threads_for: Some(
+                self.context
+                    .machines
+                    .replicas_per_machine(REPLICAS_FOR_THREAD_COUNT),
+            ),
             durability: settings.durability,
             mailbox: settings.mailbox,
             conditions: settings.conditions.cluster,
@@ -308,8 +317,8 @@ impl Runner {
         }
     }
 
-    /// Returns the leader at the end of a run, if only that can show whether the leadership has
-    /// moved.
+    /// Asks for the leader at the end of a run, if the run needs a fixed leader and the system has
+    /// no metrics that would show a change.
     async fn last_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
         let system = planned.settings.system;
         // With metrics, the scrapes show who has led.
@@ -322,16 +331,17 @@ impl Runner {
     }
 
     /// Removes the replicas' data unless it is kept, and adds the notes on the cluster's end.
-    fn clean_up(&self, run: &Run, shutdown: Shutdown, data_dir: PathBuf, done: &mut RunResult) {
+    fn clean_up(&self, run: &Run, shutdown: Shutdown, data_dir: PathBuf, result: &mut RunResult) {
         let id = &run.planned.id;
         if let Err(error) = shutdown.stopped
             && self.context.machines.lost().is_none()
         {
-            done.stopped = false;
-            done.notes
+            result.stopped = false;
+            result
+                .notes
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
-        done.notes.extend(match shutdown.kept {
+        result.notes.extend(match shutdown.kept {
             Some(Ok(moved)) => Some(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()
@@ -351,7 +361,7 @@ impl Runner {
         }
         // With distant hosts, the result depends on where the leader is. So every system begins
         // with its leader on the first host.
-        let is_on_hosts = self.context.machines.are_hosts() && planned.settings.replicas > 1;
+        let is_on_hosts = self.context.machines.are_remote() && planned.settings.replicas > 1;
         let can_move = planned.settings.system.file().is_none();
         (is_on_hosts && can_move).then_some(1)
     }
@@ -364,7 +374,7 @@ impl Runner {
         launcher: &dyn Launcher,
     ) -> Option<u64> {
         let system = planned.settings.system;
-        if system.file().is_none() || !self.context.machines.are_hosts() {
+        if system.file().is_none() || !self.context.machines.are_remote() {
             return None;
         }
         leader::find(system, &launcher.urls()).await

@@ -36,15 +36,15 @@ pub(super) fn systems(suite: &Suite) -> Vec<System> {
 
 /// Returns a job for each system that gets a stress run.
 pub(super) fn jobs(suite: &Suite, bench: &Job) -> Vec<stress::Job> {
-    let Some(wanted) = &suite.stress else {
+    let Some(settings) = &suite.stress else {
         return Vec::new();
     };
     let job = |system| stress::Job {
         system,
-        replicas: wanted.replicas,
-        duration: wanted.duration,
+        replicas: settings.replicas,
+        duration: settings.duration,
         seed: Some(suite.seed),
-        faults: wanted.faults.clone(),
+        faults: settings.faults.clone(),
         clients: CLIENTS,
         rooms: ROOMS,
         mailbox: suite.mailbox,
@@ -65,8 +65,8 @@ pub(super) fn plan(suite: &Suite, bench: &Job) -> Result<Vec<stress::StressRun>,
     let runs = jobs(suite, bench)
         .into_iter()
         .map(stress::StressRun::from_job);
-    let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
-    runs.collect::<Result<_, _>>().map_err(wrong)
+    let suite_error = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
+    runs.collect::<Result<_, _>>().map_err(suite_error)
 }
 
 /// Runs `work` on a multi-threaded runtime, because the proxies must keep forwarding while fault
@@ -76,24 +76,25 @@ async fn on_own_runtime<T: Send + 'static>(
     work: impl AsyncFnOnce() -> T + Send + 'static,
 ) -> Result<T, JobError> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let done = blocking(move || {
+    let result = blocking(move || {
         let mut runtime = Builder::new_multi_thread();
         let runtime = runtime.worker_threads(threads.max(2)).enable_all().build();
         runtime.map(|runtime| runtime.block_on(work()))
     });
-    done.await
+    result
+        .await
         .map_err(|error| JobError::in_run(id)(error.to_string()))
 }
 
 /// Returns the names of the situations that follow the stress run of a user's program.
 pub(super) fn situation_names(options: &JobOptions) -> Vec<String> {
-    let names = situations::names().filter(|name| *name != situations::EVERY);
+    let names = situations::names().filter(|name| *name != situations::ALL_SITUATIONS_NAME);
     let names = names.filter(|name| !options.draft || DRAFT_SITUATIONS.contains(name));
     names.map(str::to_owned).collect()
 }
 
-/// Plays those of the named situations that the suite's directory lacks for a program. They count
-/// as one run of the suite.
+/// Runs the named situations that have no results in the suite's directory yet. Together they
+/// count as one run of the suite.
 pub(super) async fn play_situations(
     job: stress::Job,
     names: &[String],
@@ -148,18 +149,18 @@ pub(super) async fn execute(
         data_dir: context.data_dir.join(&id),
         ..context.clone()
     };
-    let done = on_own_runtime(&id, async move || run.execute(&run_context).await).await?;
+    let result = on_own_runtime(&id, async move || run.execute(&run_context).await).await?;
     context.hand_over()?;
     totals.interrupted |= context.stop.is_stopped();
-    match done {
-        Ok(done) => {
+    match result {
+        Ok(result) => {
             totals.runs += 1;
-            match done.verdict.judgement {
+            match result.verdict.judgement {
                 Judgement::Consistent | Judgement::Interrupted => return Ok(()),
                 Judgement::Violated => totals.violated += 1,
                 Judgement::Failed | Judgement::Inconclusive => totals.failed += 1,
             }
-            totals.notes.push(format!("{id}:\n{}", done.summary));
+            totals.notes.push(format!("{id}:\n{}", result.summary));
         }
         Err(StressError::Interrupted) => {}
         Err(error) => {

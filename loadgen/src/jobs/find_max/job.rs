@@ -25,11 +25,12 @@ use super::outcome::title;
 use super::probing::{EarlyEnd, ProbeLog, ProbeTarget, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
 use crate::check::interface::PeerLinks;
-use crate::hosts::overview::warn_of_timeouts;
+use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
 use crate::jobs::bench::runner::Runner;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
-use crate::jobs::load::{check_seen, single_run_suite};
+use crate::jobs::load::{check_delivery_support, single_run_suite};
+use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::run::{PlannedRun, generators};
 use crate::jobs::{
@@ -149,7 +150,7 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
     }
     let largest = configurations
         .iter()
-        .max_by_key(|configuration| configuration.work.replicas);
+        .max_by_key(|configuration| configuration.task.replicas);
     let largest = largest.expect("there is a size");
     let machines = largest.machines(&job, stop).await?;
     let parent = result_dir(job.out.as_deref(), &largest.suite.name)?;
@@ -160,7 +161,7 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
     let mut results: Vec<SearchResult> = Vec::new();
     'rounds: for round in 1..=job.repeats {
         for (index, configuration) in configurations.iter_mut().enumerate() {
-            let replicas = configuration.work.replicas;
+            let replicas = configuration.task.replicas;
             if !job.quiet {
                 say!(
                     "Search {round} of {} with {}:",
@@ -233,7 +234,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     overrides.rate = Some(start_per_s);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
-    check_seen(&workload, job.system, Share::WHOLE, suite.duration)?;
+    check_delivery_support(&workload, job.system, Share::WHOLE, suite.duration)?;
     suite.replicas = vec![job.replicas];
     if suite.sweep.has(Setting::Cpus) {
         suite.fit_cpus(job.hosts.is_some(), false)?;
@@ -271,8 +272,8 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     Ok((suite, options))
 }
 
-/// A limit also bounds all lower percentiles. `suite.toml` could not be read if one of them had a
-/// higher limit.
+/// Lowers each percentile's limit to that of the next higher percentile. The parser of
+/// `suite.toml` rejects limits that are not in ascending order.
 fn cap_lower_percentiles(slo: &mut Slo) {
     let mut cap = slo
         .response_p999
@@ -296,7 +297,7 @@ struct SearchConfiguration {
     /// The cluster, if it is already up.
     cluster: Option<TargetCluster>,
     uploads: Vec<Upload>,
-    work: SearchRuns,
+    task: SearchTask,
 }
 
 impl SearchConfiguration {
@@ -335,7 +336,7 @@ impl SearchConfiguration {
         if let Some(warning) = checking.await? {
             say!("{warning}");
         }
-        let work = SearchRuns {
+        let task = SearchTask {
             options,
             replicas,
             given: ExplicitOptions::from_overrides(&job.overrides),
@@ -345,14 +346,14 @@ impl SearchConfiguration {
             suite,
             cluster,
             uploads,
-            work,
+            task,
         })
     }
 
     async fn machines(&self, job: &Job, stop: &Stop) -> Result<Arc<Machines>, JobError> {
-        let replicas = self.work.replicas.max(1);
-        let has_tls = self.suite.sweep.tls() == Some(Tls::On);
-        let needs = (replicas, has_tls);
+        let replicas = self.task.replicas.max(1);
+        let tls = self.suite.sweep.tls() == Some(Tls::On);
+        let needs = ClusterNeeds { replicas, tls };
         let hosts = job.hosts.as_ref();
         Machines::prepare(&job.binary, hosts, &self.uploads, needs, stop, job.quiet).await
     }
@@ -366,9 +367,14 @@ impl SearchConfiguration {
         stop: &Stop,
     ) -> Result<JobContext, JobError> {
         let suite = &self.suite;
-        let replicas = self.work.replicas;
+        let replicas = self.task.replicas;
         let added = suite.sweep.added();
-        warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
+        let cluster = PlannedCluster {
+            system: job.system,
+            replicas,
+            settings: &added,
+        };
+        warn_of_timeouts(machines.testbed(), &[cluster]);
         let mut context = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
         system_files::copy(&suite.systems, &context.results)?;
         context.results.write_suite(&context.suite_text(suite))?;
@@ -385,29 +391,29 @@ impl SearchConfiguration {
         repeats: usize,
         context: &JobContext,
     ) -> Result<SearchResult, JobError> {
-        let mut work = self.work.clone();
+        let mut task = self.task.clone();
         let suite = self.suite.clone();
-        work.options.repeats = repeats;
+        task.options.repeats = repeats;
         fs::create_dir_all(&context.data_dir)
             .map_err(ResultsError::io("make", &context.data_dir))?;
-        let searched = match self.cluster.clone() {
+        let search_result = match self.cluster.clone() {
             Some(cluster) => {
-                work.search(suite, ProbeTarget::Target(cluster), context)
+                task.search(suite, ProbeTarget::Target(cluster), context)
                     .await
             }
             None if context.has_generator() => {
-                let work = generator::Delegation::FindMax(work);
-                context.delegate(work, Some(&suite)).await
+                let task = generator::Delegation::FindMax(task);
+                context.delegate(task, Some(&suite)).await
             }
-            None => work.execute(suite, context).await,
+            None => task.execute(suite, context).await,
         };
         // If the data of a probe was kept, the directory is not empty and stays.
         let _ = fs::remove_dir(&context.data_dir);
         // A lost host explains any other error.
         let (outcome, log) =
-            searched.map_err(|error| context.machines.lost().map_or(error, JobError::from))?;
-        self.work.log = log;
-        if outcome.found.is_some() && repeats < self.work.options.repeats {
+            search_result.map_err(|error| context.machines.lost().map_or(error, JobError::from))?;
+        self.task.log = log;
+        if outcome.found.is_some() && repeats < self.task.options.repeats {
             let finished = outcome.probes.len().to_string();
             context.results.write(UNFINISHED, finished.as_bytes())?;
         } else if outcome.found.is_some() {
@@ -431,7 +437,7 @@ type ResultWithLog = Result<(SearchResult, ProbeLog), JobError>;
 
 /// A search whose result directory is prepared.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::jobs) struct SearchRuns {
+pub(in crate::jobs) struct SearchTask {
     options: Options,
     given: ExplicitOptions,
     /// The number of replicas; 0 for the null system.
@@ -439,7 +445,7 @@ pub(in crate::jobs) struct SearchRuns {
     log: ProbeLog,
 }
 
-impl SearchRuns {
+impl SearchTask {
     /// Searches on the generator's host. The outcome lacks its system, because a user's program
     /// cannot be deserialized.
     pub(in crate::jobs) async fn execute_on_generator(
@@ -485,16 +491,16 @@ impl SearchRuns {
             log: self.log,
         };
         if self.given.needs_pilot(system, &prober.workload) {
-            prober.fit_times(self.given).await?;
+            prober.calibrate_durations(self.given).await?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
-        let searched = search(self.options, probe).await;
+        let search_result = search(self.options, probe).await;
         prober.progress.finish();
         let mut notes = prober.log.notes.clone();
-        let violated = matches!(searched, Err(EarlyEnd::Violated));
-        let interrupted = matches!(searched, Err(EarlyEnd::Interrupted))
+        let violated = matches!(search_result, Err(EarlyEnd::Violated));
+        let interrupted = matches!(search_result, Err(EarlyEnd::Interrupted))
             || (violated && context.stop.is_stopped());
-        let found = match searched {
+        let found = match search_result {
             Ok(mut found) => {
                 notes.extend(prober.explain(&mut found));
                 Some(found)

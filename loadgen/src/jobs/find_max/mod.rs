@@ -37,9 +37,9 @@ pub const MAX_RATE_PER_S: f64 = 10_000_000.0;
 pub const MAX_REPEATS: usize = 10;
 
 /// The factor by which the first estimate changes the rate until it has a bracket.
-const GROWTH: f64 = 2.0;
-/// The smallest factor between the first estimate and the ends of a further estimate's bracket.
-const BRACKET: f64 = 1.1;
+const GROWTH_FACTOR: f64 = 2.0;
+/// The smallest factor between the first estimate and the ends of a later estimate's bracket.
+const MIN_BRACKET_FACTOR: f64 = 1.1;
 
 /// The options of a search.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
@@ -146,17 +146,17 @@ pub async fn search<E>(
         probes: Vec::new(),
     };
     let start = options.start_per_s;
-    let up = |step| start * GROWTH.powi(step);
-    let down = |step| start / GROWTH.powi(step);
+    let up = |step| start * GROWTH_FACTOR.powi(step);
+    let down = |step| start / GROWTH_FACTOR.powi(step);
     let first = search.estimate(start, up, down).await?;
     let mut estimates = vec![first];
     let first_rate = first.rate;
-    let width = BRACKET.max((1.0 + options.precision).powi(2));
+    let width = MIN_BRACKET_FACTOR.max((1.0 + options.precision).powi(2));
     // Further estimates need a passing rate to put their bracket around.
     let has_rate = first_rate != 0.0 && !matches!(first.limit, Limit::MinRate | Limit::Probes);
     let repeats = if has_rate { options.repeats } else { 1 };
     while estimates.len() < repeats {
-        // Double the bracket's width on the logarithm each time.
+        // Each step doubles the bracket's width on a logarithmic scale.
         let wider = |step: i32| width.powi(1 << step.min(MAX_DOUBLINGS));
         let up = |step: i32| first_rate * wider(step - 1);
         let down = |step: i32| first_rate / wider(step);

@@ -60,9 +60,9 @@ impl SearchResult {
     /// result directory, and are left out if it cannot be read.
     fn table(&self) -> String {
         let workloads = inline_workloads(&self.directory.join("suite.toml").to_string_lossy());
-        let table = ResultDir::open(&self.directory).and_then(|results| results.read_runs());
-        let runs = match table {
-            Ok(table) => table.rows.into_iter().map(|(_, run)| run).collect(),
+        let run_table = ResultDir::open(&self.directory).and_then(|results| results.read_runs());
+        let runs = match run_table {
+            Ok(run_table) => run_table.rows.into_iter().map(|(_, run)| run).collect(),
             Err(_) => Vec::new(),
         };
         table_with(&self.probes, &workloads.unwrap_or_default(), &runs)

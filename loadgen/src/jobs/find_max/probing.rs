@@ -121,7 +121,10 @@ impl Prober {
 
     /// Sets the probes' warm-up and duration to what the system needs. The first search finds them
     /// with a pilot run.
-    pub(super) async fn fit_times(&mut self, explicit: ExplicitOptions) -> Result<(), JobError> {
+    pub(super) async fn calibrate_durations(
+        &mut self,
+        explicit: ExplicitOptions,
+    ) -> Result<(), JobError> {
         if let Some((warmup, duration)) = self.log.times {
             self.suite.warmup = warmup;
             self.suite.duration = duration;
@@ -195,23 +198,23 @@ impl Prober {
             &format!("{} at {rate} ops/s", planned.id),
             planned.lengths(),
         );
-        let done = match &self.target {
+        let result = match &self.target {
             ProbeTarget::Fresh(runner) => runner.run(&planned, &mut self.progress).await?,
             ProbeTarget::Target(cluster) => {
                 let run = self.run_on(cluster, planned)?;
-                let done = run_on_target(&run, &mut self.progress).await;
-                done.map_err(JobError::in_run(&run.planned.id))?
+                let result = run_on_target(&run, &mut self.progress).await;
+                result.map_err(JobError::in_run(&run.planned.id))?
             }
         };
-        let Some(done) = done else {
+        let Some(result) = result else {
             return Err(EarlyEnd::Interrupted);
         };
-        let violated = matches!(done.audited.audit, audit::Verdict::Violated(_));
-        let impossible = matches!(done.audited.audit, audit::Verdict::Impossible(_));
+        let violated = matches!(result.audited.audit, audit::Verdict::Violated(_));
+        let audit_impossible = matches!(result.audited.audit, audit::Verdict::Impossible(_));
         if self.context.stop.is_stopped() && !violated {
             return Err(EarlyEnd::Interrupted);
         }
-        let probe = judge(rate, nth, &done);
+        let probe = judge(rate, nth, &result);
         self.context
             .results
             .append_probe(&probe)
@@ -220,10 +223,10 @@ impl Prober {
         self.log.probes.push(probe.clone());
         self.log
             .causes
-            .extend(causes(&done.line).into_iter().map(|cause| (rate, cause)));
-        self.log.not_audited += usize::from(impossible);
-        if violated || impossible {
-            self.log.notes.extend(done.notes);
+            .extend(causes(&result.line).into_iter().map(|cause| (rate, cause)));
+        self.log.not_audited += usize::from(audit_impossible);
+        if violated || audit_impossible {
+            self.log.notes.extend(result.notes);
         }
         if violated {
             return Err(EarlyEnd::Violated);
@@ -257,13 +260,13 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 }
 
 /// Judges from a run whether its rate meets the SLO.
-fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
-    let judgement = &done.judgement;
-    let total = &done.audited.measured.collected.total;
+fn judge(rate: f64, nth: usize, result: &RunResult) -> ProbeRow {
+    let judgement = &result.judgement;
+    let total = &result.audited.measured.collected.total;
     let counts = sum_of_kinds(total);
-    let seconds = done.audited.measured.seconds();
+    let seconds = result.audited.measured.seconds();
     let latency_at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
-    let kept_up = !matches!(
+    let generator_kept_up = !matches!(
         judgement.flaw,
         Some(Flaw::GeneratorSaturated | Flaw::ScheduleMissed | Flaw::NothingDue)
     );
@@ -273,32 +276,36 @@ fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     );
     // A short probe may contain no operation of a rare kind. Ignore the SLO of such a kind, because
     // the rate did not cause the miss.
-    let absent = Kind::ALL
+    let absent_kinds = Kind::ALL
         .iter()
         .filter(|kind| total[kind.index()].due() == 0);
-    let absent: Vec<&str> = absent.map(|kind| kind.name()).collect();
+    let absent_kinds: Vec<&str> = absent_kinds.map(|kind| kind.name()).collect();
     let misses = judgement.misses.iter();
-    let misses = misses.filter(|miss| !absent.contains(&miss.operation.as_str()));
-    let mut why: Vec<String> = misses.map(Miss::to_string).collect();
+    let misses = misses.filter(|miss| !absent_kinds.contains(&miss.operation.as_str()));
+    let mut reasons: Vec<String> = misses.map(Miss::to_string).collect();
     // An overloaded rate fails even if this probe met the SLO, because a longer probe would miss
     // any bound on response times.
-    if let Some(overload) = overload(&done.line) {
-        why.push(overload.to_string());
+    if let Some(overload) = overload(&result.line) {
+        reasons.push(overload.to_string());
     } else if counts.completed < MIN_COMPLETED_SHARE * counts.ok as f64 {
-        why.push(format!(
+        reasons.push(format!(
             "it ended with a backlog, at {:.1} ops/s",
             counts.completed / seconds
         ));
-    } else if done.unsteady == Some(Flaw::QueueGrew) {
-        why.push(judgement.steady.to_string());
+    } else if result.unsteady == Some(Flaw::QueueGrew) {
+        reasons.push(judgement.steady.to_string());
     }
-    let meets = why.is_empty() && !has_errors && counts.due() > 0;
-    if has_errors || !kept_up {
-        why.insert(0, judgement.reason.clone());
+    let meets = reasons.is_empty() && !has_errors && counts.due() > 0;
+    if has_errors || !generator_kept_up {
+        reasons.insert(0, judgement.reason.clone());
     }
-    let cause = if meets { None } else { further_cause(done) };
+    let cause = if meets {
+        None
+    } else {
+        cause_besides_overload(result)
+    };
     let was_paused = matches!(cause, Some(Cause::Pause(_)));
-    why.extend(cause.map(|cause| cause.to_string()));
+    reasons.extend(cause.map(|cause| cause.to_string()));
     ProbeRow {
         schema_version: SCHEMA_VERSION,
         nth,
@@ -310,16 +317,16 @@ fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
         meets,
         // Response times include the generator's own delay. If they meet the SLO with it, the
         // system meets it, too.
-        valid: meets || (kept_up && !was_paused),
-        why: why.join("; "),
+        valid: meets || (generator_kept_up && !was_paused),
+        why: reasons.join("; "),
     }
 }
 
 /// Returns the first cause of a miss other than overload, unless that cause is the generator.
-fn further_cause(done: &RunResult) -> Option<Cause> {
-    let mut candidates = why_invalid(&done.line)
+fn cause_besides_overload(result: &RunResult) -> Option<Cause> {
+    let mut candidates = why_invalid(&result.line)
         .into_iter()
-        .chain(causes(&done.line));
+        .chain(causes(&result.line));
     match candidates.find(|cause| !matches!(cause, Cause::Overload(_)))? {
         Cause::Generator(_) => None,
         cause => Some(cause),

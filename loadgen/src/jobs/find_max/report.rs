@@ -88,7 +88,7 @@ pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[Ru
                 (1000, Some(run)) => run.response_max_us,
                 _ => LatencyUs::None,
             };
-            numbers.push(cell(latency));
+            numbers.push(latency_cell(latency));
         }
         lines.push(Line {
             numbers,
@@ -131,7 +131,7 @@ fn align(lines: &[Line<'_>]) -> String {
     text
 }
 
-fn cell(latency: LatencyUs) -> String {
+fn latency_cell(latency: LatencyUs) -> String {
     match latency {
         LatencyUs::Known(us) => latency_text(us as f64),
         LatencyUs::BeyondTimeout => ">timeout".to_owned(),

@@ -114,7 +114,7 @@ pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suit
 
 /// Rejects a workload that measures delivery latency, unless the system and the generator support
 /// that.
-pub(crate) fn check_seen(
+pub(crate) fn check_delivery_support(
     workload: &Workload,
     system: System,
     share: Share,
@@ -172,7 +172,7 @@ async fn load(
     if !workload.faults.is_empty() {
         return Err(JobError::Faults(workload.name));
     }
-    check_seen(&workload, job.system, job.share, suite.duration)?;
+    check_delivery_support(&workload, job.system, job.share, suite.duration)?;
     check_record(job.record.as_deref(), [&workload])?;
     let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
     let mut scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
@@ -191,7 +191,9 @@ async fn load(
         Ok(cluster) if job.share != Share::WHOLE => cluster.clock_offset_s().await,
         _ => None,
     };
-    let start_at = job.start_at.map(|at| start_by_cluster(at, clock_offset_s));
+    let start_at = job
+        .start_at
+        .map(|at| start_by_cluster_clock(at, clock_offset_s));
     let start_at = start_at.transpose().map_err(JobError::in_run(&id))?;
     let cluster = cluster.map_err(JobError::in_run(&id))?;
     if let Some(note) = cluster.left_out(workload.targets, job.audited) {
@@ -248,7 +250,7 @@ async fn load(
 
     let mut progress = Progress::new(job.quiet, 0, Some(&[run.planned.lengths()]));
     progress.begin(&id, run.planned.lengths());
-    let done = run_on_target(&run, &mut progress).await;
+    let result = run_on_target(&run, &mut progress).await;
     progress.finish();
     let mut outcome = Outcome {
         directory: results.path().to_owned(),
@@ -258,11 +260,13 @@ async fn load(
         notes: Vec::new(),
     };
     let mut goal_outcome = GoalOutcome::Passed;
-    if let Some(done) = done.map_err(JobError::in_run(&id))? {
-        outcome.notes.extend(done.notes);
+    if let Some(result) = result.map_err(JobError::in_run(&id))? {
+        outcome.notes.extend(result.notes);
         if run.count().is_some() {
-            let note =
-                unmeasured_note(pilot_messages, done.audited.measured.totals.warmup_messages);
+            let note = unmeasured_note(
+                pilot_messages,
+                result.audited.measured.totals.warmup_messages,
+            );
             outcome.notes.extend(note);
         }
         if job.share != Share::WHOLE && workload.slo.values().any(|slo| slo.ok_per_s.is_some()) {
@@ -271,13 +275,13 @@ async fn load(
         }
         let configuration = Configuration {
             name: &id,
-            workload: &run.with_own_goals(),
+            workload: &run.workload_with_local_slos(),
             runs: vec![&id],
             tolerates_stalls: false,
         };
         goal_outcome = goals::judge(&results, &[configuration], false, &mut outcome.notes)?;
-        outcome.audit = Some(done.audited.audit);
-        outcome.judgement = Some(done.judgement);
+        outcome.audit = Some(result.audited.audit);
+        outcome.judgement = Some(result.judgement);
     }
     Ok((outcome, goal_outcome))
 }
@@ -285,20 +289,20 @@ async fn load(
 /// Says how many messages came before the measured ones. A user who gives a count does not expect
 /// them in the cluster.
 fn unmeasured_note(pilot_messages: u64, warmup_messages: u64) -> Option<String> {
-    let (senders, them) = match (pilot_messages, warmup_messages) {
+    let (senders, pronoun) = match (pilot_messages, warmup_messages) {
         (0, 0) => return None,
         (0, _) => ("The warm-up", "it"),
         _ => ("The pilot run and the warm-up", "both"),
     };
     Some(format!(
-        "{senders} sent {} extra messages to the cluster. --warmup 0s turns {them} off.",
+        "{senders} sent {} extra messages to the cluster. --warmup 0s turns {pronoun} off.",
         with_commas(&(pilot_messages + warmup_messages).to_string())
     ))
 }
 
 /// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's
 /// clock is `offset_s` ahead.
-fn start_by_cluster(at: SystemTime, offset_s: Option<f64>) -> Result<Instant, RunError> {
+fn start_by_cluster_clock(at: SystemTime, offset_s: Option<f64>) -> Result<Instant, RunError> {
     let offset_s = offset_s.unwrap_or(0.0);
     let offset = Duration::from_secs_f64(offset_s.abs());
     let is_behind = offset_s < 0.0;

@@ -17,15 +17,15 @@ pub(crate) async fn run_on_target(
     let Some(audited) = Box::pin(run.measure(None, progress)).await? else {
         return Ok(None);
     };
-    let mut done = run.conclude(audited)?;
-    progress.done(&summary(run, &done));
-    let findings = match &done.audited.audit {
+    let mut result = run.conclude(audited)?;
+    progress.done(&summary(run, &result));
+    let findings = match &result.audited.audit {
         audit::Verdict::Violated(findings) => findings.examples().to_vec(),
         audit::Verdict::Impossible(why) => vec![format!("the audit was not possible: {why}")],
         audit::Verdict::Ok { .. } | audit::Verdict::Skipped => Vec::new(),
     };
-    done.notes = [findings, done.audited.notes.clone(), done.notes].concat();
-    Ok(Some(done))
+    result.notes = [findings, result.audited.notes.clone(), result.notes].concat();
+    Ok(Some(result))
 }
 
 /// Makes the pilot of a run. It has users and rooms of its own, because the cluster keeps them.

@@ -33,13 +33,13 @@ pub(crate) struct Piloted {
 /// Returns what a pilot run has found. Only wrong responses end the job, because they may not
 /// recur. After another failure, the real runs may succeed, and report their own errors in full.
 pub(crate) fn outcome(
-    found: Result<Piloted, RunError>,
+    result: Result<Piloted, RunError>,
     id: &str,
     stop: &Stop,
 ) -> Result<Piloted, JobError> {
-    match found {
-        Ok(found) => return Ok(found),
-        Err(wrong @ RunError::WrongInPilot(_)) => return Err(JobError::in_run(id)(wrong)),
+    match result {
+        Ok(result) => return Ok(result),
+        Err(violation @ RunError::WrongInPilot(_)) => return Err(JobError::in_run(id)(violation)),
         Err(_) if stop.is_stopped() => {}
         Err(error) => say!(
             "warning: a pilot run failed, so the warm-up and duration may be too short: {error}"

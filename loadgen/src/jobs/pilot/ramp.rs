@@ -1,7 +1,8 @@
 //! Estimates from the per-second samples of a pilot run how long a system needs to reach its steady
 //! state (its rise time), and how long it must then be measured.
 //!
-//! This only chooses times. The engine's `steady.rs` judges the runs that are made with them.
+//! This only chooses the warm-up and the duration. The engine's `steady.rs` checks whether the runs
+//! are steady.
 
 use std::time::Duration;
 
@@ -20,15 +21,15 @@ const COLD_RATE: f64 = 0.5;
 pub(crate) const LONGEST_PILOT: Duration = Duration::from_secs(60);
 /// The times that may be chosen, in milliseconds. They are few, so that two jobs on one program
 /// usually choose the same.
-const TIMES_MS: [u64; 11] = [
+const ROUND_DURATIONS_MS: [u64; 11] = [
     200, 500, 1_000, 2_000, 3_000, 5_000, 7_000, 10_000, 15_000, 20_000, 30_000,
 ];
 /// A system is warm once it reaches this share of its final throughput. The noise of a shared
 /// machine is nearly as large.
-const WARM_RATE: f64 = 0.85;
+const WARM_THROUGHPUT_SHARE: f64 = 0.85;
 /// The same threshold for the inverse of the response time, which varies more. In an open loop,
 /// only the response time shows a cold system.
-const WARM_RESPONSE: f64 = 0.6;
+const WARM_RESPONSE_SHARE: f64 = 0.6;
 /// With a rise of this length, a cluster for each run would spend more time on warming up than on
 /// measuring.
 const LONG_RISE: Duration = Duration::from_secs(2);
@@ -37,7 +38,7 @@ const LONG_RISE: Duration = Duration::from_secs(2);
 const UNSEEN_RISE: Duration = Duration::from_millis(300);
 /// The warm-up is this many times the rise and one response time, because the next cluster may be
 /// slower than the pilot's.
-const MARGIN: f64 = 1.5;
+const WARMUP_FACTOR: f64 = 1.5;
 /// The measured time has at least this many response times.
 const MIN_RESPONSE_TIMES: u32 = 5;
 /// Pauses up to this long, in microseconds, are not taken for slow responses. A disk or a CPU limit
@@ -79,7 +80,7 @@ impl Settling {
 
     /// The shortest warm-up after which the system is warm, and every client has had a response.
     pub(crate) fn warmup(self) -> Duration {
-        (self.rise + self.response).mul_f64(MARGIN)
+        (self.rise + self.response).mul_f64(WARMUP_FACTOR)
     }
 
     /// The shortest measured time. It grows with the rise, so that a trial is not nearly all
@@ -92,7 +93,7 @@ impl Settling {
 /// Returns `planned` if it is enough, or else the next round time. That is at most half a minute.
 pub(crate) fn at_least(planned: Duration, needed: Duration) -> Duration {
     let mut time = planned;
-    for round_time in TIMES_MS.map(Duration::from_millis) {
+    for round_time in ROUND_DURATIONS_MS.map(Duration::from_millis) {
         if time >= needed {
             break;
         }
@@ -130,10 +131,10 @@ impl Ramp {
 
     /// Returns the estimate so far; `None` if the second half of the samples has no success.
     pub(crate) fn settling(&self) -> Option<Settling> {
-        let later = &self.responses[self.responses.len() / 2..];
-        let mut later: Vec<_> = later.iter().flatten().copied().collect();
-        later.sort_unstable();
-        let mut response = *later.get(later.len() / 2)?;
+        let second_half = &self.responses[self.responses.len() / 2..];
+        let mut second_half: Vec<_> = second_half.iter().flatten().copied().collect();
+        second_half.sort_unstable();
+        let mut response = *second_half.get(second_half.len() / 2)?;
         if !self.is_closed {
             // The queue of an overloaded open loop grows without end, so no warm-up would be long
             // enough for its later seconds.
@@ -155,8 +156,8 @@ impl Ramp {
             .iter()
             .map(|time| time.map_or(0.0, |time| time.as_secs_f64().recip()))
             .collect();
-        let by_rate = seconds_to_reach(&self.rates, window, WARM_RATE);
-        let by_response = seconds_to_reach(&inverse_responses, window, WARM_RESPONSE);
+        let by_rate = seconds_to_reach(&self.rates, window, WARM_THROUGHPUT_SHARE);
+        let by_response = seconds_to_reach(&inverse_responses, window, WARM_RESPONSE_SHARE);
         Duration::from_secs(by_rate.max(by_response) as u64) + UNSEEN_RISE
     }
 
@@ -197,9 +198,9 @@ fn seconds_to_reach(samples: &[f64], window: usize, share: f64) -> usize {
         .windows(window)
         .map(|values| values.iter().sum())
         .collect();
-    let mut last = sums[sums.len() * 2 / 3..].to_vec();
-    last.sort_unstable_by(f64::total_cmp);
-    let is_warm = |sum: &f64| *sum >= share * last[last.len() / 2];
+    let mut last_third = sums[sums.len() * 2 / 3..].to_vec();
+    last_third.sort_unstable_by(f64::total_cmp);
+    let is_warm = |sum: &f64| *sum >= share * last_third[last_third.len() / 2];
     sums.iter().position(is_warm).unwrap_or(0)
 }
 

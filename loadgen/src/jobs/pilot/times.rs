@@ -77,18 +77,18 @@ impl ExplicitOptions {
                 (&mut suite.warmup, &mut suite.duration, trials)
             }
         };
-        let before = *warmup + *duration;
+        let previous_length = *warmup + *duration;
         *warmup = at_least(*warmup, settling.warmup());
         if !self.duration {
             *duration = at_least(*duration, settling.duration());
         }
-        let share = before.div_duration_f64(*warmup + *duration);
+        let length_ratio = previous_length.div_duration_f64(*warmup + *duration);
         if !self.trials {
             for trials in trials {
-                let fitting = (f64::from(*trials) * share).ceil() as u32;
+                let fitting = (f64::from(*trials) * length_ratio).ceil() as u32;
                 *trials = fitting.max(MIN_TRIALS).min(*trials);
             }
         }
-        share < 1.0
+        length_ratio < 1.0
     }
 }

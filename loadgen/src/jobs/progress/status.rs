@@ -31,8 +31,9 @@ pub(super) struct Status {
     /// The number of runs that an earlier job has finished.
     already_finished: usize,
     begun: usize,
-    /// The planned time under load of the runs that have begun, and of the others.
+    /// The planned time under load of the runs that have begun.
     load_begun: Duration,
+    /// The planned time under load of the remaining runs.
     load_left: Duration,
     /// What a run takes besides its planned load.
     overhead: Duration,
@@ -49,8 +50,9 @@ struct CurrentRun {
     window: Option<Range<Instant>>,
     /// When the load is expected to end.
     expected_end: Option<Instant>,
-    /// The number of operations after which the run ends, and the number of those with an outcome.
+    /// The number of operations after which the run ends.
     count: Option<u64>,
+    /// The number of operations that have an outcome.
     completed: u64,
     /// The rates of the last seconds, while the run measures.
     rates: VecDeque<u64>,

@@ -52,16 +52,16 @@ impl Run {
         }
         progress.stage("auditing");
         let began = Instant::now();
-        let mut found = self.compare(&loaded, &urls).await;
+        let mut verdict = self.compare(&loaded, &urls).await;
         // If this process was suspended, the audit may have timed out through no fault of the
         // replicas.
-        if matches!(found, Verdict::Impossible(_)) && !pauses.since(began).is_zero() {
-            found = self.compare(&loaded, &urls).await;
+        if matches!(verdict, Verdict::Impossible(_)) && !pauses.since(began).is_zero() {
+            verdict = self.compare(&loaded, &urls).await;
         }
-        if matches!(found, Verdict::Ok { .. }) {
+        if matches!(verdict, Verdict::Ok { .. }) {
             loaded.facts.status = self.time_status(&urls).await;
         }
-        Ok(self.with_verdict(loaded, found))
+        Ok(self.with_verdict(loaded, verdict))
     }
 
     /// Times status requests to the leader of a user's program, which is warm and idle now.
@@ -80,46 +80,46 @@ impl Run {
         };
         let loaded = Box::pin(self.load_unrecorded(clients?, length, |_| false)).await?;
         let urls = self.cluster.urls();
-        let found = self.stop.unless_stopped(self.compare(&loaded, &urls)).await;
+        let verdict = self.stop.unless_stopped(self.compare(&loaded, &urls)).await;
         Ok(self
-            .with_verdict(loaded, found.unwrap_or(Verdict::Skipped))
+            .with_verdict(loaded, verdict.unwrap_or(Verdict::Skipped))
             .audit)
     }
 
     /// Returns the wrong responses that the clients found. A system that stores nothing gives no
     /// guarantee, and so has none.
     fn client_findings(&self, loaded: &Loaded) -> Findings {
-        let mut wrong = Findings::default();
+        let mut violations = Findings::default();
         if self.promises().has(Promise::Stores) {
-            let own = loaded.clients.iter().map(|client| &client.findings);
-            let further = loaded.further_clients.iter().map(|client| &client.findings);
-            for findings in own.chain(further) {
-                wrong.merge(findings.clone());
+            let local = loaded.clients.iter().map(|client| &client.findings);
+            let remote = loaded.further_clients.iter().map(|client| &client.findings);
+            for findings in local.chain(remote) {
+                violations.merge(findings.clone());
             }
         }
-        wrong
+        violations
     }
 
     /// Returns the error of a run that fails after its load. ⚠ It keeps the wrong responses, or a
     /// resume would erase them.
     pub(super) fn failure(&self, loaded: &Loaded, error: impl Into<RunError>) -> RunError {
         match self.client_findings(loaded) {
-            wrong if wrong.is_empty() => error.into(),
-            wrong => RunError::WrongBeforeFailure(wrong, Box::new(error.into())),
+            violations if violations.is_empty() => error.into(),
+            violations => RunError::WrongBeforeFailure(violations, Box::new(error.into())),
         }
     }
 
-    /// Ends the step with what the audit has `found`. The clients' wrong responses are violations
+    /// Ends the step with the audit's `verdict`. The clients' wrong responses are violations
     /// too, even without an audit.
-    pub fn with_verdict(&self, loaded: Loaded, found: Verdict) -> Audited {
-        let mut wrong = self.client_findings(&loaded);
-        let audit = match found {
+    pub fn with_verdict(&self, loaded: Loaded, verdict: Verdict) -> Audited {
+        let mut violations = self.client_findings(&loaded);
+        let audit = match verdict {
             Verdict::Violated(findings) => {
-                wrong.merge(findings);
-                Verdict::Violated(wrong)
+                violations.merge(findings);
+                Verdict::Violated(violations)
             }
-            other if wrong.is_empty() => other,
-            _ => Verdict::Violated(wrong),
+            other if violations.is_empty() => other,
+            _ => Verdict::Violated(violations),
         };
         Audited {
             measured: loaded.measured,
@@ -140,7 +140,7 @@ impl Run {
         let driver = driver::of(self.settings().system);
         let limit = CATCH_UP * self.settings().added.slowness();
         tokio::select! {
-            found = audit::audit(driver, expected, urls, last_index.unwrap_or(0), limit) => found,
+            verdict = audit::audit(driver, expected, urls, last_index.unwrap_or(0), limit) => verdict,
             () = interrupted(&self.stop) => Verdict::Skipped,
         }
     }
@@ -177,7 +177,10 @@ fn verdict_if_replicas_lost(launcher: &dyn Launcher) -> Option<Verdict> {
     if launcher.has_lost_host() {
         return Some(Verdict::Skipped);
     }
-    (!ended.is_empty()).then(|| Verdict::Impossible(ended.join("\n")))
+    if ended.is_empty() {
+        return None;
+    }
+    Some(Verdict::Impossible(ended.join("\n")))
 }
 
 /// Restarts the replicas that faults have killed, and returns all members.

@@ -38,8 +38,8 @@ pub struct Connected {
     pub(super) threads: Threads,
     pub(super) growth: Option<Arc<Growth>>,
     pub(super) world: Arc<World>,
-    /// The most operations of an open loop after its warm-up, on all machines.
-    pub(super) most_due: Option<u64>,
+    /// The limit on an open loop's operations after its warm-up, summed over all generators.
+    pub(super) operation_limit: Option<u64>,
     /// The clock of each further generator, whose clients are connected too.
     pub(super) clocks: Vec<Clock>,
 }
@@ -47,12 +47,12 @@ pub struct Connected {
 impl Connected {
     /// Returns the first moment at which all generators can start.
     pub(super) fn earliest_start(&self) -> Instant {
-        let notice = self.clocks.iter().map(Clock::notice).max();
-        Instant::now() + LEAD + notice.unwrap_or_default()
+        let lead_time = self.clocks.iter().map(Clock::lead_time).max();
+        Instant::now() + LEAD + lead_time.unwrap_or_default()
     }
 
     /// Returns the most clients that the load may have.
-    pub(super) fn allowed(&self) -> usize {
+    pub(super) fn max_clients(&self) -> usize {
         let growth = self.growth.as_ref();
         growth.map_or(self.threads.clients().len(), |growth| growth.most_clients())
     }
@@ -69,8 +69,10 @@ impl Run {
         clients: Vec<Client>,
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
-        let (own, clocks) =
-            tokio::join!(self.connect_own(clients, start_at), self.connect_further());
+        let (own, clocks) = tokio::join!(
+            self.connect_own(clients, start_at),
+            self.connect_remote_generators()
+        );
         Ok(Connected {
             clocks: clocks?,
             ..own?
@@ -110,18 +112,19 @@ impl Run {
         if workload.fixed_connections().is_none() {
             let mut max_connections = *NEEDED_CONNECTIONS.end();
             if !shares_sockets {
-                let others = listeners + MOST_OPENING;
+                let other_files = listeners + MOST_OPENING;
                 max_connections = max_connections.min(descriptors::max_clients(
-                    others,
+                    other_files,
                     threads,
                     !round_trip.is_zero(),
                 ));
             }
-            let numbers = (workload.connections()..).filter(|number| share.has(*number as u64));
-            let numbers = numbers
+            let client_numbers =
+                (workload.connections()..).filter(|number| share.has(*number as u64));
+            let client_numbers = client_numbers
                 .take(max_connections.saturating_sub(clients.len()))
                 .collect();
-            let mut pool = Growth::new(&clients, numbers).await?;
+            let mut pool = Growth::new(&clients, client_numbers).await?;
             pool.margin = margin(self.cluster.endpoints.iter().map(|endpoint| &endpoint.url));
             let slow_response = (pool.idle_write() + round_trip) * SLOW;
             pool.add_until(
@@ -131,18 +134,18 @@ impl Run {
             .await?;
             let needed = scenario.most_due_within(slow_response.max(MIN_RESPONSE));
             connected = (needed.div_ceil(share.of as usize) + SPARE_CONNECTIONS)
-                .next_multiple_of(self.spread());
+                .next_multiple_of(self.target_count());
             growth = Some(Arc::new(pool));
         }
-        let until = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
-        sleep_until(until - CONNECT_LIMIT).await;
+        let deadline = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
+        sleep_until(deadline - CONNECT_LIMIT).await;
         let world = Arc::clone(clients[0].world());
-        let threads = Threads::connect_first(clients, connected, threads, until).await?;
+        let threads = Threads::connect_first(clients, connected, threads, deadline).await?;
         Ok(Connected {
             threads,
             growth,
             world,
-            most_due: None,
+            operation_limit: None,
             clocks: Vec::new(),
         })
     }
@@ -155,25 +158,25 @@ impl Run {
 
     /// Returns the id of the replica that the placement assigns to all clients, and their RTT to
     /// it.
-    fn entry(&self) -> Option<(u64, Duration)> {
+    fn entry_replica(&self) -> Option<(u64, Duration)> {
         self.settings().places()?.entry(self.workload().targets)
     }
 
     /// Returns the id of the only replica that the clients know, if the placement allows no other.
     pub(super) fn only_replica(&self) -> Option<usize> {
-        let (id, _) = self.entry()?;
+        let (id, _) = self.entry_replica()?;
         (self.workload().targets != Targets::Leader).then_some(id as usize)
     }
 
     /// Returns the delay between clients and replicas, there and back.
     pub(super) fn client_round_trip(&self) -> Duration {
-        let (_, placement_rtt) = self.entry().unwrap_or_default();
+        let (_, placement_rtt) = self.entry_replica().unwrap_or_default();
         self.settings().conditions.client_rtt + placement_rtt
     }
 
     /// Returns the number of replicas if each client keeps to one of them; otherwise 1.
-    pub(super) fn spread(&self) -> usize {
-        if self.workload().targets == Targets::Any && self.entry().is_none() {
+    pub(super) fn target_count(&self) -> usize {
+        if self.workload().targets == Targets::Any && self.entry_replica().is_none() {
             self.cluster.endpoints.len()
         } else {
             1

@@ -26,7 +26,7 @@ pub(super) struct Derived {
     /// How the run was not steady, if it was not.
     pub(super) unsteady: Option<Flaw>,
     /// Deliveries and elections, which get a line and a histogram like the workload's operations.
-    pub(super) further_operations: Vec<(&'static str, Counts)>,
+    pub(super) extra_operations: Vec<(&'static str, Counts)>,
     /// The lines of `runs.csv`: one for each operation, and the last for all of the workload's
     /// together.
     pub(super) lines: Vec<RunLine>,
@@ -39,11 +39,11 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     let measured = &audited.measured;
     let seen = deliveries(run, measured);
     let judgement = judge(run, audited, &seen, is_interrupted);
-    let mut further_operations = Vec::new();
+    let mut extra_operations = Vec::new();
     if run.workload().measures_seen() {
-        further_operations.push((SEEN, seen));
+        extra_operations.push((SEEN, seen));
     }
-    further_operations.extend(elections::operations(&audited.facts.elections));
+    extra_operations.extend(elections::operations(&audited.facts.elections));
 
     let mut run = Cow::Borrowed(run);
     if measured.totals.unknown_leader.is_some() {
@@ -59,7 +59,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     for &kind in run.scenario.kinds() {
         lines.push(line(Operation::Kind(kind).into(), &total[kind.index()]));
     }
-    for (op, counts) in &further_operations {
+    for (op, counts) in &extra_operations {
         lines.push(line((*op).into(), counts));
     }
     lines.push(line(Operation::All.into(), &sum_of_kinds(total)));
@@ -69,7 +69,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
         events: events(&run, audited),
         generators: generators(&run, measured),
         judgement,
-        further_operations,
+        extra_operations,
         lines,
     }
 }
@@ -89,7 +89,7 @@ fn row(
     let promises = run.promises();
     let measured = &audited.measured;
     let timing = &measured.totals.timing;
-    let election = settings.added.election_timeout_of(settings.system);
+    let election_timeout = settings.added.election_timeout_of(settings.system);
     let speaks_http = driver::of(settings.system).package().is_none();
     let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
     let cluster = run.cluster_conditions();
@@ -153,8 +153,12 @@ fn row(
         system_version,
         promises: Some(promises),
         delay_by: run.delay_by().map(Into::into),
-        election_min_ms: election.as_ref().map(|range| micros(*range.start()) / 1000),
-        election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
+        election_min_ms: election_timeout
+            .as_ref()
+            .map(|range| micros(*range.start()) / 1000),
+        election_max_ms: election_timeout
+            .as_ref()
+            .map(|range| micros(*range.end()) / 1000),
         attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
         transport: speaks_http.then_some(workload.transport.into()),
         tls: Some(run.tls().into()),
@@ -267,8 +271,8 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     measures
 }
 
-/// Returns the deliveries with their rate, which follows from that of sends. It leaves out the end
-/// of the run, in which nobody polls any more.
+/// Returns the delivery counts. Their rate is derived from the send rate, and excludes the end of
+/// the run, when clients no longer poll.
 fn deliveries(run: &Run, measured: &Measured) -> Counts {
     let mut seen = measured.totals.seen.clone();
     let sends = &measured.collected.total[Kind::Send.index()];
@@ -292,8 +296,9 @@ fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
         let share = total[kind.index()].due() as f64 / due;
         Some(backlog.fastest(kind)?.mul_f64(share))
     };
-    let idle: Duration = Kind::ALL.into_iter().filter_map(weighted_fastest).sum();
-    let needed = run.scenario.most_due_within(idle * SLOW) / run.options.share.of as usize;
+    let idle_response_time: Duration = Kind::ALL.into_iter().filter_map(weighted_fastest).sum();
+    let needed =
+        run.scenario.most_due_within(idle_response_time * SLOW) / run.options.share.of as usize;
     Some(needed.saturating_sub(measured.totals.clients_allowed) as f64)
 }
 
@@ -320,9 +325,9 @@ fn background_load(run: &Run, audited: &Audited) -> Option<f64> {
     }
     let measured = &audited.measured;
     let injected = audited.facts.injected.as_ref()?;
-    let all_s = measured.window.length().as_secs_f64() * measured.processors? as f64;
-    let own = (measured.totals.cpu_s + injected.used.cpu_s) / all_s;
-    Some((measured.machine?.busy - own).max(0.0))
+    let capacity_cpu_s = measured.window.length().as_secs_f64() * measured.processors? as f64;
+    let benchmark_share = (measured.totals.cpu_s + injected.used.cpu_s) / capacity_cpu_s;
+    Some((measured.machine?.busy - benchmark_share).max(0.0))
 }
 
 /// Returns the highest CPU use and steal over all machines, and the name of the busiest host. The

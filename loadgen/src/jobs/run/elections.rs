@@ -84,7 +84,7 @@ impl Run {
         let timing = added.timing().expect("the suite has checked it");
         // The client's connections have ended with the threads of the load.
         let client = loaded.clients.remove(0).moved_to(&Pool::default());
-        let mut series = ElectionRunner {
+        let mut runner = ElectionRunner {
             run_id: &self.planned.id,
             members,
             inspector: inspector_of(members),
@@ -101,26 +101,26 @@ impl Run {
             let held = loaded.facts.elections.len();
             let began = Instant::now();
             progress.stage(&format!("election {} of {count}", held + 1));
-            let read = LeaderRead::new(driver, &urls, &series.writer.world().rooms);
-            let stable = timeout(CATCH_UP + series.limit, series.wait_for_kill_time(read));
+            let read = LeaderRead::new(driver, &urls, &runner.writer.world().rooms);
+            let stable = timeout(CATCH_UP + runner.limit, runner.wait_for_kill_time(read));
             let row = match stop.unless_stopped(stable).await {
-                Some(Ok(old)) => match series.replace(old, cluster, stop).await {
+                Some(Ok(old)) => match runner.replace(old, cluster, stop).await {
                     Ok(row) => row,
                     Err(error) => {
                         // Return the client, so that its findings from the load are reported.
-                        loaded.clients.insert(0, series.writer);
+                        loaded.clients.insert(0, runner.writer);
                         return Err(error);
                     }
                 },
                 _ => None,
             };
-            let is_timed = pauses.since(began).is_zero();
+            let is_timing_valid = pauses.since(began).is_zero();
             match row {
-                Some(row) if is_timed => loaded.facts.elections.push(row),
+                Some(row) if is_timing_valid => loaded.facts.elections.push(row),
                 _ if stop.is_stopped() => {}
-                _ if !is_timed && suspended < count => suspended += 1,
+                _ if !is_timing_valid && suspended < count => suspended += 1,
                 _ => {
-                    let why = if is_timed {
+                    let why = if is_timing_valid {
                         "the replicas did not catch up with a leader"
                     } else {
                         "this command was repeatedly suspended or stalled"
@@ -138,7 +138,7 @@ impl Run {
                 "this command was suspended or stalled during {elections}; each was repeated"
             ));
         }
-        let mut client = series.writer;
+        let mut client = runner.writer;
         // An interruption may have left a send open.
         client.give_up();
         loaded.clients.insert(0, client);
@@ -195,16 +195,16 @@ impl ElectionRunner<'_> {
         if opened.is_none() {
             return Ok(None);
         }
-        let cannot = |action| move |source| FaultError::Replica { action, id, source };
+        let fault_error = |action| move |source| FaultError::Replica { action, id, source };
         // The signal leaves when this future is first polled. The process takes a while to end, and
         // the clock runs meanwhile.
         let killing = cluster.kill(std::slice::from_ref(&id));
         let timing =
             stop.unless_stopped(self.time_election(&survivors, id, old.term, Instant::now()));
         let (killed, row) = tokio::join!(killing, timing);
-        killed.map_err(cannot("kill"))?;
+        killed.map_err(fault_error("kill"))?;
         if !stop.is_stopped() {
-            cluster.restart(id).await.map_err(cannot("restart"))?;
+            cluster.restart(id).await.map_err(fault_error("restart"))?;
         }
         Ok(row)
     }
@@ -227,7 +227,7 @@ impl ElectionRunner<'_> {
         let mut ticks = interval(POLL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut asked_before = killed_at;
-        let (new, new_term) = loop {
+        let (new_leader, new_term) = loop {
             ticks.tick().await;
             let asked = Instant::now();
             let statuses = survivors.inspector.statuses().await;
@@ -238,15 +238,15 @@ impl ElectionRunner<'_> {
             if let Some(leadership) = leader(&statuses).filter(|(_, term)| *term >= old_term) {
                 break leadership;
             }
-            let begun = statuses
+            let terms_begun = statuses
                 .values()
                 .map(|status| status.term.saturating_sub(old_term));
-            row.terms = begun.fold(row.terms, u64::max);
+            row.terms = terms_begun.fold(row.terms, u64::max);
             asked_before = asked;
         };
         row.elected_ms = Some(millis(killed_at.elapsed()));
         row.uncertainty_ms = Some(millis(asked_before.elapsed()));
-        row.leader = Some(survivors.ids[index_of(new)]);
+        row.leader = Some(survivors.ids[index_of(new_leader)]);
         row.terms = new_term - old_term;
         self.writer.tries.clear();
         let sent = self.writer.send(self.user, 0, MESSAGE_BYTES).await;

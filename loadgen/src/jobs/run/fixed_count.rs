@@ -47,7 +47,7 @@ impl Run {
         Some(quota_of_first(u64::from(nth) + 1) - quota_of_first(nth.into()))
     }
 
-    /// Returns the times of the measured load. Without a count, these are the run's own.
+    /// Returns the warm-up and duration of the load: the planned ones, adjusted for `--operations`.
     pub(super) async fn lengths_for_count(&self) -> Result<RunDurations, RunError> {
         let mut lengths = self.planned.lengths();
         if self.quota().is_some() {
@@ -67,7 +67,7 @@ impl Run {
     }
 
     /// Warms the cluster up for a closed loop with a count, from `start_at` on.
-    pub(super) async fn warm_up_apart(
+    pub(super) async fn warm_up_separately(
         &self,
         clients: Vec<Client>,
         start_at: Option<Instant>,
@@ -88,21 +88,23 @@ impl Run {
             // A shard gets no operation if there are more shards than operations.
             Some(0) => self.stop.stop(),
             Some(count) => clients.threads.limit_to(count),
-            None => clients.most_due = self.count(),
+            None => clients.operation_limit = self.count(),
         }
     }
 
     /// Returns the reason if a closed loop reached neither its count nor its duration, because the
     /// cluster stopped responding.
-    pub(super) fn abandoned(&self, measured: &Measured) -> Option<String> {
+    pub(super) fn abandonment_reason(&self, measured: &Measured) -> Option<String> {
         let quota = self.quota()?;
         let counts = sum_of_kinds(&measured.collected.total);
-        (counts.due() < quota && measured.window.length() < self.settings().duration).then(|| {
-            format!(
-                "the cluster stopped responding after {} of {quota} operations",
-                counts.ok
-            )
-        })
+        let ended_early = measured.window.length() < self.settings().duration;
+        if counts.due() >= quota || !ended_early {
+            return None;
+        }
+        Some(format!(
+            "the cluster stopped responding after {} of {quota} operations",
+            counts.ok
+        ))
     }
 
     /// Returns the rate that an open loop offers in a measured time of this `length`.

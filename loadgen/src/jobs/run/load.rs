@@ -32,7 +32,7 @@ use crate::launch::pauses::Pauses;
 use crate::scrape::{Scraped, Scraper};
 
 /// How long the listeners may take for their last pages after an interruption.
-const LAST_PAGES: Duration = Duration::from_millis(200);
+const LISTENER_GRACE_PERIOD: Duration = Duration::from_millis(200);
 
 impl Run {
     pub(super) async fn load(
@@ -49,9 +49,9 @@ impl Run {
             Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
         };
         progress.stage("warming up");
-        // The load has a stop of its own, because the last operation of a count ends it without
-        // interrupting the job.
-        let timed = Run {
+        // The load has its own stop signal: with `--operations`, the last operation must end the
+        // load without interrupting the job.
+        let load_run = Run {
             stop: Stop::default(),
             ..self.with_lengths(prepared.lengths)
         };
@@ -61,21 +61,22 @@ impl Run {
         } else {
             None
         };
-        progress.load_begins(start, timed.window(start), self.quota().or(known_count));
-        timed.limit_to_count(&mut prepared.clients);
-        let samples = timed.begin_samples(&mut prepared.clients, start)?;
+        progress.load_begins(start, load_run.window(start), self.quota().or(known_count));
+        load_run.limit_to_count(&mut prepared.clients);
+        let samples = load_run.begin_samples(&mut prepared.clients, start)?;
 
         let show = |tick, leader| progress.tick(&tick, leader);
-        let generating = timed.generate(prepared.clients, start, show);
+        let generating = load_run.generate(prepared.clients, start, show);
         // After a failure, nothing may wait for the end of the window, which can be an hour away.
-        let generating = async { generating.await.inspect_err(|_| timed.stop.stop()) };
-        let injecting = timed.inject_faults(launcher.as_deref_mut(), start);
-        let counting = async {
+        let generating = async { generating.await.inspect_err(|_| load_run.stop.stop()) };
+        let injecting = load_run.inject_faults(launcher.as_deref_mut(), start);
+        let counting_flushes = async {
             let disk = prepared.disk.as_ref()?;
-            disk.flushes_in(timed.window(start), &timed.stop).await
+            disk.flushes_in(load_run.window(start), &load_run.stop)
+                .await
         };
-        let together = async { tokio::join!(generating, injecting, counting) };
-        let (loaded, injected, flushes) = timed.stop.on(self.stop.stopped(), together).await;
+        let together = async { tokio::join!(generating, injecting, counting_flushes) };
+        let (loaded, injected, flushes) = load_run.stop.on(self.stop.stopped(), together).await;
         let mut loaded = loaded?;
         let injected = injected.map_err(|error| self.failure(&loaded, error))?;
 
@@ -140,11 +141,11 @@ impl Run {
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.settings().warmup;
         let clocks = clients.clocks.clone();
-        let most_due = clients.most_due;
+        let operation_limit = clients.operation_limit;
         let record = self.options.record.as_deref();
         let begun = record.map(|path| Recording::begin(path, clients.threads.count()));
         let (recording, parts) = begun.transpose()?.unzip();
-        let (seconds, collected) = mpsc::channel(SECONDS_CAPACITY);
+        let (second_sender, second_receiver) = mpsc::channel(SECONDS_CAPACITY);
         let hlog = self.results.create_interval_hlog(id, began)?;
         let kinds = self.scenario.kinds().to_vec();
         let collector = Collector::new(id, kinds, 1 + clocks.len(), window, hlog);
@@ -155,33 +156,39 @@ impl Run {
         };
         let leader = scraper.as_ref().map(Scraper::leader);
 
-        let (over, is_over) = oneshot::channel();
+        let (load_end_sender, load_end) = oneshot::channel();
         let sending = async {
-            let own = self.send(clients, start, parts.unwrap_or_default(), seconds.clone());
-            let further = self.load_further(&clocks, start, most_due, seconds);
-            let sent = tokio::join!(own, further);
+            let own = self.send(
+                clients,
+                start,
+                parts.unwrap_or_default(),
+                second_sender.clone(),
+            );
+            let remote_outcomes =
+                self.run_remote_generators(&clocks, start, operation_limit, second_sender);
+            let sent = tokio::join!(own, remote_outcomes);
             // Without a scraper there is no receiver; ignore the error.
-            let _ = over.send(());
+            let _ = load_end_sender.send(());
             sent
         };
-        let collecting = collector.run(collected, |tick| {
+        let collecting = collector.run(second_receiver, |tick| {
             on_tick(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
         });
-        let ((sent, further), collected, scraped, (cpu_s, machine)) = tokio::join!(
+        let ((sent, remote_outcomes), collected, scraped, (cpu_s, machine)) = tokio::join!(
             sending,
             collecting,
-            scrape(scraper, window, &self.stop, is_over),
+            scrape(scraper, window, &self.stop, load_end),
             cpu_use_in(window, &self.stop)
         );
         let sent = sent?;
-        let further = further?;
+        let remote_outcomes = remote_outcomes?;
         let mut collected = collected?;
 
         let mut backlog = sent.backlog;
         let mut totals = sent.totals;
         totals.cpu_s = cpu_s;
         let mut further_clients = Vec::new();
-        for outcome in further {
+        for outcome in remote_outcomes {
             backlog.add_part(&outcome.backlog);
             totals.add(outcome.totals);
             further_clients.extend(outcome.clients);
@@ -273,16 +280,16 @@ impl Run {
     /// Waits for the last messages of the listeners, and counts the deliveries to listeners and
     /// pollers.
     async fn finish_deliveries(&self, listeners: Option<Listeners>, loaded: &mut Loaded) {
-        let first = &mut loaded.clients[0];
+        let first_client = &mut loaded.clients[0];
         if let Some(listeners) = listeners {
             let limit = if self.stop.is_stopped() {
-                LAST_PAGES
+                LISTENER_GRACE_PERIOD
             } else {
                 self.options.drain
             };
-            first.findings.merge(listeners.finish(limit).await);
+            first_client.findings.merge(listeners.finish(limit).await);
         }
-        if let Some(deliveries) = first.world().deliveries.get() {
+        if let Some(deliveries) = first_client.world().deliveries.get() {
             loaded.measured.totals.seen = deliveries.counts();
         }
     }
@@ -336,13 +343,13 @@ async fn scrape(
     scraper: Option<Scraper>,
     window: Window,
     stop: &Stop,
-    is_over: oneshot::Receiver<()>,
+    load_end: oneshot::Receiver<()>,
 ) -> Scraped {
     let ended = async {
         tokio::select! {
             () = sleep_until(window.to) => {}
             () = stop.stopped() => {}
-            _ = is_over => {}
+            _ = load_end => {}
         }
     };
     match scraper {

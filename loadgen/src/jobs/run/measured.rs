@@ -33,7 +33,7 @@ pub struct Loaded {
     pub notes: Vec<String>,
 }
 
-/// What the audit needs of a client.
+/// The part of a client's state that the audit needs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct ClientRecord {
     pub(super) number: u32,
@@ -54,7 +54,7 @@ impl ClientRecord {
     }
 }
 
-/// A run after its audit. It has only values, and no client.
+/// A run after its audit. Its clients have been dropped.
 #[derive(Debug)]
 pub struct Audited {
     /// What the clients have measured.
@@ -67,8 +67,8 @@ pub struct Audited {
     pub notes: Vec<String>,
 }
 
-/// The measurements of a load. Those of several generators add up: their seconds in the collector,
-/// and the rest through [`Backlog::add_part`] and [`GeneratorTotals::add`].
+/// The measurements of a load. For several generators, the collector sums the per-second data,
+/// and [`Backlog::add_part`] and [`GeneratorTotals::add`] sum the rest.
 #[derive(Debug)]
 pub struct Measured {
     /// The window that was measured. A stop ends it early.
@@ -171,7 +171,7 @@ pub struct ClusterFacts {
     pub(super) status: Option<StatusTime>,
     /// The fraction by which a replica exceeded its CPU limit; none without a limit.
     pub(super) cpus_exceeded: Option<f64>,
-    /// The replica of a user's program on hosts that led when the run began.
+    /// The leader at the start of the run. It is recorded only for a user's program on hosts.
     pub(crate) leader: Option<u64>,
     /// The elections after the load.
     pub(super) elections: Vec<ElectionRow>,

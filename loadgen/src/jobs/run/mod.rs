@@ -1,4 +1,4 @@
-//! One run on a cluster that serves. The steps are the same for every system, and for `bench`,
+//! One run on a running cluster. The steps are the same for every system, and for `bench`,
 //! `load` and `find-max`.
 //!
 //! | step | result |
@@ -78,7 +78,7 @@ pub struct Run {
     pub scenario: Scenario,
     /// The replicas that it loads.
     pub cluster: Cluster,
-    /// How its job makes runs.
+    /// The options that all runs of its job share.
     pub options: RunOptions,
     /// The result directory.
     pub results: ResultDir,
@@ -86,7 +86,7 @@ pub struct Run {
     pub stop: Stop,
 }
 
-/// How a job makes its runs. None of this changes a run's hash.
+/// The options that all runs of a job share. None of them changes a run's hash.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
     /// The suite's name.
@@ -116,7 +116,7 @@ pub struct RunOptions {
 }
 
 impl RunOptions {
-    /// Returns the options of plain runs.
+    /// Returns the default options.
     pub fn new(suite: &str, nonce: &str) -> RunOptions {
         RunOptions {
             suite: suite.to_owned(),
@@ -213,7 +213,7 @@ impl Run {
         }
     }
 
-    /// Returns the same run with other times.
+    /// Returns a copy of the run with another warm-up and duration.
     fn with_lengths(&self, RunDurations { warmup, duration }: RunDurations) -> Run {
         let mut run = self.clone();
         run.planned.settings.warmup = warmup;

@@ -30,16 +30,22 @@ impl Outage {
             let since = moment.saturating_duration_since(measured.window.from);
             u64::try_from(since.as_millis()).expect("runs are bounded")
         };
-        let (first, _) = *facts.faults().first()?;
-        let (last, end) = *facts.faults().last()?;
-        let [first, last, end] = [first, last, end].map(offset_ms);
-        let ms = measured.totals.writes.longest_gap(first, end);
-        let stopped = measured.totals.writes.stopped_at().map(|at| at.max(first));
-        let before = measured.totals.writes.longest_gap_before(first);
+        let (first_fault, _) = *facts.faults().first()?;
+        let (last_fault, end) = *facts.faults().last()?;
+        let [first_fault, last_fault, end] = [first_fault, last_fault, end].map(offset_ms);
+        let ms = measured.totals.writes.longest_gap(first_fault, end);
+        let writes_stopped_at = measured
+            .totals
+            .writes
+            .stopped_at()
+            .map(|at| at.max(first_fault));
+        let gap_before = measured.totals.writes.longest_gap_before(first_fault);
         Some(Outage {
             ms,
-            before_fault_ms: (before > 0 && before <= first / 2).then_some(before),
-            unended_from_ms: stopped.filter(|since| is_outage(*since..end, ms, last)),
+            before_fault_ms: (gap_before > 0 && gap_before <= first_fault / 2)
+                .then_some(gap_before),
+            unended_from_ms: writes_stopped_at
+                .filter(|since| is_outage(*since..end, ms, last_fault)),
         })
     }
 }

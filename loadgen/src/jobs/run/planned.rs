@@ -27,7 +27,7 @@ pub struct PlannedRun {
     /// Whether proxies delay the links. For a fair comparison, that is so if any system with the
     /// same workload and network cannot delay its links by itself.
     pub uses_proxies: bool,
-    /// Its turn, once it is known to share its cluster with other runs.
+    /// Its position among the runs that share its cluster; `None` if the cluster is not shared.
     pub turn: Option<Turn>,
 }
 

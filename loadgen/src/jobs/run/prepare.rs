@@ -19,7 +19,8 @@ use crate::jobs::{Progress, RunDurations};
 pub(super) struct Prepared {
     pub(super) clients: Connected,
     pub(super) listeners: Option<Listeners>,
-    /// The times of the load. They differ from the run's if it measures a number of operations.
+    /// The warm-up and duration of the load. With `--operations`, they differ from the planned
+    /// ones.
     pub(super) lengths: RunDurations,
     /// When the load must begin, if that is fixed.
     pub(super) start_at: Option<Instant>,
@@ -55,7 +56,7 @@ impl Run {
         // A closed loop with a count has its warm-up before the load, and not as a part of it.
         if lengths.warmup < self.settings().warmup {
             progress.stage("warming up");
-            clients = self.warm_up_apart(clients, start_at.take()).await?;
+            clients = self.warm_up_separately(clients, start_at.take()).await?;
         }
         Ok(Prepared {
             clients: self.connect(clients, start_at).await?,
@@ -84,9 +85,12 @@ impl Run {
             return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);
         }
         let ids = create_population(driver, params, endpoints, used_rooms).await?;
-        let (own, further) = tokio::join!(self.set_up_own(ids.clone()), self.set_up_further(&ids));
-        further?;
-        Ok(own?)
+        let (local, remote) = tokio::join!(
+            self.set_up_own(ids.clone()),
+            self.set_up_remote_generators(&ids)
+        );
+        remote?;
+        Ok(local?)
     }
 
     /// Returns this generator's clients, for users and rooms that the first generator has created.

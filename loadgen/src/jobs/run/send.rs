@@ -25,19 +25,19 @@ pub(super) struct Sent {
 }
 
 impl Run {
-    /// Lets this process's clients send from `start` on. `seconds` gets each second once, as the
-    /// sum of all threads. A failure stops the run.
+    /// Lets this process's clients send from `start` on. `measurements` gets each second once, as
+    /// the sum of all threads. A failure stops the run.
     pub(super) async fn send(
         &self,
         clients: Connected,
         start: Instant,
         recording: Vec<RecordingPart>,
-        seconds: mpsc::Sender<Second>,
+        measurements: mpsc::Sender<Second>,
     ) -> Result<Sent, RunError> {
         let window = self.window(start);
         let overflows_before = listen_overflows();
         let threads = clients.threads.count();
-        let clients_allowed = clients.allowed();
+        let clients_allowed = clients.max_clients();
         let (thread_seconds, to_merge) = mpsc::channel(SECONDS_CAPACITY);
         let sending = async {
             let load = Load {
@@ -54,7 +54,7 @@ impl Run {
         };
         let (sent, mut total) = tokio::join!(
             async { sending.await.inspect_err(|_| self.stop.stop()) },
-            merge_threads(threads, to_merge, seconds)
+            merge_threads(threads, to_merge, measurements)
         );
         let mut sent = sent?;
         let backlog = sent.backlog.expect("the load ran");
@@ -98,12 +98,12 @@ impl Run {
         let mut timeline = self
             .scenario
             .timeline(seed, settings.warmup, settings.duration)?;
-        if let Some(count) = clients.most_due {
+        if let Some(count) = clients.operation_limit {
             timeline = timeline.at_most(count, settings.warmup.as_nanos() as u64);
         }
         Ok(LoadPlan::Open {
             timeline: timeline.of_machine(self.own_share()),
-            targets: self.spread(),
+            targets: self.target_count(),
             growth: clients.growth.clone(),
         })
     }

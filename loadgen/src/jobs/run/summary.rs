@@ -13,10 +13,10 @@ use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
 const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
-pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
+pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
     let RunResult {
         audited, judgement, ..
-    } = done;
+    } = result;
     let Audited {
         measured, facts, ..
     } = audited;
@@ -34,8 +34,8 @@ pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
     }
     let seen = &measured.totals.seen;
     if seen.ok + seen.unfinished > 0 {
-        let at = |per_mille| LatencyUs::at(&seen.response, per_mille, seen.missed());
-        let [p50, p99] = [500, 990].map(at).map(latency_text);
+        let percentile = |per_mille| LatencyUs::at(&seen.response, per_mille, seen.missed());
+        let [p50, p99] = [500, 990].map(percentile).map(latency_text);
         line.push_str(&format!(
             "; delivery: p50 {p50}, p99 {p99}, {} missed",
             seen.unfinished
@@ -91,7 +91,7 @@ fn invalid_note(
     line: &RunLine,
 ) -> Option<String> {
     let flaw = judgement.flaw?;
-    let (what, measured) = match flaw {
+    let (problem, metrics_sentence) = match flaw {
         Flaw::NothingDue => ("measured nothing", String::new()),
         _ => (
             "is invalid",
@@ -108,7 +108,7 @@ fn invalid_note(
         None => (String::new(), flaw.advice(workload)),
     };
     let note = format!(
-        "⚠ {} {what} ({}): {}{because}.{measured} {advice}",
+        "⚠ {} {problem} ({}): {}{because}.{metrics_sentence} {advice}",
         line.run_id,
         flaw.verdict().reason().unwrap_or_default(),
         judgement.reason,
@@ -120,8 +120,8 @@ fn invalid_note(
 /// generator is late when the machine stalls, and leaving out these slow trials would bias the
 /// results upwards.
 fn delay_warning(line: &RunLine) -> Option<String> {
-    // A system may answer hundreds of clients at once. A thread then needs a part of their usual
-    // response time for them, although it is idle most of the time.
+    // A system may answer hundreds of clients at once. Handling that burst delays even a mostly
+    // idle thread, so a delay below the median response time gets no warning.
     let LatencyUs::Known(median_us) = line.response_p50_us else {
         return None;
     };
@@ -138,21 +138,22 @@ fn delay_warning(line: &RunLine) -> Option<String> {
 
 fn metrics_text(measured: &Measured) -> String {
     let counts = sum_of_kinds(&measured.collected.total);
-    let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
+    let percentile =
+        |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(
         "{:.0} ops/s, p50 {}, p99 {}, {} unsuccessful",
         counts.completed / measured.seconds(),
-        at(500),
-        at(990),
+        percentile(500),
+        percentile(990),
         counts.missed(),
     )
 }
 
 /// Returns the audit's verdict, with the number of replicas if the audit did not read all of them.
-fn audit_text(all: usize, verdict: &audit::Verdict) -> String {
+fn audit_text(cluster_size: usize, verdict: &audit::Verdict) -> String {
     match verdict {
-        audit::Verdict::Ok { replicas } if *replicas < all => {
-            format!("ok on {replicas} of {all} replicas")
+        audit::Verdict::Ok { replicas } if *replicas < cluster_size => {
+            format!("ok on {replicas} of {cluster_size} replicas")
         }
         verdict => verdict.text(),
     }

@@ -136,25 +136,26 @@ pub(super) fn judge(
         Some((Flaw::Interrupted, "it was stopped early".to_owned()))
     } else if matches!(audited.audit, audit::Verdict::Impossible(_)) {
         Some((Flaw::NotAudited, audited.audit.text()))
-    } else if let Some(reason) = run.abandoned(measured) {
+    } else if let Some(reason) = run.abandonment_reason(measured) {
         Some((Flaw::Errors, reason))
     } else if all.due() == 0 {
-        Some((Flaw::NothingDue, nothing_due(run)))
-    } else if let Some(reason) = saturated(&measured.totals.timing) {
+        Some((Flaw::NothingDue, nothing_due_reason(run)))
+    } else if let Some(reason) = saturation_reason(&measured.totals.timing) {
         // A saturated generator causes the flaws below too, so it comes first.
         Some((Flaw::GeneratorSaturated, reason))
     } else if let Some(reason) = too_many_errors(workload, &all) {
         Some((Flaw::Errors, reason))
-    } else if has_schedule && let Some(reason) = late(&measured.totals.timing, &all) {
+    } else if has_schedule && let Some(reason) = schedule_lag_reason(&measured.totals.timing, &all)
+    {
         Some((Flaw::ScheduleMissed, reason))
     } else {
-        late_start(measured).map(|reason| (Flaw::ScheduleMissed, reason))
+        late_start_reason(measured).map(|reason| (Flaw::ScheduleMissed, reason))
     };
     // SLOs are only for whole runs.
     let is_complete = !is_interrupted;
-    let goals = run.with_own_goals();
+    let slo_workload = run.workload_with_local_slos();
     let misses = if is_complete {
-        misses(&goals, total, seen, measured.window.length())
+        misses(&slo_workload, total, seen, measured.window.length())
     } else {
         Vec::new()
     };
@@ -162,7 +163,7 @@ pub(super) fn judge(
         flaw: flaw.as_ref().map(|(flaw, _)| *flaw),
         reason: flaw.map_or_else(String::new, |(_, reason)| reason),
         steady: steady.into(),
-        slo: if goals.slo.is_empty() || !is_complete {
+        slo: if slo_workload.slo.is_empty() || !is_complete {
             SloResult::NotJudged.into()
         } else if misses.is_empty() {
             SloResult::Met.into()
@@ -177,7 +178,7 @@ pub(super) fn judge(
 impl Run {
     /// Returns the workload with the SLOs that this run can evaluate. A shard has only a part of
     /// the throughput, so the report evaluates that SLO once it has all shards.
-    pub(crate) fn with_own_goals(&self) -> Workload {
+    pub(crate) fn workload_with_local_slos(&self) -> Workload {
         let mut workload = self.workload().clone();
         if self.options.share != Share::WHOLE {
             workload.slo.retain(|_, slo| {
@@ -190,7 +191,7 @@ impl Run {
 }
 
 /// Says that a further generator missed the beginning of the measured time.
-fn late_start(measured: &Measured) -> Option<String> {
+fn late_start_reason(measured: &Measured) -> Option<String> {
     let limit = measured.window.length().mul_f64(MAX_LATE_START);
     let mut parts = measured.totals.parts.iter();
     let part = parts.find(|part| part.late > limit)?;
@@ -202,7 +203,7 @@ fn late_start(measured: &Measured) -> Option<String> {
 }
 
 /// Says why no operation was scheduled.
-fn nothing_due(run: &Run) -> String {
+fn nothing_due_reason(run: &Run) -> String {
     let settings = run.settings();
     // Rounded to a millisecond, because a recording can end at any nanosecond.
     let seconds = |length: Duration| format!("{} s", length.as_millis() as f64 / 1e3);
@@ -240,26 +241,26 @@ pub(crate) fn misses(
             None if operation == SEEN => seen.clone(),
             None => sum_of_kinds(total),
         };
-        let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
+        let percentile = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
         let measured = slo::Measured {
             operation,
             due: counts.due(),
             missed: counts.missed(),
             ok_per_s: counts.completed / seconds,
-            response_p50: at(500),
-            response_p90: at(900),
-            response_p95: at(950),
-            response_p99: at(990),
-            response_p999: at(999),
-            response_max: at(1000),
+            response_p50: percentile(500),
+            response_p90: percentile(900),
+            response_p95: percentile(950),
+            response_p99: percentile(990),
+            response_p999: percentile(999),
+            response_max: percentile(1000),
         };
         misses.extend(slo::judge(&measured, slo));
     }
     misses
 }
 
-/// Whether an open loop kept completing less than it offered. What follows a planned fault is the
-/// fault's effect.
+/// Whether an open loop kept completing less than it offered. Only the time before the first fault
+/// is judged, because a fault causes a backlog too.
 pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let Audited {
         measured, facts, ..
@@ -267,7 +268,7 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let first_fault = facts.faults().first().map(|(at, _)| *at);
     let mut window = measured.window;
     window.to = window.to.min(first_fault.unwrap_or(window.to));
-    let is_even = matches!(
+    let is_evenly_spaced = matches!(
         run.workload().arrival,
         Arrival::Open {
             spacing: Spacing::Constant,
@@ -275,7 +276,7 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
         }
     );
     // Each operation's kind is drawn at random.
-    let is_random = !is_even || run.scenario.kinds().len() > 1;
+    let is_random = !is_evenly_spaced || run.scenario.kinds().len() > 1;
     measured.backlog.has_overload(window, is_random)
 }
 
@@ -298,7 +299,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
             Some(Flaw::NotSteady),
         )
     };
-    let found = match run.quota() {
+    let unsteadiness = match run.quota() {
         None => steady::judge(&measured.backlog, measured.window, p50_us, is_overloaded),
         Some(quota) if quota < min_operations => return too_few("the number of clients"),
         Some(_) if has_cpu_limit && length < MIN_LENGTH_WITH_CPU_LIMIT => return too_few("--cpus"),
@@ -318,7 +319,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
             steady::drift(&rates, length).map(Unsteady::Rate)
         }
     };
-    let unsteady = match found {
+    let unsteady = match unsteadiness {
         Some(unsteady) => unsteady,
         None if is_overloaded => return ("not judged: the load was too high".to_owned(), None),
         None => return (SteadyResult::Steady.name().to_owned(), None),
@@ -333,7 +334,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
 
 /// Says why no steady state can be expected of a run, if that is so.
 fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static str> {
-    let changes = |stages: &[Stage]| {
+    let rate_changes = |stages: &[Stage]| {
         let mut rates = stages
             .iter()
             .flat_map(|stage| [stage.rate, stage.to.unwrap_or(stage.rate)]);
@@ -342,7 +343,7 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
     match &workload.arrival {
         _ if !facts.faults().is_empty() => Some("replicas were hit by faults"),
         Arrival::Trace { .. } => Some("the load of a recording varies"),
-        Arrival::Open { stages, .. } if changes(stages) => Some("the offered load changes"),
+        Arrival::Open { stages, .. } if rate_changes(stages) => Some("the offered load changes"),
         _ => None,
     }
 }
@@ -361,27 +362,29 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
     };
     let limit = workload.max_errors.unwrap_or(default);
     let share = all.missed() as f64 / all.due() as f64;
-    (share > limit).then(|| {
-        format!(
+    if share > limit {
+        Some(format!(
             "{} of {} operations ({:.2} %) failed, did not finish or have an unknown outcome: the limit is {:.2} %",
             all.missed(),
             all.due(),
             share * 100.0,
             limit * 100.0
-        )
-    })
+        ))
+    } else {
+        None
+    }
 }
 
 /// Says why the generator was the bottleneck, if it was. The null system is judged like the others.
 /// Otherwise only the others would lose their slow trials on a busy machine, and would look better
 /// in comparison.
-fn saturated(timing: &Timing) -> Option<String> {
+fn saturation_reason(timing: &Timing) -> Option<String> {
     (timing.busy > MAX_BUSY).then(|| Cause::Generator(timing.busy).to_string())
 }
 
 /// Says that an open loop missed its schedule by a noticeable part of its response times.
 /// Operations that did not succeed count with their deadline.
-fn late(timing: &Timing, all: &Counts) -> Option<String> {
+fn schedule_lag_reason(timing: &Timing, all: &Counts) -> Option<String> {
     let lag = timing.lag.value_at_quantile(0.99);
     let response = match LatencyUs::at(&all.response, 990, all.missed()) {
         LatencyUs::Known(us) => us,
@@ -389,12 +392,13 @@ fn late(timing: &Timing, all: &Counts) -> Option<String> {
         LatencyUs::None => return None,
     };
     let is_noticeable = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
-    is_noticeable.then(|| {
-        format!(
-            "operations started {:.1} ms late at p99, although connections were free",
-            lag as f64 / 1e3
-        )
-    })
+    if !is_noticeable {
+        return None;
+    }
+    Some(format!(
+        "operations started {:.1} ms late at p99, although connections were free",
+        lag as f64 / 1e3
+    ))
 }
 
 #[cfg(test)]
@@ -408,9 +412,9 @@ mod tests {
             ..Timing::default()
         };
         timing.delay.record(400_000).unwrap();
-        assert_eq!(saturated(&timing), None);
+        assert_eq!(saturation_reason(&timing), None);
         timing.busy = 0.96;
-        assert!(saturated(&timing).is_some());
+        assert!(saturation_reason(&timing).is_some());
     }
 
     #[test]
@@ -422,10 +426,10 @@ mod tests {
         };
         timing.lag.record(15_000).unwrap();
         all.response.record_n(2_000, all.ok).unwrap();
-        assert!(late(&timing, &all).is_some());
+        assert!(schedule_lag_reason(&timing, &all).is_some());
         all.unknown = 40;
-        assert_eq!(late(&timing, &all), None);
+        assert_eq!(schedule_lag_reason(&timing, &all), None);
         timing.lag.record(5_000_000).unwrap();
-        assert!(late(&timing, &all).is_some());
+        assert!(schedule_lag_reason(&timing, &all).is_some());
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     for &kind in run.scenario.kinds() {
         collect::write(&mut log, kind, Duration::ZERO, length, &total[kind.index()])?;
     }
-    for (op, counts) in &derived.further_operations {
+    for (op, counts) in &derived.extra_operations {
         log.write(op, Duration::ZERO, length, &counts.response)?;
     }
     log.finish()?;

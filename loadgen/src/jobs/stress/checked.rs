@@ -43,8 +43,8 @@ fn has_succeeded(check: &Verdict, kind: Kind, consistency: Option<Consistency>) 
 
 /// Returns a sentence for sends and one for reads, if none has succeeded between the first fault
 /// and the end of the load.
-pub(super) fn unchecked_under_faults(served: UnderFaults) -> impl Iterator<Item = String> {
-    let kinds = [("send", served.send), ("read", served.read)].into_iter();
+pub(super) fn unchecked_under_faults(successes: UnderFaults) -> impl Iterator<Item = String> {
+    let kinds = [("send", successes.send), ("read", successes.read)].into_iter();
     kinds.filter(|(_, has_succeeded)| !has_succeeded).map(|(name, _)| {
         format!("no {name} succeeded between the first fault and the end of the load, so {name}s were not tested under faults")
     })

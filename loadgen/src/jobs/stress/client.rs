@@ -28,10 +28,10 @@ use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};
 
 use self::late_retries::Acknowledged;
-pub(super) use self::probe::{PROBE, Probe};
+pub(super) use self::probe::{PROBE_LIMITS, Probe};
 use super::pages;
+use super::single_attempt_limits;
 use super::successes::Acknowledgement;
-use super::whole_limit;
 use super::world::{Room, StressWorld};
 use crate::hosts::lock;
 
@@ -48,32 +48,32 @@ const REPEATED_PERCENT: u64 = 5;
 /// small enough for a server in any programming language.
 const MAX_SKIPPED: u64 = 1 << 16;
 /// The largest page size in a read of a room. An inbox's page may be twice as large.
-const PAGE: u64 = 40;
+const MAX_PAGE_SIZE: u64 = 40;
 /// The longest body of a usual message in addition to [`MIN_BODY_BYTES`], in bytes. Short bodies
 /// keep the replicas' logs small.
-const FILLING: usize = 200;
+const MAX_PADDING_BYTES: usize = 200;
 /// The size of a typical body, in bytes.
-pub(super) const TYPICAL_BYTES: usize = MIN_BODY_BYTES + FILLING / 2;
+pub(super) const TYPICAL_BYTES: usize = MIN_BODY_BYTES + MAX_PADDING_BYTES / 2;
 /// The size of a body that fills disks, in bytes.
 pub(super) const BALLAST_BYTES: usize = 32 << 10;
 
 /// The timeouts of a normal write. It may have to wait for an election and a server's own deadline.
-const WRITE: Limits = Limits {
+const WRITE_LIMITS: Limits = Limits {
     operation: Duration::from_secs(8),
     attempt: Duration::from_millis(2_500),
 };
 /// The timeouts of a write that is retried while earlier attempts are still in flight.
-const STORM: Limits = Limits {
+const STORM_LIMITS: Limits = Limits {
     operation: Duration::from_secs(4),
     attempt: Duration::from_millis(25),
 };
 /// The timeouts of a write that the client gives up before an election could end.
-const IMPATIENT: Limits = whole_limit(Duration::from_millis(250));
+const IMPATIENT_LIMITS: Limits = single_attempt_limits(Duration::from_millis(250));
 /// The timeouts of a read.
-const READ: Limits = whole_limit(Duration::from_secs(3));
+const READ_LIMITS: Limits = single_attempt_limits(Duration::from_secs(3));
 /// The timeouts of a write that is sent once. They are longer than a server's own deadline, because
 /// a server's response says more than a timeout.
-const ONCE: Limits = whole_limit(Duration::from_secs(6));
+const SINGLE_ATTEMPT_LIMITS: Limits = single_attempt_limits(Duration::from_secs(6));
 
 /// How a write is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,17 +91,17 @@ enum SendMode {
     Probe,
     /// With an unused key of this sequence number, which is below the session's window. The cluster
     /// must refuse it.
-    Below(u64),
+    BelowWindow(u64),
 }
 
 impl SendMode {
     fn limits(self) -> Limits {
         match self {
-            SendMode::Retried | SendMode::Below(_) => WRITE,
-            SendMode::Storm => STORM,
-            SendMode::Impatient => IMPATIENT,
-            SendMode::Unkeyed => ONCE,
-            SendMode::Probe => PROBE,
+            SendMode::Retried | SendMode::BelowWindow(_) => WRITE_LIMITS,
+            SendMode::Storm => STORM_LIMITS,
+            SendMode::Impatient => IMPATIENT_LIMITS,
+            SendMode::Unkeyed => SINGLE_ATTEMPT_LIMITS,
+            SendMode::Probe => PROBE_LIMITS,
         }
     }
 }
@@ -172,18 +172,18 @@ impl StressClient {
     pub(super) async fn run(mut self) {
         loop {
             let think = self.think_time();
-            let mut rush = false;
+            let mut is_write_burst = false;
             tokio::select! {
                 () = sleep(think) => {}
-                () = self.world.live.rushes() => rush = true,
+                () = self.world.live.wait_for_write_burst() => is_write_burst = true,
                 () = self.world.stop.stopped() => {}
             }
             if self.world.is_over() {
                 return;
             }
             match self.draws.below(100) {
-                0..50 if self.world.live.take_large() => self.fill().await,
-                _ if rush => self.send().await,
+                0..50 if self.world.live.take_large_message() => self.send_ballast().await,
+                _ if is_write_burst => self.send().await,
                 0..45 => self.send().await,
                 45..80 => self.read().await,
                 _ if !self.world.promises.has(Promise::Inbox) => self.read().await,
@@ -205,26 +205,31 @@ impl StressClient {
     }
 
     /// Sends a large message to the ballast room, to fill the disks.
-    async fn fill(&mut self) {
+    async fn send_ballast(&mut self) {
         let world = Arc::clone(&self.world);
-        let (room, author) = &world.ballast;
-        self.write(None, room, *author, BALLAST_BYTES, SendMode::Retried)
-            .await;
+        self.write(
+            None,
+            &world.ballast_room,
+            world.ballast_author,
+            BALLAST_BYTES,
+            SendMode::Retried,
+        )
+        .await;
     }
 
     /// Sends a message in a random way, or repeats an old one.
     async fn send(&mut self) {
         if self.draws.below(100) < REPEATED_PERCENT
-            && let Some(first) = self.acknowledged.take()
+            && let Some(original) = self.acknowledged.take()
         {
-            return self.repeat(&first).await;
+            return self.repeat(&original).await;
         }
         let world = Arc::clone(&self.world);
         let (room_index, author) = self.room_and_author();
-        let bytes = MIN_BODY_BYTES + self.draws.place(FILLING);
+        let bytes = MIN_BODY_BYTES + self.draws.place(MAX_PADDING_BYTES);
         let window = self.session.and_then(|session| session.window);
         let mode = match (self.skipped.take(), self.draws.below(100), window) {
-            (Some(sequence), ..) => SendMode::Below(sequence),
+            (Some(sequence), ..) => SendMode::BelowWindow(sequence),
             (None, 0..20, _) => SendMode::Unkeyed,
             (None, 20..32, _) if self.session.is_some() => SendMode::Storm,
             (None, 32..40, _) => SendMode::Impatient,
@@ -265,7 +270,7 @@ impl StressClient {
         let sequence = match mode {
             _ if self.session.is_none() => None,
             SendMode::Unkeyed | SendMode::Probe => None,
-            SendMode::Below(sequence) => Some(sequence),
+            SendMode::BelowWindow(sequence) => Some(sequence),
             SendMode::Retried | SendMode::Storm | SendMode::Impatient => {
                 self.sequence += 1;
                 Some(self.sequence - 1)
@@ -275,7 +280,7 @@ impl StressClient {
         let mut retry = Retry::new(mode.limits().extended(self.caller.routes.margin));
         let mut tries = Tries::default();
         let began = Instant::now();
-        let mut replica_index = self.next_place();
+        let mut replica_index = self.next_replica();
         let mut send = self.open_send(room, author, bytes);
         let answer = loop {
             let request = Request::send(room.id, send.body.clone(), session_key);
@@ -328,7 +333,7 @@ impl StressClient {
         // The cluster must reject this write, so the rejection is no failed operation.
         let is_rightly_rejected = matches!(
             (mode, trouble),
-            (SendMode::Below(_), Some(Trouble::Status(409)))
+            (SendMode::BelowWindow(_), Some(Trouble::Status(409)))
         );
         if !(is_rightly_rejected && matches!(completion, Completion::Fail)) {
             self.count(Kind::Send, &completion, began, &tries);
@@ -337,9 +342,9 @@ impl StressClient {
         else {
             return false;
         };
-        if let SendMode::Below(sequence) = mode {
+        if let SendMode::BelowWindow(sequence) = mode {
             let session = self.session_id();
-            world.live.add_wrong(|| {
+            world.live.add_violation(|| {
                 format!(
                     "session {session} accepted the write {sequence}, which is below its deduplication window"
                 )
@@ -393,11 +398,11 @@ impl StressClient {
         };
         let live = &self.world.live;
         match (status, mode) {
-            (409, SendMode::Below(_)) => {
+            (409, SendMode::BelowWindow(_)) => {
                 live.below_window.fetch_add(1, Ordering::Relaxed);
             }
             (408 | 500.., _) => {}
-            _ => live.add_wrong(|| format!("{op:?} was rejected: {failed}")),
+            _ => live.add_violation(|| format!("{op:?} was rejected: {failed}")),
         }
     }
 
@@ -438,7 +443,7 @@ impl StressClient {
     }
 
     /// Returns the replica for the next operation.
-    fn next_place(&mut self) -> ReplicaIndex {
+    fn next_replica(&mut self) -> ReplicaIndex {
         let caller = &mut self.caller;
         let replica_index = caller.routes.first(caller.client, caller.operations);
         caller.operations += 1;

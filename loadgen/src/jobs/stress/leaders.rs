@@ -59,13 +59,13 @@ impl Leaders {
             if claim.polls < MIN_POLLS || now - claim.since < CONFIRMATION {
                 continue;
             }
-            let first = *self.confirmed.entry(term).or_insert(id);
+            let first_leader = *self.confirmed.entry(term).or_insert(id);
             if self.confirmed.len() > MAX_REMEMBERED_TERMS {
                 self.confirmed.pop_first();
             }
-            if first != id && self.has_terms && !self.has_reported {
+            if first_leader != id && self.has_terms && !self.has_reported {
                 self.has_reported = true;
-                return Some(two_leaders_text(first, id, term));
+                return Some(two_leaders_text(first_leader, id, term));
             }
         }
         None
@@ -80,12 +80,12 @@ impl Leaders {
         incarnation: u64,
         term: u64,
     ) -> Option<String> {
-        let (earlier_incarnation, earlier) = self.terms.insert(id, (incarnation, term))?;
-        if earlier_incarnation != incarnation || term >= earlier {
+        let (earlier_incarnation, earlier_term) = self.terms.insert(id, (incarnation, term))?;
+        if earlier_incarnation != incarnation || term >= earlier_term {
             return None;
         }
         Some(format!(
-            "term-went-down: The status of replica {id} had term {earlier}, and later term {term}, without a restart.\n  \
+            "term-went-down: The status of replica {id} had term {earlier_term}, and later term {term}, without a restart.\n  \
              The rule: currentTerm never decreases.\n  \
              {USUAL_CAUSE} A replica takes the term of an old reply or request. It must compare that term with currentTerm \
              when the message arrives (Raft paper, Figure 2)."

@@ -51,9 +51,13 @@ impl StressRun {
         }
     }
 
-    /// Returns the number of replicas, and for how long they have load.
-    pub(in crate::jobs) fn extent(&self) -> (usize, Duration) {
-        (self.job.replicas, self.job.duration)
+    pub(in crate::jobs) fn replicas(&self) -> usize {
+        self.job.replicas
+    }
+
+    /// Returns the planned duration of the load.
+    pub(in crate::jobs) fn duration(&self) -> Duration {
+        self.job.duration
     }
 
     pub(in crate::jobs) async fn execute(
@@ -72,7 +76,7 @@ impl StressRun {
 pub(super) async fn run(plan: Plan, mut context: JobContext) -> Result<StressResult, StressError> {
     let probed = context.probe(&plan.job.build, plan.job.duration).await?;
     context.record(&probed)?;
-    if context.machines.are_hosts() {
+    if context.machines.are_remote() {
         let _ = fs::remove_dir(&context.data_dir);
     }
     let outcome = if context.has_generator() {

@@ -42,7 +42,7 @@ pub(super) struct Listener {
     number: usize,
     caller: Caller,
     draws: Draws,
-    /// The seq of the last message that it has.
+    /// The seq of the last message that the listener has received.
     after: u64,
     no_more_messages: Stop,
 }
@@ -68,13 +68,13 @@ impl Listener {
     pub(super) async fn run(mut self) {
         while !self.is_at_end() {
             let replica = self.draws.place(self.caller.routes.count());
-            if let Err(ended) = self.listen_at(replica).await
-                && let Some(through) = pages::dropped_through(&ended)
+            if let Err(failure) = self.listen_at(replica).await
+                && let Some(through) = pages::dropped_through(&failure)
             {
                 if !self.world.drops_messages || through <= self.after {
                     self.report_violation(
                         replica,
-                        &format!("{}, after seq {}", ended.failed, self.after),
+                        &format!("{}, after seq {}", failure.failed, self.after),
                     );
                 }
                 self.after = self.after.max(through);
@@ -115,15 +115,18 @@ impl Listener {
         let subscribing = async {
             let mut subscription =
                 Subscription::open(&self.caller.routes, replica, request).await?;
-            subscription.page().await.map(|first| (subscription, first))
+            subscription
+                .page()
+                .await
+                .map(|first_page| (subscription, first_page))
         };
         let Ok(subscribed) = timeout(SILENCE_LIMIT, subscribing).await else {
             return Ok(());
         };
-        let (mut subscription, first) = subscribed?;
+        let (mut subscription, first_page) = subscribed?;
         // A subscription from seq 0 starts at the oldest retained message.
         let may_skip = self.after == 0 && self.world.drops_messages;
-        self.check_page(replica, &first, may_skip);
+        self.check_page(replica, &first_page, may_skip);
         let mut undelivered = 0;
         while !self.is_at_end() && (Instant::now() < until || undelivered > 0) {
             if let Ok(page) = timeout(PAGE_TIMEOUT, subscription.page()).await {
@@ -184,6 +187,6 @@ impl Listener {
         let room = self.room().id;
         let replica = replica + 1;
         let text = || format!("a subscriber of room {room} at replica {replica}: {what}");
-        self.world.live.add_wrong(text);
+        self.world.live.add_violation(text);
     }
 }

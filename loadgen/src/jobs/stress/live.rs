@@ -86,7 +86,7 @@ impl LiveState {
     }
 
     /// Waits until a fault is about to begin.
-    pub(super) async fn rushes(&self) {
+    pub(super) async fn wait_for_write_burst(&self) {
         // This cannot fail: the sender lives as long as `self`.
         let _ = self.rush.subscribe().wait_for(|rush| *rush).await;
     }
@@ -118,7 +118,7 @@ impl LiveState {
     /// Compares the timestamps on a page with those on earlier pages.
     pub(super) fn compare_stamps(&self, room: u64, replica: u64, page: &[Message<'_>]) {
         if let Some(difference) = lock(&self.stamps).compare(room, replica, page) {
-            self.add_wrong(|| difference);
+            self.add_violation(|| difference);
         }
     }
 
@@ -137,14 +137,14 @@ impl LiveState {
             }
         }
         if let Some(text) = violation {
-            self.add_wrong(|| text);
+            self.add_violation(|| text);
         }
         lock(&self.statuses).clone_from(&statuses);
         statuses
     }
 
     /// Records a response that is wrong under any fault.
-    pub(super) fn add_wrong(&self, text: impl FnOnce() -> String) {
+    pub(super) fn add_violation(&self, text: impl FnOnce() -> String) {
         lock(&self.wrong).add(text);
     }
 
@@ -202,7 +202,7 @@ impl LiveState {
 
     /// Takes one of the large messages that clients still have to send. Returns false if there is
     /// none.
-    pub(super) fn take_large(&self) -> bool {
+    pub(super) fn take_large_message(&self) -> bool {
         let take = |left: u64| left.checked_sub(1);
         self.flood
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)

@@ -166,7 +166,8 @@ impl Running<'_> {
             seed: plan.seed,
             rooms: accounts.rooms.into_iter().map(Room::new).collect(),
             users: accounts.users,
-            ballast: (Room::new(accounts.ballast_room), accounts.ballast_author),
+            ballast_room: Room::new(accounts.ballast_room),
+            ballast_author: accounts.ballast_author,
             journal: Arc::clone(journal),
             live: Arc::clone(&live),
             recorder: Arc::clone(&recorder),
@@ -199,7 +200,7 @@ impl Running<'_> {
             state: NemesisState::default(),
         };
         let slowness = nemesis.slowness;
-        let faults = async {
+        let injecting = async {
             let mut failures = Vec::new();
             failures.extend(nemesis.execute(plan).await.err());
             failures.append(&mut nemesis.state.stalls);
@@ -253,10 +254,15 @@ impl Running<'_> {
             window.to,
             clients_done.clone(),
         );
-        let passing = forward_seconds(&recorder, second_sender, clients_done.clone());
+        let forwarding = forward_seconds(&recorder, second_sender, clients_done.clone());
         let collecting = collector.run(second_receiver, |_| {});
-        let (recovery, mut watched, (), (), collected) =
-            tokio::join!(faults, watching.join_all(), showing, passing, collecting);
+        let (recovery, mut watched, (), (), collected) = tokio::join!(
+            injecting,
+            watching.join_all(),
+            showing,
+            forwarding,
+            collecting
+        );
         let Recovery {
             mut failures,
             heal,

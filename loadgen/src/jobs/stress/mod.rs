@@ -64,8 +64,9 @@ use telegraft_generator::engine::Stop;
 
 use crate::check::interface::PeerLinks;
 pub use crate::faults::schedule::TooShort;
-use crate::hosts::overview::warn_of_timeouts;
+use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
+use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::{JobContext, JobError, Machines, system_files};
 
 /// The options of a stress run.
@@ -162,11 +163,18 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
         let system = job.system;
         let links = PeerLinks::proxied_if(needs_proxies, plan.links());
         system_files::check(system, job.replicas, links, &job.binary, &stop, job.quiet).await?;
-        let needs = (job.replicas, plan.has_tls());
+        let needs = ClusterNeeds {
+            replicas: job.replicas,
+            tls: plan.has_tls(),
+        };
         Machines::prepare(&job.binary, hosts, &uploads, needs, &stop, job.quiet).await
     };
     let machines = stop.on(interrupt(), checking).await?;
-    let cluster = (job.system, job.replicas, &job.added);
+    let cluster = PlannedCluster {
+        system: job.system,
+        replicas: job.replicas,
+        settings: &job.added,
+    };
     warn_of_timeouts(machines.testbed(), &[cluster]);
     let context = JobContext::create(
         machines,
@@ -209,7 +217,7 @@ pub fn explain(job: Job) -> Result<String, StressError> {
 }
 
 /// Returns limits that let one try take all of the operation's time.
-const fn whole_limit(limit: Duration) -> Limits {
+const fn single_attempt_limits(limit: Duration) -> Limits {
     Limits {
         operation: limit,
         attempt: limit,

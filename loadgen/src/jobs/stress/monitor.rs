@@ -40,7 +40,7 @@ pub(super) async fn watch(
     let mut leader_changes = Vec::new();
     let mut last_term = None;
     let mut polls = 0_u64;
-    let mut seconds: Vec<ClusterRow> = Vec::new();
+    let mut cluster_rows: Vec<ClusterRow> = Vec::new();
     while !stop.is_stopped() && stop.unless_stopped(ticks.tick()).await.is_some() {
         let statuses = live.check_poll(inspector.statuses()).await;
         // A row has the state at the end of its second.
@@ -49,9 +49,9 @@ pub(super) async fn watch(
             .and_then(|now| now.checked_sub(1));
         if let Some(second) = completed_second
             && second < MAX_SECONDS
-            && seconds.last().is_none_or(|row| row.second < second)
+            && cluster_rows.last().is_none_or(|row| row.second < second)
         {
-            seconds
+            cluster_rows
                 .extend((1..=inspector.replicas()).map(|id| row(&run_id, second, id, &statuses)));
         }
         let current_leader = leader(&statuses);
@@ -81,11 +81,11 @@ pub(super) async fn watch(
             record_digests(&inspector, &readers.journal, &statuses).await;
         }
     }
-    (leader_changes, seconds)
+    (leader_changes, cluster_rows)
 }
 
 fn row(run_id: &str, second: u32, replica: u64, statuses: &Statuses) -> ClusterRow {
-    let longest = statuses.values().map(|status| status.last_index).max();
+    let longest_log = statuses.values().map(|status| status.last_index).max();
     let status = statuses.get(&replica);
     // The program of a system file may name any role.
     let role = status.map(|status| status.role.parse().unwrap_or(ReplicaRole::Follower));
@@ -98,7 +98,7 @@ fn row(run_id: &str, second: u32, replica: u64, statuses: &Statuses) -> ClusterR
         term: status.map(|status| status.term),
         applied_index: status.map(|status| status.applied_index),
         last_index: status.map(|status| status.last_index),
-        lag_entries: status.map(|status| longest.unwrap_or(0) - status.last_index),
+        lag_entries: status.map(|status| longest_log.unwrap_or(0) - status.last_index),
         ..ClusterRow::default()
     }
 }

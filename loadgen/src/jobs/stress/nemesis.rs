@@ -109,6 +109,13 @@ impl NemesisState {
     }
 }
 
+/// The value of a replica's counter. A restart resets it, so it belongs to one incarnation.
+#[derive(Debug)]
+struct CounterReading {
+    incarnation: u64,
+    count: u64,
+}
+
 /// A fault that has begun and not ended.
 #[derive(Debug)]
 struct ActiveFault {
@@ -117,8 +124,8 @@ struct ActiveFault {
     until: Instant,
     /// The counts of all links when it began.
     before: LinkCounts,
-    /// For a full disk: each target's incarnation and its disk-full counter when the fault began.
-    disk_fulls: BTreeMap<NodeId, (u64, u64)>,
+    /// For a full disk: each target's disk-full counter when the fault began.
+    disk_fulls: BTreeMap<NodeId, CounterReading>,
     /// Whether it is known to have had an effect.
     had_effect: bool,
 }
@@ -137,21 +144,26 @@ impl Nemesis<'_> {
             self.run_sequence(&plan.sequence, plan.seed).await?;
             start = Instant::now();
         }
-        let required = plan.sequence.other_kinds.len();
+        let required_count = plan.sequence.other_kinds.len();
         let left = self.load_end.saturating_duration_since(start);
-        self.run_schedule(&plan.schedule.within(left, required), start, required)
-            .await?;
+        self.run_schedule(
+            &plan.schedule.within(left, required_count),
+            start,
+            required_count,
+        )
+        .await?;
         self.wait_until(self.load_end).await?;
         self.wait_for_successes().await
     }
 
-    /// Injects the random faults, whose times are relative to `start`. The first `required` ones
-    /// take place even if that prolongs the load, so that a slow machine does not leave a kind out.
+    /// Injects the random faults, whose times are relative to `start`. The first `required_count`
+    /// ones take place even if that prolongs the load, so that a slow machine does not leave a kind
+    /// out.
     async fn run_schedule(
         &mut self,
         faults: &[ScheduledFault],
         start: Instant,
-        required: usize,
+        required_count: usize,
     ) -> Result<(), RunFailure> {
         for fault in faults {
             let kind = fault.action.kind();
@@ -160,7 +172,7 @@ impl Nemesis<'_> {
         let mut begun = 0;
         while let Some((moment, edge)) = self.next_edge(faults, start, begun) {
             let (FaultEdge::Begins(index) | FaultEdge::Ends(index)) = edge;
-            let is_required = index < required;
+            let is_required = index < required_count;
             let moment = if is_required {
                 moment
             } else {
@@ -334,13 +346,13 @@ impl Nemesis<'_> {
             all: ids(self.injector.cluster.replicas()),
             up: ids(self.injector.running()),
             leader,
-            first: self.is_first(kind),
+            is_first_of_kind: self.has_had_no_effect(kind),
             draw,
         }
     }
 
     /// Whether no fault of this kind has had an effect yet.
-    fn is_first(&self, kind: FaultKind) -> bool {
+    fn has_had_no_effect(&self, kind: FaultKind) -> bool {
         let tally = self.state.tallies.get(&kind);
         tally.is_none_or(|tally| tally.happened == 0)
     }

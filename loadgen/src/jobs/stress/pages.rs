@@ -47,7 +47,7 @@ pub(super) fn sent(response: &Result<Bytes, Failed>, room: u64, live: &LiveState
         Ok(Ok(sent)) => {
             if sent.room_id != room {
                 let other = sent.room_id;
-                live.add_wrong(|| {
+                live.add_violation(|| {
                     format!("a message for room {room} was acknowledged for room {other}")
                 });
             }
@@ -58,7 +58,7 @@ pub(super) fn sent(response: &Result<Bytes, Failed>, room: u64, live: &LiveState
             }
         }
         Ok(Err(error)) => {
-            live.add_wrong(|| format!("invalid response to a send: {error}"));
+            live.add_violation(|| format!("invalid response to a send: {error}"));
             Completion::Unknown
         }
         Err(failed) if failed.maybe => Completion::Unknown,

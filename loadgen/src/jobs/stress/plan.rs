@@ -27,20 +27,20 @@ const MAX_ROOMS: usize = 1_000;
 /// The most replicas.
 const MAX_REPLICAS: usize = 99;
 /// What one client adds to the history in a second if faults seldom stop it, in bytes (measured).
-const HISTORY_PER_CLIENT: u64 = 25_000;
+const HISTORY_BYTES_PER_CLIENT_S: u64 = 25_000;
 
 /// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their
 /// replica soon notices a full disk.
 const SEGMENT_BYTES: u64 = 2 << 20;
 /// The disk space for segments that a replica allocates in advance, in bytes.
-const DISK_BASE: u64 = 32 << 20;
+const PREALLOCATED_DISK_BYTES: u64 = 32 << 20;
 /// The disk space for what one client writes in a second, in bytes: twice what it needs.
-const DISK_PER_CLIENT: u64 = 8 << 10;
+const DISK_BYTES_PER_CLIENT_S: u64 = 8 << 10;
 /// The number of large messages that clients send to a cluster with a full disk. They need more
 /// space than the two segments that a replica has allocated in advance, so the replica notices.
 pub(super) const FLOOD_MESSAGES: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
 /// The disk space for these messages, for each fault, in bytes: twice what they need.
-const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
+const DISK_BYTES_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 
 /// The part of the host list that affects the plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -96,7 +96,7 @@ impl Plan {
             let is_requested = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
             match (is_requested, check_possible(kind, &job, on_hosts.as_ref())) {
                 (Some(false), _) => {}
-                // One line for each of these would hide the other notes.
+                // Add no note: one for each Telegraft-only fault would hide the other notes.
                 (None, Err(Impossible::OnlyTelegraft)) => {}
                 (Some(true) | None, Ok(())) => kinds.push(kind),
                 (None, Err(why)) => skipped.push(format!("{kind} is skipped: {why}")),
@@ -191,9 +191,9 @@ impl Plan {
         let full_disks = faults.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
         let clients = self.clients_with_probes();
         Some(
-            DISK_BASE
-                + DISK_PER_CLIENT * clients * self.job.duration.as_secs()
-                + DISK_PER_FAULT * full_disks.count() as u64,
+            PREALLOCATED_DISK_BYTES
+                + DISK_BYTES_PER_CLIENT_S * clients * self.job.duration.as_secs()
+                + DISK_BYTES_PER_FAULT * full_disks.count() as u64,
         )
     }
 
@@ -236,7 +236,8 @@ impl Plan {
                 "stress uses only the first load generator, because a history needs a single clock";
             notes.push(note.to_owned());
         }
-        let bytes = HISTORY_PER_CLIENT * self.job.clients as u64 * self.job.duration.as_secs();
+        let bytes =
+            HISTORY_BYTES_PER_CLIENT_S * self.job.clients as u64 * self.job.duration.as_secs();
         if bytes > MAX_HISTORY_BYTES {
             notes.push(format!(
                 "the history may grow to {} GiB, and only {} GiB can be checked: use fewer clients \

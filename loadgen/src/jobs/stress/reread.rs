@@ -9,16 +9,16 @@ use telegraft_generator::driver::Limits;
 use tokio::time::{Instant, sleep};
 
 use super::settle::Readers;
-use super::whole_limit;
+use super::single_attempt_limits;
 use super::world::{Room, StressWorld};
 
 /// How often the task looks for a new leader.
 const POLL: Duration = Duration::from_millis(50);
-/// The most messages of one reading: the newest of each room. Without a limit, the history of a
-/// long run would grow with the square of its length.
+/// The most messages that are read from a new leader, from the ends of the rooms. Without a limit,
+/// the history of a long run would grow with the square of its length.
 const MAX_MESSAGES: u64 = 10_000;
 /// The limits of a page. The leader may be paused by now.
-const PAGE_LIMITS: Limits = whole_limit(Duration::from_secs(2));
+const PAGE_LIMITS: Limits = single_attempt_limits(Duration::from_secs(2));
 
 /// Reads the rooms whenever another process leads, until the load is over.
 pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Readers) {

@@ -34,7 +34,7 @@ pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {
 /// Sends the measurements of every second when it is over, until `stop`.
 pub(super) async fn forward_seconds(
     recorder: &Mutex<Recorder>,
-    seconds: mpsc::Sender<Second>,
+    second_sender: mpsc::Sender<Second>,
     stop: Stop,
 ) {
     let mut ticks = interval(Duration::from_secs(1));
@@ -55,7 +55,7 @@ pub(super) async fn forward_seconds(
         for second in finished {
             // The receiver has been dropped only if a file could not be written. Its own error says
             // so.
-            let _ = seconds.send(second).await;
+            let _ = second_sender.send(second).await;
         }
         if is_last {
             return;

@@ -18,8 +18,8 @@ pub(super) const LONGEST_SITUATION: Duration = Duration::from_secs(24);
 
 /// What the situations do with a cluster.
 pub(super) trait Actions {
-    /// How often all replicas are killed. A program that writes in the background may be lucky
-    /// once.
+    /// How often all replicas are killed. A program that persists asynchronously may survive a
+    /// single kill by chance.
     const KILLS: usize;
 
     fn all(&self) -> Vec<NodeId>;
@@ -89,10 +89,10 @@ pub(super) trait Actions {
         }
     }
 
-    /// Makes `successor` the leader, because only a leader shows its state. First a minority is cut
-    /// off, so that the leader needs `successor`, which catches up and overtakes them. Then the
-    /// others that have its entries are cut off, so only it may win. With an even number of
-    /// replicas, one other follower may win too.
+    /// Makes `successor` the leader, because only a leader's state can be read. First a minority is
+    /// partitioned, so that the leader needs `successor` for a quorum, and its log overtakes
+    /// theirs. Then the other replicas with the new entries are partitioned, so only `successor`
+    /// can win. With an even number of replicas, one other follower may win too.
     async fn promote(&mut self, successor: NodeId, leader: NodeId) -> ScriptResult {
         let minority = (self.all().len() - 1) / 2;
         let mut overtaken = self.without(&[successor, leader]);
@@ -113,8 +113,8 @@ pub(super) struct FixedSequence {
     pub(super) situations: Vec<Situation>,
     /// The kinds of faults that the fixed sequence leaves to the random schedule.
     pub(super) other_kinds: Vec<FaultKind>,
-    /// How much of the load it may take, with the time before its first fault. The rest is enough
-    /// for the other kinds.
+    /// The time limit of the sequence, including the lead-in before its first fault. It leaves
+    /// enough of the load for `other_kinds`.
     pub(super) longest: Duration,
 }
 

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep};
 use super::journal::Journal;
 use super::live::LiveState;
 use super::pages::{self, ReadOutcome};
-use super::whole_limit;
+use super::single_attempt_limits;
 use super::world::Accounts;
 use super::{ReadError, RunFailure};
 use crate::check::interface::stall::StallDetector;
@@ -31,13 +31,13 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(50);
 /// The time limits for reading a page. The replicas have nothing else to do.
-const PAGE_LIMITS: Limits = whole_limit(Duration::from_secs(20));
+const PAGE_LIMITS: Limits = single_attempt_limits(Duration::from_secs(20));
 /// The time limits for a read that only makes the leader commit.
-const COMMIT_READ_LIMITS: Limits = whole_limit(Duration::from_secs(2));
+const COMMIT_READ_LIMITS: Limits = single_attempt_limits(Duration::from_secs(2));
 /// The number of messages on a page of small messages.
-const PAGE: u32 = 500;
+const PAGE_SIZE: u32 = 500;
 /// The number of messages on a page of large messages.
-const LARGE_PAGE: u32 = 50;
+const BALLAST_PAGE_SIZE: u32 = 50;
 
 /// Reads all rooms and inboxes from all replicas.
 #[derive(Clone, Debug)]
@@ -127,37 +127,37 @@ impl Readers {
         stall_timeout: Duration,
     ) -> Result<u64, RunFailure> {
         let ids: Vec<_> = (1..=inspector.replicas()).collect();
-        let mut wait = StallDetector::new(stall_timeout);
+        let mut stall_detector = StallDetector::new(stall_timeout);
         let mut previous_index = None;
         loop {
             let statuses = inspector.statuses().await;
-            let last = statuses.values().map(|status| status.last_index).max();
+            let log_end = statuses.values().map(|status| status.last_index).max();
             let caught_up = leader(&statuses).is_some()
                 && statuses.len() == ids.len()
                 && statuses
                     .values()
-                    .all(|status| Some(status.applied_index) == last);
+                    .all(|status| Some(status.applied_index) == log_end);
             // Require this twice with the same index: a write may still be in a mailbox and in no
             // log.
             if caught_up
-                && previous_index == last
-                && let Some(last) = last
+                && previous_index == log_end
+                && let Some(log_end) = log_end
             {
-                return Ok(last);
+                return Ok(log_end);
             }
-            previous_index = if caught_up { last } else { None };
-            if wait.has_stalled(&statuses) {
+            previous_index = if caught_up { log_end } else { None };
+            if stall_detector.has_stalled(&statuses) {
                 return Err(RunFailure::NotHealed {
-                    limit: wait.began.elapsed(),
-                    replicas: wait.explain(&statuses, &ids),
+                    limit: stall_detector.began.elapsed(),
+                    replicas: stall_detector.explain(&statuses, &ids),
                 });
             }
-            if !caught_up && let Some((id, term)) = wait.leader_to_read(&statuses) {
+            if !caught_up && let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
                 // The page begins after the end of the room, so it is empty.
                 let has_read = self
                     .read_room_after(id, self.rooms[0], 1 << 30, COMMIT_READ_LIMITS)
                     .await;
-                wait.last_read_term = has_read.then_some(term);
+                stall_detector.last_read_term = has_read.then_some(term);
             }
             sleep(POLL).await;
         }
@@ -243,7 +243,7 @@ impl Readers {
     ) -> bool {
         let replica_index = usize::try_from(replica - 1).expect("replicas are few");
         let reader = self.reader(replica_index, Consistency::Linearizable, limits);
-        reader.room(room, after, PAGE, 0).await.is_ok()
+        reader.room(room, after, PAGE_SIZE, 0).await.is_ok()
     }
 
     fn reader(
@@ -271,18 +271,19 @@ impl Readers {
         min_index: u64,
     ) -> Result<(), RunFailure> {
         let reader = self.reader(replica_index, consistency, PAGE_LIMITS);
-        let rooms = self.rooms.iter().map(|room| (*room, PAGE));
-        for (room, limit) in rooms.chain([(self.ballast, LARGE_PAGE)]) {
+        let rooms = self.rooms.iter().map(|room| (*room, PAGE_SIZE));
+        for (room, limit) in rooms.chain([(self.ballast, BALLAST_PAGE_SIZE)]) {
             reader.room(room, 0, limit, min_index).await?;
         }
         if !self.promises.has(Promise::Inbox) {
             return Ok(());
         }
-        let is_shared = consistency != Consistency::Local && self.promises.has(Promise::AnyReplica);
+        let splits_inboxes =
+            consistency != Consistency::Local && self.promises.has(Promise::AnyReplica);
         for (user_index, user) in self.users.iter().enumerate() {
             // An inbox repeats the messages of rooms for each member. So a linearizable read from
             // one replica is enough, and local reads are made from all replicas.
-            if !is_shared || user_index % self.routes.count() == replica_index {
+            if !splits_inboxes || user_index % self.routes.count() == replica_index {
                 reader.inbox(*user).await?;
             }
         }
@@ -318,7 +319,7 @@ impl ReplicaReader<'_> {
                 min_index,
             };
             let path = pages::read_path(room, after, limit, self.consistency, min_index);
-            let next = match self.ask(&op, &path).await? {
+            let next = match self.request_page(&op, &path).await? {
                 ReadOutcome::Completed(Completion::Read { values, .. })
                     if values.len() == limit as usize =>
                 {
@@ -342,15 +343,15 @@ impl ReplicaReader<'_> {
             let op = Op::Inbox {
                 user,
                 after,
-                limit: PAGE,
+                limit: PAGE_SIZE,
                 consistency: self.consistency,
                 replica: self.replica_index as u64 + 1,
             };
-            let path = pages::inbox_path(user, after, PAGE, self.consistency);
-            match self.ask(&op, &path).await? {
+            let path = pages::inbox_path(user, after, PAGE_SIZE, self.consistency);
+            match self.request_page(&op, &path).await? {
                 ReadOutcome::Dropped { through } if through > after => after = through,
                 ReadOutcome::Completed(Completion::Inbox { values, cursor, .. })
-                    if values.len() == PAGE as usize && cursor > after =>
+                    if values.len() == PAGE_SIZE as usize && cursor > after =>
                 {
                     after = cursor;
                 }
@@ -360,7 +361,7 @@ impl ReplicaReader<'_> {
     }
 
     /// Reads one page and writes the operation into the history.
-    async fn ask(&self, op: &Op, path: &str) -> Result<ReadOutcome, RunFailure> {
+    async fn request_page(&self, op: &Op, path: &str) -> Result<ReadOutcome, RunFailure> {
         let Readers { journal, live, .. } = self.readers;
         let request = Request::get(path);
         let mut tries = Tries::default();

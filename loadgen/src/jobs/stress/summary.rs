@@ -145,7 +145,8 @@ fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
 /// and each cause appears once.
 fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     let violations = &verdict.check.violations;
-    let (violation_texts, others) = verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
+    let (violation_texts, other_reasons) =
+        verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
     let mut first_per_rule = BTreeMap::new();
     for (violation, reason) in violations.iter().zip(violation_texts) {
         // The order of the rules begins with those that are easiest to understand, such as `lost`.
@@ -154,7 +155,7 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     }
     let first_per_rule = first_per_rule.into_values().take(MAX_VIOLATIONS);
     let mut causes = BTreeSet::new();
-    for reason in first_per_rule.chain(others.iter().take(MAX_REASONS)) {
+    for reason in first_per_rule.chain(other_reasons.iter().take(MAX_REASONS)) {
         let mut shown = Vec::new();
         for line in reason.lines() {
             let is_cause = line.trim_start().starts_with(USUAL_CAUSE);
@@ -164,8 +165,8 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
         }
         lines.push(format!("  {}", shown.join("\n    ")));
     }
-    if others.len() > MAX_REASONS {
-        lines.push(format!("  and {} more", others.len() - MAX_REASONS));
+    if other_reasons.len() > MAX_REASONS {
+        lines.push(format!("  and {} more", other_reasons.len() - MAX_REASONS));
     }
     if violations.len() > 1 {
         let counts = verdict.check.violated.iter();
@@ -213,15 +214,17 @@ fn push_history_check(
         } else {
             String::new()
         };
-        let others = if kind == Kind::Send {
+        let failures = if kind == Kind::Send {
             // A send has failed only if it certainly had no effect.
             format!("{failed} refused")
         } else {
             let refused = refused.get(&kind).copied().unwrap_or(0);
-            let rest = failed.saturating_sub(refused);
-            format!("{refused} refused with 503, {rest} got no result (faults may cause both)")
+            let without_result = failed.saturating_sub(refused);
+            format!(
+                "{refused} refused with 503, {without_result} got no result (faults may cause both)"
+            )
         };
-        lines.push(field(name, &format!("{ok} ok, {others}{unknown}")));
+        lines.push(field(name, &format!("{ok} ok, {failures}{unknown}")));
     }
     let outage = check.longest_outage_ns as f64 / 1e9;
     lines.push(field(

@@ -32,7 +32,7 @@ impl Facts<'_> {
     /// Makes the verdict from these values and the check of the history.
     pub(super) fn verdict(&self, check: telegraft_history::Verdict) -> StressVerdict {
         let output = self.output;
-        let wrong = output.live.wrong();
+        let wrong_responses = output.live.wrong();
         let mut ineffective = Vec::new();
         let mut untested = Vec::new();
         if !output.is_interrupted {
@@ -42,7 +42,7 @@ impl Facts<'_> {
             untested = unchecked(&check, job.replicas, job.system.promises());
             untested.extend(under_faults.into_iter().flat_map(unchecked_under_faults));
         }
-        let is_violated = !check.is_consistent() || !wrong.is_empty();
+        let is_violated = !check.is_consistent() || !wrong_responses.is_empty();
         let has_failed = !output.failures.is_empty() || !output.state.deaths.is_empty();
         let is_incomplete = !ineffective.is_empty() || !untested.is_empty();
         let judgement = Judgement::of(
@@ -59,7 +59,7 @@ impl Facts<'_> {
             .map(|kind| no_effect_reason(*kind, output));
         let reasons = violations
             .take(MAX_DRAWN)
-            .chain(wrong.examples().iter().cloned())
+            .chain(wrong_responses.examples().iter().cloned())
             .chain(output.state.deaths.iter().cloned())
             .chain(output.failures.iter().cloned())
             .chain(ineffective)
@@ -93,8 +93,8 @@ impl Facts<'_> {
             heal_ms: output.heal.map(|heal| heal.as_secs_f64() * 1e3),
             deaths: output.state.deaths.clone(),
             failures: output.failures.to_vec(),
-            wrong_answers: wrong.count(),
-            wrong_examples: wrong.examples().to_vec(),
+            wrong_answers: wrong_responses.count(),
+            wrong_examples: wrong_responses.examples().to_vec(),
             retries: output.live.retries.load(Ordering::Relaxed),
             refused_below_window: output.live.below_window.load(Ordering::Relaxed),
             refused_as_dropped: output.live.dropped.load(Ordering::Relaxed),

@@ -53,8 +53,10 @@ pub(super) struct StressWorld {
     pub(super) seed: u64,
     pub(super) rooms: Vec<Room>,
     pub(super) users: Vec<User>,
-    /// The room for large messages, and the id of its only member.
-    pub(super) ballast: (Room, u64),
+    /// The room for large messages.
+    pub(super) ballast_room: Room,
+    /// The id of that room's only member.
+    pub(super) ballast_author: u64,
     pub(super) journal: Arc<Journal>,
     pub(super) live: Arc<LiveState>,
     pub(super) recorder: Arc<Mutex<Recorder>>,

@@ -48,7 +48,7 @@ impl Clock {
     }
 
     /// Returns how long before the start the order to start must be sent.
-    pub(in crate::jobs::run) fn notice(&self) -> Duration {
+    pub(in crate::jobs::run) fn lead_time(&self) -> Duration {
         self.round_trip * 2 + STALL_MARGIN
     }
 }

@@ -40,18 +40,29 @@ pub(crate) struct FurtherGenerator {
     stop: Mutex<Stop>,
 }
 
-/// The first `Run` of each stage is the one that was set up. A pilot run or a preheat has another
-/// workload or seed.
+/// The generator's state between orders. `run` is the run that was set up.
 #[derive(Default)]
 enum Stage {
     #[default]
     Idle,
-    SetUp(Box<Run>, Vec<Client>),
-    Connected(Box<Run>, Box<Run>, Connected),
-    Loading(Box<Run>, mpsc::Receiver<Second>, Loading),
+    SetUp {
+        run: Box<Run>,
+        clients: Vec<Client>,
+    },
+    Connected {
+        run: Box<Run>,
+        /// The next load. A pilot run or a preheat differs from `run` in workload or seed.
+        load: Box<Run>,
+        clients: Connected,
+    },
+    Loading {
+        run: Box<Run>,
+        measurements: mpsc::Receiver<Second>,
+        task: LoadTask,
+    },
 }
 
-type Loading = JoinHandle<Result<(Vec<Client>, Outcome), RunError>>;
+type LoadTask = JoinHandle<Result<(Vec<Client>, Outcome), RunError>>;
 
 impl FurtherGenerator {
     pub(crate) fn new() -> Self {
@@ -63,7 +74,7 @@ impl FurtherGenerator {
     }
 
     /// Carries out an [`Order`], and returns its response. `directory` is the agent's.
-    pub(crate) fn obey(
+    pub(crate) fn execute_order(
         &self,
         hosts: &Hosts,
         directory: &Path,
@@ -98,9 +109,9 @@ impl FurtherGenerator {
                 lock(&self.stop).stop();
                 let run = Box::new(build_run(&part, hosts, directory)?);
                 let clients = run.set_up_own(part.ids).await?;
-                (Stage::SetUp(run, clients), Value::Null)
+                (Stage::SetUp { run, clients }, Value::Null)
             }
-            (Stage::SetUp(run, clients), Order::Connect(workload, seed)) => {
+            (Stage::SetUp { run, clients }, Order::Connect(workload, seed)) => {
                 let mut load = run.clone();
                 if *workload != *run.workload() {
                     load.scenario = Scenario::with_replay(*workload, run.planned.seed, None)?;
@@ -109,25 +120,53 @@ impl FurtherGenerator {
                 load.stop = Stop::default();
                 *lock(&self.stop) = load.stop.clone();
                 let clients = load.connect_own(clients, None).await?;
-                (Stage::Connected(run, load, clients), Value::Null)
+                (Stage::Connected { run, load, clients }, Value::Null)
             }
-            (Stage::Connected(run, load, mut clients), Order::Start(start)) => {
-                clients.most_due = start.most_due;
-                let (seconds, waiting) = mpsc::channel(SECONDS_CAPACITY);
+            (
+                Stage::Connected {
+                    run,
+                    load,
+                    mut clients,
+                },
+                Order::Start(start),
+            ) => {
+                clients.operation_limit = start.operation_limit;
+                let (sender, measurements) = mpsc::channel(SECONDS_CAPACITY);
                 let load = load.with_lengths(start.lengths);
-                let loading = tokio::spawn(send(load, clients, self.created + start.at, seconds));
-                (Stage::Loading(run, waiting, loading), Value::Null)
+                let task = tokio::spawn(send(load, clients, self.created + start.at, sender));
+                (
+                    Stage::Loading {
+                        run,
+                        measurements,
+                        task,
+                    },
+                    Value::Null,
+                )
             }
-            (Stage::Loading(run, mut waiting, loading), Order::Seconds) => {
-                let mut seconds = Vec::new();
-                waiting
-                    .recv_many(&mut seconds, MAX_SECONDS_PER_RESPONSE)
+            (
+                Stage::Loading {
+                    run,
+                    mut measurements,
+                    task,
+                },
+                Order::Seconds,
+            ) => {
+                let mut batch = Vec::new();
+                measurements
+                    .recv_many(&mut batch, MAX_SECONDS_PER_RESPONSE)
                     .await;
-                (Stage::Loading(run, waiting, loading), json(seconds))
+                (
+                    Stage::Loading {
+                        run,
+                        measurements,
+                        task,
+                    },
+                    json(batch),
+                )
             }
-            (Stage::Loading(run, _, loading), Order::Finish) => {
-                let (clients, outcome) = loading.await.map_err(LoadError::from)??;
-                (Stage::SetUp(run, clients), json(outcome))
+            (Stage::Loading { run, task, .. }, Order::Finish) => {
+                let (clients, outcome) = task.await.map_err(LoadError::from)??;
+                (Stage::SetUp { run, clients }, json(outcome))
             }
             _ => return Err("it received an unexpected command".to_owned().into()),
         })
@@ -179,13 +218,13 @@ async fn send(
     run: Run,
     clients: Connected,
     start: Instant,
-    seconds: mpsc::Sender<Second>,
+    measurements: mpsc::Sender<Second>,
 ) -> Result<(Vec<Client>, Outcome), RunError> {
     let window = run.window(start);
     let pauses = Pauses::watch().map_err(LoadError::Thread)?;
     let late = window.from.elapsed();
     let (sent, (cpu_s, machine)) = tokio::join!(
-        run.send(clients, start, Vec::new(), seconds),
+        run.send(clients, start, Vec::new(), measurements),
         cpu_use_in(window, &run.stop)
     );
     let mut sent = sent?;

@@ -45,7 +45,7 @@ const MAX_REPORT_DELAY: Duration = Duration::from_secs(20);
 pub struct Generators {
     /// The name of the first one's host; none unless there are several.
     pub(super) first: Option<String>,
-    further: Vec<RemoteGenerator>,
+    remotes: Vec<RemoteGenerator>,
 }
 
 /// The connection to an additional load generator.
@@ -67,7 +67,7 @@ impl Generators {
         };
         Generators {
             first: roster.generator.map(|host| roster.names[host].clone()),
-            further: roster.further_generators.iter().map(remote).collect(),
+            remotes: roster.further_generators.iter().map(remote).collect(),
         }
     }
 }
@@ -82,26 +82,26 @@ impl RemoteGenerator {
     }
 }
 
-/// Gives the further generators their round trips, and the `recordings` with their paths. The
-/// user's command does this.
-pub(crate) fn brief_further(
+/// Sends each further generator its RTTs to the replicas, and uploads the `recordings`, each from
+/// a local to a remote path. This runs on the user's machine.
+pub(crate) fn prepare_remote_generators(
     hosts: &Hosts,
     testbed: Option<&Testbed>,
     recordings: &[(PathBuf, PathBuf)],
 ) -> Result<(), HostError> {
     let testbed = testbed.expect("the command has surveyed its hosts");
-    let further = &hosts.roster.further_generators;
-    for (host, generator) in further.iter().zip(&testbed.further_generators) {
+    let remotes = &hosts.roster.further_generators;
+    for (host, generator) in remotes.iter().zip(&testbed.further_generators) {
         let order = Order::NoteDistances(Box::new(testbed.seen_from(generator)));
         hosts.ask::<()>(*host, Request::Order(json(order)))?;
-        for (file, path) in recordings {
-            hosts.upload(*host, file, path)?;
+        for (local_path, remote_path) in recordings {
+            hosts.upload(*host, local_path, remote_path)?;
         }
     }
     Ok(())
 }
 
-/// Waits for all steps even if one fails, so that no order is still at work when the next run
+/// Waits for all steps even if one fails, so that no generator is still busy when the next run
 /// begins.
 async fn finish_all<T>(
     steps: Vec<impl Future<Output = Result<T, HostError>>>,
@@ -113,7 +113,7 @@ impl Run {
     /// Returns the further generators that take part in this run. Each generator needs a client and
     /// a user.
     pub(super) fn further_generators(&self) -> &[RemoteGenerator] {
-        let all = &self.options.generators.further;
+        let all = &self.options.generators.remotes;
         let max_generators = self
             .workload()
             .connections()
@@ -126,15 +126,15 @@ impl Run {
     pub(super) fn own_share(&self) -> Share {
         match self.further_generators().len() as u32 {
             0 => self.options.share,
-            further => Share {
+            remote_count => Share {
                 nth: 0,
-                of: further + 1,
+                of: remote_count + 1,
             },
         }
     }
 
     /// Lets the further generators open their sessions, and send their part of the first messages.
-    pub(super) async fn set_up_further(&self, ids: &Ids) -> Result<(), HostError> {
+    pub(super) async fn set_up_remote_generators(&self, ids: &Ids) -> Result<(), HostError> {
         let mut settings = self.settings().clone();
         settings.workload.clone_from(self.workload());
         let mut steps = Vec::new();
@@ -159,7 +159,7 @@ impl Run {
 
     /// Lets the further generators open their connections, and returns their clocks when all are
     /// ready.
-    pub(super) async fn connect_further(&self) -> Result<Vec<Clock>, HostError> {
+    pub(super) async fn connect_remote_generators(&self) -> Result<Vec<Clock>, HostError> {
         let mut steps = Vec::new();
         for generator in self.further_generators() {
             let order = Order::Connect(Box::new(self.workload().clone()), self.planned.seed);
@@ -171,26 +171,26 @@ impl Run {
         finish_all(steps).await
     }
 
-    /// Lets the further generators send from `start` on, and passes their `seconds` on. The first
-    /// failure stops the whole load.
-    pub(super) async fn load_further(
+    /// Lets the further generators send from `start` on, and passes their `measurements` on. The
+    /// first failure stops the whole load.
+    pub(super) async fn run_remote_generators(
         &self,
         clocks: &[Clock],
         start: Instant,
-        most_due: Option<u64>,
-        seconds: mpsc::Sender<Second>,
+        operation_limit: Option<u64>,
+        measurements: mpsc::Sender<Second>,
     ) -> Result<Vec<Outcome>, HostError> {
-        let seconds = &seconds;
+        let measurements = &measurements;
         let mut steps = Vec::new();
         for (generator, clock) in self.further_generators().iter().zip(clocks) {
             let order = Order::Start(Start {
                 at: clock.at(start),
                 lengths: self.planned.lengths(),
-                most_due,
+                operation_limit,
             });
             let loading = async move {
                 generator.ask::<()>(order).await?;
-                let mut outcome = self.follow(generator, start, seconds).await?;
+                let mut outcome = self.fetch_results(generator, start, measurements).await?;
                 let part = &mut outcome.totals.parts[0];
                 part.name = Some(generator.hosts.roster.names[generator.host].clone());
                 part.start_uncertainty = clock.uncertainty();
@@ -202,11 +202,11 @@ impl Run {
     }
 
     /// Fetches a generator's per-second measurements and then its outcome. Forwards a stop to it.
-    async fn follow(
+    async fn fetch_results(
         &self,
         generator: &RemoteGenerator,
         start: Instant,
-        seconds: &mpsc::Sender<Second>,
+        measurements: &mpsc::Sender<Second>,
     ) -> Result<Outcome, HostError> {
         let limit = self.options.drain + MAX_REPORT_DELAY;
         let too_late = |_| {
@@ -224,7 +224,7 @@ impl Run {
                 for second in arrived {
                     deadline += Duration::from_secs(1);
                     // The collector may have failed; it reports that itself.
-                    let _ = seconds.send(second).await;
+                    let _ = measurements.send(second).await;
                 }
             }
         });

@@ -56,8 +56,9 @@ pub(super) struct Start {
     /// When the warm-up begins, by the receiver's clock.
     pub(super) at: Duration,
     pub(super) lengths: RunDurations,
-    /// The most operations of an open loop after its warm-up, on all generators.
-    pub(super) most_due: Option<u64>,
+    /// The limit on an open loop's operations after its warm-up, summed over all generators.
+    #[serde(rename = "most_due")]
+    pub(super) operation_limit: Option<u64>,
 }
 
 /// A further generator's measurements over the whole load.

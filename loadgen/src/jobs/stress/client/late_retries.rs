@@ -10,7 +10,7 @@ use telegraft_cluster::http::api::MessageSent;
 use telegraft_generator::driver::telegraft::call::{Request, key};
 use telegraft_generator::driver::{Failed, Tries, Trouble};
 
-use super::{ONCE, StressClient};
+use super::{SINGLE_ATTEMPT_LIMITS, StressClient};
 
 /// An acknowledged write with a key.
 #[derive(Clone, Debug)]
@@ -24,12 +24,12 @@ pub(super) struct Acknowledged {
 impl StressClient {
     /// Sends the write again, to a random replica, and checks the response. The history has the
     /// write already; its check notices a message that appears twice.
-    pub(super) async fn repeat(&mut self, first: &Acknowledged) {
+    pub(super) async fn repeat(&mut self, original: &Acknowledged) {
         let world = Arc::clone(&self.world);
-        let key = key(self.session_id(), first.sequence);
-        let request = Request::send(first.room_id, first.body.clone(), Some(key));
+        let key = key(self.session_id(), original.sequence);
+        let request = Request::send(original.room_id, original.body.clone(), Some(key));
         let replica = self.draws.place(self.caller.routes.count());
-        self.caller.limits = ONCE.extended(self.caller.routes.margin);
+        self.caller.limits = SINGLE_ATTEMPT_LIMITS.extended(self.caller.routes.margin);
         let mut tries = Tries::default();
         let response = tokio::select! {
             biased;
@@ -40,12 +40,12 @@ impl StressClient {
         live.retries.fetch_add(tries.attempts, Ordering::Relaxed);
         let newest = self.sequence.saturating_sub(1);
         let window = self.session.and_then(|session| session.window);
-        let is_forgotten = window.is_some_and(|window| newest - first.sequence >= window);
-        if let Some(wrong) = check_retry(first, &response, is_forgotten) {
+        let is_forgotten = window.is_some_and(|window| newest - original.sequence >= window);
+        if let Some(wrong) = check_retry(original, &response, is_forgotten) {
             let session = self.session_id();
-            let sequence = first.sequence;
+            let sequence = original.sequence;
             let text = || format!("write {sequence} of session {session}, retried: {wrong}");
-            live.add_wrong(text);
+            live.add_violation(text);
         }
     }
 }
@@ -53,15 +53,15 @@ impl StressClient {
 /// Returns what is wrong with the response to the retry. The write `is_forgotten` if the session's
 /// deduplication window has moved past it.
 fn check_retry(
-    first: &Acknowledged,
+    original: &Acknowledged,
     retry: &Result<Bytes, Failed>,
     is_forgotten: bool,
 ) -> Option<String> {
     let parse = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
     match retry {
-        Ok(answer) => match (parse(&first.answer), parse(answer)) {
-            (Ok(first), Ok(retry)) if first == retry => None,
-            (first, retry) => Some(format!("first {first:?}, then {retry:?}")),
+        Ok(answer) => match (parse(&original.answer), parse(answer)) {
+            (Ok(original), Ok(retry)) if original == retry => None,
+            (original, retry) => Some(format!("first {original:?}, then {retry:?}")),
         },
         Err(failed) => match failed.trouble {
             Trouble::Status(409) if is_forgotten => None,
@@ -89,13 +89,13 @@ mod tests {
 
     #[test]
     fn the_first_answer_is_required_until_the_window_has_passed() {
-        let first = Acknowledged {
+        let original = Acknowledged {
             sequence: 7,
             room_id: 1,
             body: Bytes::new(),
             answer: answer(5),
         };
-        let is_wrong = |retry, is_forgotten| check_retry(&first, &retry, is_forgotten).is_some();
+        let is_wrong = |retry, is_forgotten| check_retry(&original, &retry, is_forgotten).is_some();
         assert!(!is_wrong(Ok(answer(5)), false));
         assert!(is_wrong(Ok(answer(6)), false), "it was applied again");
         assert!(is_wrong(Ok(Bytes::from("{}")), false));

@@ -14,10 +14,11 @@ use telegraft_generator::driver::Limits;
 use telegraft_history::Consistency;
 
 use super::{SendMode, StressClient, TYPICAL_BYTES};
-use crate::jobs::stress::whole_limit;
+use crate::jobs::stress::single_attempt_limits;
 
 /// The limits of a probe's operation. They are shorter than most elections.
-pub(in crate::jobs::stress) const PROBE: Limits = whole_limit(Duration::from_millis(500));
+pub(in crate::jobs::stress) const PROBE_LIMITS: Limits =
+    single_attempt_limits(Duration::from_millis(500));
 /// The number of known messages that a probe reads again.
 const OVERLAP: u32 = 3;
 

@@ -11,7 +11,7 @@ use telegraft_generator::driver::{Tries, Trouble};
 use telegraft_history::{Completion, Consistency, Op};
 use tokio::time::Instant;
 
-use super::{PAGE, PROBE, READ, StressClient};
+use super::{MAX_PAGE_SIZE, PROBE_LIMITS, READ_LIMITS, StressClient};
 use crate::jobs::stress::live::Readable;
 use crate::jobs::stress::pages::{self, ReadOutcome};
 use crate::jobs::stress::world::Room;
@@ -37,11 +37,11 @@ impl StressClient {
         let known = room.known.load(Ordering::Relaxed);
         let after = match self.draws.below(20) {
             0 => 0,
-            1 => known + self.draws.below(PAGE),
+            1 => known + self.draws.below(MAX_PAGE_SIZE),
             2 => self.draws.below(known + 1),
-            _ => known.saturating_sub(self.draws.below(PAGE)),
+            _ => known.saturating_sub(self.draws.below(MAX_PAGE_SIZE)),
         };
-        let limit = u32::try_from(1 + self.draws.below(PAGE)).expect("pages are small");
+        let limit = u32::try_from(1 + self.draws.below(MAX_PAGE_SIZE)).expect("pages are small");
         self.read_page(room, after, limit, consistency, min_index)
             .await;
     }
@@ -55,7 +55,7 @@ impl StressClient {
         consistency: Consistency,
         min_index: u64,
     ) {
-        let replica_index = self.next_place();
+        let replica_index = self.next_replica();
         let op = Op::Read {
             room: room.id,
             after,
@@ -65,7 +65,7 @@ impl StressClient {
             min_index,
         };
         let path = pages::read_path(room.id, after, limit, consistency, min_index);
-        let outcome = self.ask(op, &path, replica_index).await;
+        let outcome = self.request_page(op, &path, replica_index).await;
         if let ReadOutcome::Completed(Completion::Read { values, .. }) = outcome
             && let Some((seq, _)) = values.last()
         {
@@ -81,8 +81,9 @@ impl StressClient {
         let user_index = (self.number as usize + self.draws.place(2)) % count;
         let user = world.users[user_index].id;
         let after = self.cursors.get(&user).copied().unwrap_or(0);
-        let replica_index = self.next_place();
-        let limit = u32::try_from(1 + self.draws.below(2 * PAGE)).expect("pages are small");
+        let replica_index = self.next_replica();
+        let limit =
+            u32::try_from(1 + self.draws.below(2 * MAX_PAGE_SIZE)).expect("pages are small");
         let consistency = self.consistency();
         let op = Op::Inbox {
             user,
@@ -92,7 +93,7 @@ impl StressClient {
             replica: replica_index as u64 + 1,
         };
         let path = pages::inbox_path(user, after, limit, consistency);
-        let next = match self.ask(op, &path, replica_index).await {
+        let next = match self.request_page(op, &path, replica_index).await {
             ReadOutcome::Completed(Completion::Inbox { cursor, .. }) => cursor,
             ReadOutcome::Completed(_) => after,
             // Mostly start again with 0: the offered cursor is often outdated before the next read.
@@ -103,10 +104,19 @@ impl StressClient {
     }
 
     /// Asks the replica at `replica_index`, without retries: a failed read had no effect.
-    async fn ask(&mut self, op: Op, path: &str, replica_index: ReplicaIndex) -> ReadOutcome {
+    async fn request_page(
+        &mut self,
+        op: Op,
+        path: &str,
+        replica_index: ReplicaIndex,
+    ) -> ReadOutcome {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
-        let limits = if self.is_probe { PROBE } else { READ };
+        let limits = if self.is_probe {
+            PROBE_LIMITS
+        } else {
+            READ_LIMITS
+        };
         self.caller.limits = limits.extended(self.caller.routes.margin);
         let mut tries = Tries::default();
         let began = Instant::now();
@@ -141,7 +151,7 @@ impl StressClient {
                     world.live.successes().note_read(began);
                 }
                 pages::parse(&op, &bytes, &world.nonce, &world.live).unwrap_or_else(|why| {
-                    world.live.add_wrong(|| format!("{op:?}: {why}"));
+                    world.live.add_violation(|| format!("{op:?}: {why}"));
                     Completion::Fail
                 })
             }
@@ -155,19 +165,20 @@ impl StressClient {
                 }
                 let failed = refusal.failed;
                 world.live.read_failed(op.kind(), failed.trouble);
-                let must_know = consistency != Consistency::Local || min_index > 0;
+                let is_fresh_read = consistency != Consistency::Local || min_index > 0;
                 // A local read may fail on a replica that was just started and has not applied its
                 // log yet, but not if the same process has answered for the source before.
-                let must_know = must_know
+                let source_must_exist = is_fresh_read
                     || (had_served && world.live.has_served(replica, source, incarnation));
-                if let Trouble::Status(status) = failed.trouble
-                    && (must_know || status != 404)
-                    && status < 500
-                    && status != 408
-                {
+                let is_violation = match failed.trouble {
+                    Trouble::Status(404) => source_must_exist,
+                    Trouble::Status(status) => status < 500 && status != 408,
+                    _ => false,
+                };
+                if is_violation {
                     world
                         .live
-                        .add_wrong(|| format!("{op:?} was rejected: {failed}"));
+                        .add_violation(|| format!("{op:?} was rejected: {failed}"));
                 }
                 Completion::Fail
             }

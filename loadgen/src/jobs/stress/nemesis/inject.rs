@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep};
 
 use super::members::RemovedReplica;
 use super::{
-    ActiveFault, FaultId, MAX_FAULT_EXTENSION, MAX_LOAD_EXTENSION, Nemesis, POLL, RESTART_DELAY,
+    ActiveFault, CounterReading, FaultId, MAX_FAULT_EXTENSION, MAX_LOAD_EXTENSION, Nemesis, POLL,
+    RESTART_DELAY,
 };
 use crate::faults::FaultError;
 use crate::faults::kind::Action;
@@ -54,11 +55,11 @@ impl Nemesis<'_> {
                 return Ok(());
             }
         }
-        self.rush(true).await;
+        self.set_write_burst(true).await;
         let begun = self
             .inject(FaultId::Random(index), target, fault.lasts)
             .await;
-        self.rush(false).await;
+        self.set_write_burst(false).await;
         begun
     }
 
@@ -127,7 +128,8 @@ impl Nemesis<'_> {
             for id in &hit {
                 // A replica that does not answer has just been started.
                 let count = self.inspector.counter(*id, DISK_FULLS).await.unwrap_or(0);
-                disk_fulls.insert(*id, (self.live.incarnation(*id), count));
+                let incarnation = self.live.incarnation(*id);
+                disk_fulls.insert(*id, CounterReading { incarnation, count });
             }
         }
         let mut active = ActiveFault {
@@ -256,8 +258,8 @@ impl Nemesis<'_> {
                 .min(Instant::now() + MAX_FAULT_EXTENSION * self.slowness)
         };
         while let Some(active) = self.state.active.get(&id) {
-            let first = self.is_first(active.target.action.kind());
-            if !first || self.had_effect(active).await? || Instant::now() >= until {
+            let is_first_of_kind = self.has_had_no_effect(active.target.action.kind());
+            if !is_first_of_kind || self.had_effect(active).await? || Instant::now() >= until {
                 break;
             }
             if !self.wait_until(Instant::now() + POLL).await? {
@@ -300,7 +302,7 @@ impl Nemesis<'_> {
 
     /// Whether a replica that the fault has hit has found its disk full since.
     async fn noticed_full_disk(&self, active: &ActiveFault) -> bool {
-        for (id, (incarnation, count)) in &active.disk_fulls {
+        for (id, CounterReading { incarnation, count }) in &active.disk_fulls {
             // A restart resets the metrics.
             let before = if self.live.incarnation(*id) == *incarnation {
                 *count

@@ -19,11 +19,11 @@ use crate::faults::schedule::LEAD_IN;
 use crate::faults::targets::TargetPicker;
 use crate::hosts::lock;
 use crate::jobs::stress::RunFailure;
-use crate::jobs::stress::client::PROBE;
+use crate::jobs::stress::client::PROBE_LIMITS;
 use crate::jobs::stress::live::LiveState;
 use crate::jobs::stress::sequence::{Actions, FixedSequence, LONGEST_SITUATION};
+use crate::jobs::stress::single_attempt_limits;
 use crate::jobs::stress::situations::{ScriptError, ScriptResult, require};
-use crate::jobs::stress::whole_limit;
 
 /// The time that each situation has at least, unless the run is too short for that.
 const SHORTEST_SITUATION: Duration = Duration::from_millis(1_500);
@@ -53,7 +53,7 @@ const LONG_STALL: Duration = Duration::from_secs(20);
 const OLD_LEADER_READS: usize = 3;
 /// The limits of these reads at a paused leader. If its queue of connections is full, the kernel
 /// tries again after a second.
-const PAUSED_READ_LIMITS: Limits = whole_limit(Duration::from_secs(3));
+const PAUSED_READ_LIMITS: Limits = single_attempt_limits(Duration::from_secs(3));
 
 impl Nemesis<'_> {
     /// Goes through the fixed sequence, and notes which situations it has reached.
@@ -103,15 +103,15 @@ impl Nemesis<'_> {
     /// quiet moments, and some bugs need a long log.
     async fn fill_log(&mut self) -> Result<(), RunFailure> {
         let until = self.from + LEAD_IN;
-        self.rush(true).await;
+        self.set_write_burst(true).await;
         self.wait(until, |live| live.successes().sends >= FIRST_SENDS)
             .await?;
-        self.rush(false).await;
+        self.set_write_burst(false).await;
         self.wait_until(until).await.map(drop)
     }
 
     /// Makes all clients write without a pause, or ends that.
-    pub(super) async fn rush(&self, is_on: bool) {
+    pub(super) async fn set_write_burst(&self, is_on: bool) {
         self.live.rush.send_replace(is_on);
         if is_on {
             sleep(WRITE_BURST).await;
@@ -128,14 +128,14 @@ impl Nemesis<'_> {
         loop {
             let statuses = self.inspector.statuses().await;
             let elected = leader(&statuses);
-            let in_term = |term| {
+            let replicas_in_term = |term| {
                 statuses
                     .values()
                     .filter(|status| status.term == term)
                     .count() as u64
             };
             let is_steady = elected
-                .is_some_and(|(_, term)| in_term(term) == self.inspector.replicas())
+                .is_some_and(|(_, term)| replicas_in_term(term) == self.inspector.replicas())
                 && self.live.successes().has_sent(since, &[]);
             if is_steady
                 || Instant::now() >= until
@@ -190,7 +190,7 @@ impl SituationUnderLoad<'_, '_> {
     async fn test(&mut self, situation: Situation) -> Result<bool, RunFailure> {
         let began = self.since;
         let played = self.play(situation).await;
-        self.nemesis.rush(false).await;
+        self.nemesis.set_write_burst(false).await;
         // A lagging follower may lead before the last fault, so earlier reads qualify. After a
         // restart of the cluster, only new reads do.
         let began = if situation == Situation::KilledCluster {
@@ -222,9 +222,9 @@ impl SituationUnderLoad<'_, '_> {
 
     /// Begins a fault while all clients write.
     async fn inject_during_writes(&mut self, action: Action) -> ScriptResult {
-        self.nemesis.rush(true).await;
+        self.nemesis.set_write_burst(true).await;
         let begun = self.switch_to(self.picker.target(action)).await;
-        self.nemesis.rush(false).await;
+        self.nemesis.set_write_burst(false).await;
         begun
     }
 }
@@ -248,7 +248,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
     }
 
     async fn deafen(&mut self, leader: NodeId) -> ScriptResult {
-        self.nemesis.rush(true).await;
+        self.nemesis.set_write_burst(true).await;
         self.switch_to(self.picker.target(silent_partition(Shape::LeaderDeaf)))
             .await?;
         let mut pause = MIN_DEAF_TIME;
@@ -284,21 +284,21 @@ impl Actions for SituationUnderLoad<'_, '_> {
     /// The clients have been writing at full speed since `deafen`, so their writes are pending
     /// already.
     async fn strand_writes(&mut self, _: NodeId) -> ScriptResult {
-        self.nemesis.rush(false).await;
+        self.nemesis.set_write_burst(false).await;
         Ok(())
     }
 
     async fn send_many(&mut self, _: NodeId) -> ScriptResult {
         let before = self.nemesis.live.successes().sends;
         let sent = |live: &LiveState| live.successes().sends - before;
-        self.nemesis.rush(true).await;
+        self.nemesis.set_write_burst(true).await;
         let limit = self.until.min(Instant::now() + LAG_TIME);
         self.nemesis
             .wait(limit, |live| sent(live) >= TARGET_MISSED_SENDS)
             .await?;
         let is_far_behind = |live: &LiveState| sent(live) >= MIN_MISSED_SENDS;
         let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
-        self.nemesis.rush(false).await;
+        self.nemesis.set_write_burst(false).await;
         require(has_sent, "time ran out")
     }
 
@@ -332,7 +332,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
         };
         let stall = STALL * self.nemesis.slowness;
         let long_stall = LONG_STALL * self.nemesis.slowness;
-        let mut wait = StallDetector::new(long_stall);
+        let mut stall_detector = StallDetector::new(long_stall);
         let mut longest_idle = Duration::ZERO;
         let mut polled = Instant::now();
         let has_served = loop {
@@ -341,18 +341,18 @@ impl Actions for SituationUnderLoad<'_, '_> {
             }
             // If this process was suspended, it has observed nothing meanwhile.
             if polled.elapsed() >= stall {
-                wait = StallDetector::new(long_stall);
+                stall_detector = StallDetector::new(long_stall);
             }
             polled = Instant::now();
             let mut statuses = lock(&self.nemesis.live.statuses).clone();
             statuses.retain(|id, _| among.contains(id));
             // The cluster has not stalled yet if the leader may still be backtracking through a
             // follower's log.
-            let has_stalled = wait.has_stalled(&statuses);
-            let idle = wait.leader_idle();
+            let has_stalled = stall_detector.has_stalled(&statuses);
+            let idle = stall_detector.leader_idle();
             longest_idle = longest_idle.max(idle);
             if has_stalled && idle >= long_stall {
-                let report = stall_text(idle) + &wait.explain(&statuses, among);
+                let report = stall_text(idle) + &stall_detector.explain(&statuses, among);
                 self.nemesis.state.stalls.push(RunFailure::Stalled(report));
                 return Err(ScriptError::LostRace("time ran out"));
             }
@@ -380,7 +380,11 @@ impl Actions for SituationUnderLoad<'_, '_> {
         ))?;
         let running = self.nemesis.injector.running();
         let is_paused = running.iter().all(|replica| replica.id != old);
-        let limits = if is_paused { PAUSED_READ_LIMITS } else { PROBE };
+        let limits = if is_paused {
+            PAUSED_READ_LIMITS
+        } else {
+            PROBE_LIMITS
+        };
         let readers = self.nemesis.readers.clone();
         let read = |_| readers.read_room_after(old, send.room, send.seq.saturating_sub(1), limits);
         // The reads wait in a paused leader's sockets, so they are among the first things that it

@@ -9,7 +9,7 @@ pub(super) struct Bug {
     pub(super) rule: &'static str,
 }
 
-pub(super) const READS_ALONE: Bug = Bug {
+pub(super) const READS_WITHOUT_QUORUM: Bug = Bug {
     what: "A leader serves a read without asking a majority.",
     rule: "§8: before it serves a read, a leader exchanges heartbeats with a majority.",
 };
@@ -17,7 +17,7 @@ pub(super) const READS_EARLY: Bug = Bug {
     what: "A new leader reads before it has committed an entry of its own term.",
     rule: "§8: a new leader learns what is committed by committing a no-op.",
 };
-pub(super) const FEW_COPIES: Bug = Bug {
+pub(super) const ACKS_WITHOUT_QUORUM: Bug = Bug {
     what: "A leader acknowledges a write before a majority has the entry.",
     rule: "Figure 2, Leaders: commit an index only if a majority of matchIndex reaches it, and respond after applying it.",
 };
@@ -81,7 +81,7 @@ pub(super) const ALWAYS_TRUNCATES: Bug = Bug {
     what: "A follower truncates its log after prevLogIndex without a conflict, so a late message removes entries.",
     rule: "Figure 2, AppendEntries, 3: delete entries only from one that conflicts with a new entry.",
 };
-pub(super) const NO_MINIMUM: Bug = Bug {
+pub(super) const UNCAPPED_LEADER_COMMIT: Bug = Bug {
     what: "A follower does not cap leaderCommit, and applies stale entries of its own.",
     rule: "Figure 2, AppendEntries, 5: commitIndex is the minimum of leaderCommit and the last new entry's index.",
 };

@@ -15,7 +15,7 @@ use telegraft_history::Completion;
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::settle::Readers;
 use crate::jobs::stress::world::set_up;
-use crate::jobs::stress::{RunFailure, pages, whole_limit};
+use crate::jobs::stress::{RunFailure, pages, single_attempt_limits};
 
 pub(super) struct Clients {
     pub(super) readers: Readers,
@@ -46,7 +46,7 @@ impl Clients {
         let readers = self.readers.clone();
         async move {
             readers
-                .read_room_after(id, readers.rooms[0], 0, whole_limit(limit))
+                .read_room_after(id, readers.rooms[0], 0, single_attempt_limits(limit))
                 .await
         }
     }
@@ -71,7 +71,7 @@ impl Clients {
             let request = Request::send(room, body, None);
             let replica_index = usize::try_from(id - 1).expect("replicas are few");
             let mut caller = readers.caller(replica_index);
-            caller.limits = whole_limit(limit);
+            caller.limits = single_attempt_limits(limit);
             let process = journal.process();
             journal.invoke(process, &op);
             let response = caller

@@ -37,17 +37,21 @@ impl Evidence {
         let verdict = verdict::check(history).await?;
         let first_fault = harness.first_fault.unwrap_or(Duration::MAX);
         let precedes_faults = verdict.first_shown().is_some_and(|at| at < first_fault);
-        let mut found = verdict.violations;
-        let moved = found
+        let mut history_violations = verdict.violations;
+        let duplicates = history_violations
             .iter()
             .filter(|violation| violation.rule == Rule::Duplicate.name());
-        let has_old_message_moved = moved.flat_map(|violation| &violation.excerpt).any(|line| {
-            line.kind == EventType::Ok && line.at_ns as f64 / 1e9 < first_fault.as_secs_f64()
-        });
+        let has_old_message_moved =
+            duplicates
+                .flat_map(|violation| &violation.excerpt)
+                .any(|line| {
+                    line.kind == EventType::Ok
+                        && line.at_ns as f64 / 1e9 < first_fault.as_secs_f64()
+                });
         // Stale reads come last, because diverged replicas cause them too. Other violations are in
         // history order, because later ones may follow from earlier ones. Within one response, a
         // duplicate says most, and then the rule that is easiest to understand.
-        found.sort_by_key(|violation| {
+        history_violations.sort_by_key(|violation| {
             let rule = violation.rule.parse().ok();
             let last_line = violation.lines.iter().max().copied();
             let is_duplicate = rule == Some(Rule::Duplicate);
@@ -59,10 +63,10 @@ impl Evidence {
             )
         });
         let mut rules = BTreeSet::new();
-        found.retain(|violation| rules.insert(violation.rule.clone()));
+        history_violations.retain(|violation| rules.insert(violation.rule.clone()));
         let mut violations = readers.live.wrong().examples().to_vec();
         violations.extend(
-            found
+            history_violations
                 .iter()
                 .map(|violation| format!("{}: {}", violation.rule, violation.text)),
         );
@@ -99,7 +103,12 @@ impl Evidence {
         }
         let mut causes = Vec::new();
         if let Some((rule, _)) = self.violations[0].split_once(':') {
-            causes.extend(suspects.iter().copied().filter(|bug| fits(*bug, rule)));
+            causes.extend(
+                suspects
+                    .iter()
+                    .copied()
+                    .filter(|bug| can_explain(*bug, rule)),
+            );
         }
         if self.has_old_message_moved {
             let snapshot_bugs = [
@@ -119,9 +128,9 @@ fn is_stale_read(rule: Rule) -> bool {
 }
 
 /// Whether a violation of this rule can be the first sign of the bug.
-fn fits(bug: Bug, rule: &str) -> bool {
+fn can_explain(bug: Bug, rule: &str) -> bool {
     use Rule::{Digest, Duplicate, FailedAppeared, Lost, OrderConflict, RealTimeOrder};
-    let is_read_bug = [bugs::READS_ALONE, bugs::READS_EARLY].contains(&bug);
+    let is_read_bug = [bugs::READS_WITHOUT_QUORUM, bugs::READS_EARLY].contains(&bug);
     let two_leader_bugs = [
         bugs::VOTE_NOT_STORED,
         bugs::TERM_NOT_STORED,
@@ -133,7 +142,7 @@ fn fits(bug: Bug, rule: &str) -> bool {
         bugs::REPLAYS,
         bugs::WRONG_CATCH_UP,
         bugs::NO_PREV_LOG_TERM,
-        bugs::NO_MINIMUM,
+        bugs::UNCAPPED_LEADER_COMMIT,
         bugs::COMMITS_OLD_TERMS,
         bugs::ANSWERS_BY_INDEX,
         bugs::SNAPSHOT_NOT_STORED,
@@ -167,7 +176,8 @@ mod tests {
             precedes_faults,
             has_old_message_moved: false,
         };
-        let (texts, causes) = evidence.explain(&[bugs::READS_ALONE, bugs::FEW_COPIES]);
+        let (texts, causes) =
+            evidence.explain(&[bugs::READS_WITHOUT_QUORUM, bugs::ACKS_WITHOUT_QUORUM]);
         (texts[0].contains("A guess"), causes)
     }
 
@@ -175,9 +185,12 @@ mod tests {
     fn only_bugs_that_fit_the_violation_replace_the_usual_cause() {
         assert_eq!(
             explained("stale-read", false),
-            (false, vec![bugs::READS_ALONE])
+            (false, vec![bugs::READS_WITHOUT_QUORUM])
         );
-        assert_eq!(explained("lost", false), (false, vec![bugs::FEW_COPIES]));
+        assert_eq!(
+            explained("lost", false),
+            (false, vec![bugs::ACKS_WITHOUT_QUORUM])
+        );
         assert_eq!(explained("lost", true), (true, vec![]));
         assert_eq!(explained("duplicate", false), (true, vec![]));
         assert_eq!(explained("term-went-down", false), (true, vec![]));
@@ -190,7 +203,7 @@ mod tests {
             precedes_faults: false,
             has_old_message_moved: true,
         };
-        let (_, causes) = evidence.explain(&[bugs::NO_PREV_LOG_TERM, bugs::NO_MINIMUM]);
+        let (_, causes) = evidence.explain(&[bugs::NO_PREV_LOG_TERM, bugs::UNCAPPED_LEADER_COMMIT]);
         assert_eq!(causes, [bugs::APPLIES_DIFFERENTLY]);
     }
 }

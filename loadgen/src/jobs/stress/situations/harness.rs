@@ -243,12 +243,12 @@ impl Harness {
     /// Waits for something that must happen.
     pub(super) async fn wait_until(
         &mut self,
-        what: &str,
+        awaited: &str,
         has_happened: impl Fn(&ObservedStatus) -> bool,
     ) -> ScriptResult {
-        let mut wait = StallDetector::new(self.stall_timeout);
+        let mut stall_detector = StallDetector::new(self.stall_timeout);
         while !self.wait_up_to(POLL, &has_happened).await? {
-            self.check_progress(&mut wait, what)?;
+            self.check_progress(&mut stall_detector, awaited)?;
         }
         Ok(())
     }
@@ -257,30 +257,30 @@ impl Harness {
     pub(super) async fn wait_while_leading(
         &mut self,
         leader: NodeId,
-        what: &str,
+        awaited: &str,
         has_happened: impl Fn(&ObservedStatus) -> bool,
     ) -> ScriptResult {
         let term = self.observed.term(leader);
-        self.wait_until(what, |now| {
-            has_happened(now) || now.is_deposed(leader, term)
+        self.wait_until(awaited, |observed| {
+            has_happened(observed) || observed.is_deposed(leader, term)
         })
         .await?;
         require(has_happened(&self.observed), DEPOSED)
     }
 
     /// Fails if the cluster has violated a guarantee, or has stalled.
-    fn check_progress(&self, wait: &mut StallDetector, what: &str) -> ScriptResult {
+    fn check_progress(&self, stall_detector: &mut StallDetector, awaited: &str) -> ScriptResult {
         let is_sound = self.clients.readers.live.wrong().is_empty();
         require(is_sound, "a status showed a violation")?;
         let mut ids = self.linked.clone();
         ids.retain(|id| self.is_running(*id));
         let mut statuses = self.observed.statuses.clone();
         statuses.retain(|id, _| ids.contains(id) && !self.unresponsive.contains(id));
-        if !wait.has_stalled(&statuses) {
+        if !stall_detector.has_stalled(&statuses) {
             return Ok(());
         }
-        let states = wait.explain(&statuses, &ids);
-        Err(ScriptError::Timeout(format!("{what}{states}")))
+        let states = stall_detector.explain(&statuses, &ids);
+        Err(ScriptError::Timeout(format!("{awaited}{states}")))
     }
 
     /// Gives messages time to travel, where no status shows that they have arrived.
@@ -291,7 +291,7 @@ impl Harness {
     /// Waits until one of these replicas leads, and returns it.
     pub(super) async fn elect(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
         let what = format!("a leader is elected among {}", ids_text(among));
-        self.wait_until(&what, |now| now.leader(among).is_some())
+        self.wait_until(&what, |observed| observed.leader(among).is_some())
             .await?;
         Ok(self.observed.leader(among).expect("it was just seen"))
     }
@@ -309,8 +309,10 @@ impl Harness {
         among: &[NodeId],
     ) -> ScriptResult {
         let what = format!("{} have applied their leader's log", ids_text(among));
-        self.wait_while_leading(leader, &what, |now| now.have_caught_up(leader, among))
-            .await
+        self.wait_while_leading(leader, &what, |observed| {
+            observed.have_caught_up(leader, among)
+        })
+        .await
     }
 
     /// Commits a first message everywhere. Returns all replicas, the leader first.
@@ -370,7 +372,7 @@ impl Actions for Harness {
         }
         self.open_writes(leader, 3).await?;
         let has_arrived =
-            |now: &ObservedStatus| followers.iter().any(|id| now.last_index(*id) > start);
+            |observed: &ObservedStatus| followers.iter().any(|id| observed.last_index(*id) > start);
         self.wait_while_leading(leader, "a follower has a pending write", has_arrived)
             .await
     }
@@ -413,7 +415,8 @@ impl Actions for Harness {
             self.clients.readers.live.replica_starts(*id);
             self.cluster.restart(*id).await?;
         }
-        let all_respond = |now: &ObservedStatus| ids.iter().all(|id| now.statuses.contains_key(id));
+        let all_respond =
+            |observed: &ObservedStatus| ids.iter().all(|id| observed.statuses.contains_key(id));
         if !self.wait_up_to(START_LIMIT, all_respond).await? {
             return Err(ScriptError::Timeout(format!(
                 "a status arrives from {}",
@@ -428,12 +431,12 @@ impl Actions for Harness {
             "a leader among {} serves a read and a send",
             ids_text(among)
         );
-        let mut wait = StallDetector::new(self.stall_timeout);
+        let mut stall_detector = StallDetector::new(self.stall_timeout);
         // A leader that was deposed meanwhile may never answer.
         let limit = self.pace.elections(2) + Duration::from_secs(1);
         loop {
             self.poll().await?;
-            self.check_progress(&mut wait, &what)?;
+            self.check_progress(&mut stall_detector, &what)?;
             if let Some(leader) = self.observed.leader(among) {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;
@@ -464,8 +467,11 @@ impl Harness {
     /// If two replicas lead one term, polls until that is confirmed as a violation or has ended.
     pub(super) async fn confirm_two_leaders(&mut self) -> ScriptResult {
         let live = Arc::clone(&self.clients.readers.live);
-        let is_clear = |now: &ObservedStatus| !now.has_two_leaders() || !live.wrong().is_empty();
-        self.wait_up_to(3 * CONFIRMATION, is_clear).await.map(drop)
+        let is_resolved =
+            |observed: &ObservedStatus| !observed.has_two_leaders() || !live.wrong().is_empty();
+        self.wait_up_to(3 * CONFIRMATION, is_resolved)
+            .await
+            .map(drop)
     }
 
     /// Reports a violation if a replica that has missed acknowledged sends leads a later term
@@ -474,7 +480,7 @@ impl Harness {
     pub(super) fn check_outdated(&self, id: NodeId, term: u64, committed: u64) {
         let last = self.observed.last_index(id);
         if self.observed.leads(id) && self.observed.term(id) > term && last < committed {
-            self.clients.readers.live.add_wrong(|| format!(
+            self.clients.readers.live.add_violation(|| format!(
                 "outdated-leader: Replica {id} was elected with a log that ends at {last}, but entry {committed} was committed before.\n  \
                  The rule: A leader has all entries that were committed in earlier terms."
             ));
@@ -498,9 +504,9 @@ impl Harness {
         let down: Vec<_> = self.down.iter().copied().collect();
         self.start(&down).await?;
         // The final reads would wait long for a leader that does not serve.
-        self.serve(&self.all()).await.map_err(|miss| match miss {
+        self.serve(&self.all()).await.map_err(|error| match error {
             ScriptError::Timeout(_) => {
-                ScriptError::Failure(format!("the cluster did not recover: {miss}"))
+                ScriptError::Failure(format!("the cluster did not recover: {error}"))
             }
             other => other,
         })?;
@@ -523,7 +529,7 @@ impl Harness {
         tokio::select! {
             read = reading => read?,
             // This notices a replica that dies, and a second leader.
-            Err(miss) = self.poll_for(FOR_EVER) => return Err(miss),
+            Err(error) = self.poll_for(FOR_EVER) => return Err(error),
         }
         self.note("read all messages".to_owned());
         Ok(())

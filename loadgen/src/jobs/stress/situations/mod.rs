@@ -36,7 +36,7 @@ use crate::check::interface::PeerLinks;
 use crate::jobs::{DATA, new_nonce, result_dir, system_files};
 
 /// The name that stands for all situations.
-pub(in crate::jobs) const EVERY: &str = "all";
+pub(in crate::jobs) const ALL_SITUATIONS_NAME: &str = "all";
 /// The size of the cluster for most situations.
 const USUAL_REPLICAS: usize = 3;
 /// The scripts draw no random faults, so the seed has no effect.
@@ -44,7 +44,7 @@ const LINKS: Links = Links::Faulty { seed: 0 };
 
 /// Returns the values of `--situations`.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    [EVERY]
+    [ALL_SITUATIONS_NAME]
         .into_iter()
         .chain(ALL.iter().map(|script| script.name))
 }
@@ -65,7 +65,7 @@ impl Request {
         let is_named = |script: &&Script| {
             names
                 .iter()
-                .any(|name| name == EVERY || name == script.name)
+                .any(|name| name == ALL_SITUATIONS_NAME || name == script.name)
         };
         Request {
             scripts: ALL.iter().filter(is_named).collect(),
@@ -145,12 +145,12 @@ pub fn run<'a>(
             None => result_dir(job.out.as_deref(), "situations")?,
         };
         system_files::copy(&[system], &results)?;
-        let histories = results.path().join("history");
-        let data = results.path().join(DATA);
-        for path in [&histories, &data] {
+        let history_dir = results.path().join("history");
+        let data_dir = results.path().join(DATA);
+        for path in [&history_dir, &data_dir] {
             fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         }
-        let mut runner = SituationRunner::new(request, new_nonce()?, histories, data.clone());
+        let mut runner = SituationRunner::new(request, new_nonce()?, history_dir, data_dir.clone());
         let playing = async {
             runner.measure_pace().await?;
             for script in request.missing(&finished) {
@@ -170,7 +170,7 @@ pub fn run<'a>(
         };
         let report = Report::new(request, &finished, played.is_none(), results.path());
         // Remove these directories if they are empty.
-        for directory in [data, results.path().join("latency")] {
+        for directory in [data_dir, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
         results.write_json(report::FILE, &report)?;

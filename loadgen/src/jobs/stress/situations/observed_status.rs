@@ -76,7 +76,7 @@ pub(super) struct Pace {
 
 impl Pace {
     /// The time of an election until one is measured.
-    pub(super) const ASSUMED: Duration = Duration::from_secs(2);
+    pub(super) const ASSUMED_ELECTION_TIME: Duration = Duration::from_secs(2);
 
     pub(super) fn new(election: Duration) -> Pace {
         // A measured election may be shorter by chance, if it had begun before the leader was cut
@@ -97,15 +97,17 @@ impl Pace {
         self.election * count
     }
 
-    /// The time of round trips with the usual delay. It leaves a program time to act on the
-    /// messages.
+    /// The duration of `count` round trips with the default delay. It leaves a program time to act
+    /// on the messages.
     pub(super) fn round_trips(self, count: u32) -> Duration {
         usual_delay(self.election) * 2 * count
     }
 
     /// Multiplies the time that a cluster has for its recovery.
     pub(super) fn slowness(self) -> u32 {
-        self.election.div_duration_f64(Pace::ASSUMED).ceil() as u32
+        self.election
+            .div_duration_f64(Pace::ASSUMED_ELECTION_TIME)
+            .ceil() as u32
     }
 
     /// How long a cluster may make no progress while a script waits for it. Some programs reconnect

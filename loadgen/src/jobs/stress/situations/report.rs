@@ -105,7 +105,7 @@ impl SituationResult {
         SituationResult {
             name: script.name,
             text: script.text,
-            unseen: scripts::unseen(script.name).map(str::to_owned),
+            unseen: scripts::unobservable_feature(script.name).map(str::to_owned),
             exposes: script.exposes.to_vec(),
             ..SituationResult::default()
         }
@@ -118,7 +118,7 @@ impl SituationResult {
     /// If the situation has passed, returns the feature that it targets but cannot observe.
     fn unverified_feature(&self) -> Option<&str> {
         if self.outcome == Outcome::Passed {
-            scripts::unseen(self.name)
+            scripts::unobservable_feature(self.name)
         } else {
             None
         }
@@ -133,7 +133,7 @@ impl SituationResult {
         if self.needs_attention() {
             outcome.make_ascii_uppercase();
         }
-        let rest = match (&self.reason, self.tries) {
+        let details = match (&self.reason, self.tries) {
             (Some(reason), _) if self.outcome == Outcome::Skipped => reason.clone(),
             (_, 1) => format!("{text} ({:.1} s{unseen})", self.duration_s),
             (_, tries) => format!(
@@ -141,7 +141,7 @@ impl SituationResult {
                 self.duration_s
             ),
         };
-        format!("{outcome:<12}{name:<23}{rest}\n")
+        format!("{outcome:<12}{name:<23}{details}\n")
     }
 
     /// Adds the steps, what went wrong, and the bugs that can cause it.

@@ -38,12 +38,12 @@ impl Script {
 
 /// Returns the feature that this situation targets, if no status can show it. ⚠ The situation's
 /// text must not claim to test that feature, because a program may lack it.
-pub(super) fn unseen(name: &str) -> Option<&'static str> {
+pub(super) fn unobservable_feature(name: &str) -> Option<&'static str> {
     name.starts_with("snapshot-").then_some("snapshot")
 }
 
 /// The bugs that the return of an old leader exposes. The first needs a restart.
-const OLD_LEADER: &[Bug] = &[
+const OLD_LEADER_BUGS: &[Bug] = &[
     bugs::TERM_NOT_STORED,
     bugs::VOTES_BY_LENGTH,
     bugs::STAYS_LEADER,
@@ -59,8 +59,8 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         text: Situation::IsolatedLeader.text(),
         replicas: 3,
         exposes: &[
-            bugs::READS_ALONE,
-            bugs::FEW_COPIES,
+            bugs::READS_WITHOUT_QUORUM,
+            bugs::ACKS_WITHOUT_QUORUM,
             bugs::ANSWERS_BY_INDEX,
             bugs::STAYS_LEADER,
             bugs::REFUSES_OPEN_WRITES,
@@ -71,7 +71,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "paused-leader",
         text: Situation::PausedLeader.text(),
         replicas: 3,
-        exposes: &[bugs::READS_ALONE],
+        exposes: &[bugs::READS_WITHOUT_QUORUM],
         play: |h| Box::pin(h.play(Situation::PausedLeader)),
     },
     Script {
@@ -85,7 +85,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "killed-leader",
         text: Situation::KilledLeader.text(),
         replicas: 3,
-        exposes: &[bugs::FEW_COPIES, bugs::READS_EARLY],
+        exposes: &[bugs::ACKS_WITHOUT_QUORUM, bugs::READS_EARLY],
         play: |h| Box::pin(h.play(Situation::KilledLeader)),
     },
     Script {
@@ -110,14 +110,14 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "old-leader",
         text: "the old leader reconnects to one follower only",
         replicas: 3,
-        exposes: OLD_LEADER.split_at(1).1,
+        exposes: OLD_LEADER_BUGS.split_at(1).1,
         play: |h| Box::pin(old_leader(h, Restart::No)),
     },
     Script {
         name: "old-leader-restart",
         text: "the old leader reconnects to a restarted follower",
         replicas: 3,
-        exposes: OLD_LEADER,
+        exposes: OLD_LEADER_BUGS,
         play: |h| Box::pin(old_leader(h, Restart::Yes)),
     },
     Script {
@@ -131,14 +131,14 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "two-elections",
         text: "the old leader misses two elections, and leads again",
         replicas: 3,
-        exposes: &[bugs::NO_PREV_LOG_TERM, bugs::NO_MINIMUM],
+        exposes: &[bugs::NO_PREV_LOG_TERM, bugs::UNCAPPED_LEADER_COMMIT],
         play: |h| Box::pin(two_elections(h, Restart::No)),
     },
     Script {
         name: "two-elections-restart",
         text: "a leader misses two elections, restarts, and leads again",
         replicas: 3,
-        exposes: &[bugs::NO_MINIMUM, bugs::NO_PREV_LOG_TERM],
+        exposes: &[bugs::UNCAPPED_LEADER_COMMIT, bugs::NO_PREV_LOG_TERM],
         play: |h| Box::pin(two_elections(h, Restart::Yes)),
     },
     Script {
@@ -152,7 +152,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "first-ack",
         text: "the leader crashes at its first acknowledgement",
         replicas: 3,
-        exposes: &[bugs::WRONG_MATCH_INDEX, bugs::FEW_COPIES],
+        exposes: &[bugs::WRONG_MATCH_INDEX, bugs::ACKS_WITHOUT_QUORUM],
         play: |h| Box::pin(first_ack(h)),
     },
     Script {
@@ -246,7 +246,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "leads-twice",
         text: "one replica leads twice, with different logs",
         replicas: 5,
-        exposes: &[bugs::KEEPS_MATCH_INDEX, bugs::FEW_COPIES],
+        exposes: &[bugs::KEEPS_MATCH_INDEX, bugs::ACKS_WITHOUT_QUORUM],
         play: |h| Box::pin(leads_twice(h, Reply::InTime)),
     },
     Script {
@@ -287,7 +287,7 @@ async fn outdated_candidate(h: &mut Harness) -> ScriptResult {
     h.send(leader, 3).await?;
     h.link_star(voter, &[leader, outdated])?;
     // With pre-vote, the voter's term stays.
-    h.wait_up_to(h.pace.elections(3), |now| now.term(voter) > term)
+    h.wait_up_to(h.pace.elections(3), |observed| observed.term(voter) > term)
         .await?;
     h.link_only(&[voter, outdated])?;
     h.serve(&[voter, outdated]).await.map(drop)
@@ -426,8 +426,10 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
     // a candidate before the restarted voter does.
     h.stall(rival, voter)?;
     h.start(&[rival]).await?;
-    h.wait_up_to(h.pace.elections(10), |now| now.term(rival) + 1 >= term)
-        .await?;
+    h.wait_up_to(h.pace.elections(10), |observed| {
+        observed.term(rival) + 1 >= term
+    })
+    .await?;
     require(
         h.observed.term(rival) < term,
         "the second candidate started an election too soon",
@@ -437,8 +439,8 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
     h.start(&[voter]).await?;
     h.link_only(&[rival, voter])?;
     h.resume(rival).await?;
-    h.wait_until("the second candidate starts an election", |now| {
-        now.term(rival) >= term
+    h.wait_until("the second candidate starts an election", |observed| {
+        observed.term(rival) >= term
     })
     .await?;
     let is_same_term = h.observed.term(rival) == term && h.observed.term(voter) <= term;
@@ -475,7 +477,9 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
     let end = h.observed.last_index(s1);
     h.link_only(&[s1, voter])?;
     h.slow_link(s1, voter)?;
-    let has_arrived = h.wait_up_to(h.stall_timeout, |now| now.last_index(voter) > start);
+    let has_arrived = h.wait_up_to(h.stall_timeout, |observed| {
+        observed.last_index(voter) > start
+    });
     if !has_arrived.await? {
         require(
             h.observed.leader(&[s1, voter]) == Some(s1),
@@ -488,7 +492,9 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
     }
     h.mute(s1, voter)?;
     let has_committed = h
-        .wait_up_to(h.pace.round_trips(3), |now| now.applied_index(s1) > start)
+        .wait_up_to(h.pace.round_trips(3), |observed| {
+            observed.applied_index(s1) > start
+        })
         .await?;
     if h.observed.last_index(voter) > end {
         let old = end.saturating_sub(start);
@@ -505,7 +511,7 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
         return Ok(());
     }
     // Only the state of S1 shows its commit. It may also refuse to give up what it has applied.
-    h.promote(s1, leader).await.map_err(|miss| match miss {
+    h.promote(s1, leader).await.map_err(|error| match error {
         ScriptError::Timeout(_) => ScriptError::Failure(format!(
             "{s1} applied entries that were then overwritten, and did not recover\n  {USUAL_CAUSE} {} {}",
             bugs::COMMITS_OLD_TERMS.what,
@@ -536,14 +542,14 @@ async fn late_request(h: &mut Harness, late: Late) -> ScriptResult {
     // A program with one connection must reconnect before the follower times out. So every second
     // attempt breaks the held connection at once, without waiting for another connection to
     // overtake it.
-    let is_overtaken = h.wait_up_to(h.pace.round_trips(h.attempt % 2), |now| {
-        now.last_index(follower) > start
+    let is_overtaken = h.wait_up_to(h.pace.round_trips(h.attempt % 2), |observed| {
+        observed.last_index(follower) > start
     });
     if !is_overtaken.await? {
         h.hold(old, follower, Hold::Detached);
     }
-    h.wait_until("later entries overtake the held message", |now| {
-        now.last_index(follower) > start || now.term(follower) > term
+    h.wait_until("later entries overtake the held message", |observed| {
+        observed.last_index(follower) > start || observed.term(follower) > term
     })
     .await?;
     h.link_only(&[old, follower])?;
@@ -589,12 +595,12 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
     h.wait_for_catch_up(old, &[follower, third]).await?;
     let term = h.observed.term(old);
     let end = h.observed.last_index(old) + 1;
-    let soon = h.pace.elections(1);
+    let election_time = h.pace.elections(1);
     // The leader learns nothing, so it repeats the snapshot's last entry.
     h.mute(follower, old)?;
     h.mute(third, old)?;
     h.open_writes(old, 1).await?;
-    h.wait_up_to(soon, |now| now.last_index(third) >= end)
+    h.wait_up_to(election_time, |observed| observed.last_index(third) >= end)
         .await?;
     h.mute(old, third)?;
     h.cut(old, follower)?;
@@ -606,7 +612,7 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
     // The third replica's reply commits that entry. From then on the leader can send only its
     // snapshot.
     h.heal(third, old)?;
-    h.wait_up_to(soon, |now| now.applied_index(old) >= end)
+    h.wait_up_to(election_time, |observed| observed.applied_index(old) >= end)
         .await?;
     h.cut(third, old)?;
     h.poll_for(h.pace.delay / 4).await?;
@@ -615,13 +621,16 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
         "another request got through",
     )?;
     h.heal(old, follower)?;
-    h.wait_up_to(soon, |now| now.applied_index(follower) >= end)
-        .await?;
+    h.wait_up_to(election_time, |observed| {
+        observed.applied_index(follower) >= end
+    })
+    .await?;
     h.mute(old, follower)?;
     // The leader gets the reply to the late request first, and then the reply to the snapshot. If
     // the first commits too much, the follower has the bug; if the second does, the leader has it.
-    let has_committed_alone =
-        |now: &ObservedStatus| now.applied_index(old) > now.last_index(follower).max(end);
+    let has_committed_alone = |observed: &ObservedStatus| {
+        observed.applied_index(old) > observed.last_index(follower).max(end)
+    };
     h.hold(old, follower, Hold::Answered);
     let is_follower_wrong = h
         .wait_up_to(h.pace.round_trips(1), has_committed_alone)
@@ -649,8 +658,8 @@ async fn snapshot_restart(h: &mut Harness) -> ScriptResult {
     h.kill(&[follower]).await?;
     h.send_to_snapshot(leader, 0).await?;
     h.start(&[follower]).await?;
-    h.wait_until("the follower catches up", |now| {
-        now.applied_index(follower) > start
+    h.wait_until("the follower catches up", |observed| {
+        observed.applied_index(follower) > start
     })
     .await?;
     h.restart(follower).await?;
@@ -670,9 +679,9 @@ async fn voter_with_only_a_snapshot(h: &mut Harness) -> ScriptResult {
     h.link_star(voter, &[leader, outdated])?;
     // A wrong leader may crash at the voter's first refusal, so a poll must come before that.
     h.slow_link(voter, outdated)?;
-    h.wait_up_to(h.pace.elections(3), |now| now.term(voter) > term)
+    h.wait_up_to(h.pace.elections(3), |observed| observed.term(voter) > term)
         .await?;
-    h.wait_up_to(h.pace.round_trips(2), |now| now.leads(outdated))
+    h.wait_up_to(h.pace.round_trips(2), |observed| observed.leads(outdated))
         .await?;
     h.check_outdated(outdated, term, committed);
     Ok(())
@@ -726,7 +735,7 @@ async fn late_refusal(h: &mut Harness, restart: Restart) -> ScriptResult {
 
 /// Waits for a term above `term`. The reason names no cause, because pre-vote and a slow replica
 /// look the same in a status.
-async fn term_rises(
+async fn wait_for_higher_term(
     h: &mut Harness,
     role: &str,
     id: NodeId,
@@ -734,7 +743,9 @@ async fn term_rises(
     elections: u32,
 ) -> ScriptResult {
     let limit = h.pace.elections(elections);
-    if h.wait_up_to(limit, |now| now.term(id) > term).await? {
+    if h.wait_up_to(limit, |observed| observed.term(id) > term)
+        .await?
+    {
         return Ok(());
     }
     let ms = limit.as_millis();
@@ -751,24 +762,24 @@ async fn late_vote(h: &mut Harness) -> ScriptResult {
     // the candidate is its vote.
     h.link_star(voter, &[old, candidate])?;
     h.slow_link(candidate, voter)?;
-    term_rises(h, "candidate", candidate, first_term, 4).await?;
+    wait_for_higher_term(h, "candidate", candidate, first_term, 4).await?;
     require(
         h.observed.term(voter) == first_term,
         "the vote came before it could be held",
     )?;
     h.hold(voter, candidate, Hold::Wanted);
-    term_rises(h, "voter", voter, first_term, 2).await?;
+    wait_for_higher_term(h, "voter", voter, first_term, 2).await?;
     h.wait_until_held(voter, candidate).await?;
     let term = h.observed.term(voter);
     h.link_only(&[old, voter])?;
     let leader = h.serve(&[old, voter]).await?;
-    term_rises(h, "candidate", candidate, term, 3).await?;
-    h.wait_until("the candidate passes the leader's term", |now| {
-        now.term(candidate) > now.term(leader)
+    wait_for_higher_term(h, "candidate", candidate, term, 3).await?;
+    h.wait_until("the candidate passes the leader's term", |observed| {
+        observed.term(candidate) > observed.term(leader)
     })
     .await?;
     h.hold(voter, candidate, Hold::Released);
-    h.wait_up_to(h.pace.round_trips(1), |now| now.leads(candidate))
+    h.wait_up_to(h.pace.round_trips(1), |observed| observed.leads(candidate))
         .await?;
     h.link_only(&[candidate, voter])?;
     h.serve(&[candidate, voter]).await.map(drop)
@@ -781,9 +792,11 @@ async fn leads_twice(h: &mut Harness, reply: Reply) -> ScriptResult {
     h.link_only(&[reelected, witness])?;
     h.open_writes(reelected, UNCOMMITTED_ENTRIES).await?;
     let end = h.observed.last_index(reelected);
-    h.wait_while_leading(reelected, "the connected follower has the entries", |now| {
-        now.last_index(witness) >= end
-    })
+    h.wait_while_leading(
+        reelected,
+        "the connected follower has the entries",
+        |observed| observed.last_index(witness) >= end,
+    )
     .await?;
     if reply == Reply::Late {
         h.hold(witness, reelected, Hold::Wanted);
@@ -796,7 +809,7 @@ async fn leads_twice(h: &mut Harness, reply: Reply) -> ScriptResult {
     h.serve(&[c, d, e]).await?;
     h.link_only(&[reelected, c, d, e])?;
     let interim = h.commit_on_all(&[reelected, c, d, e]).await?;
-    let (near, far) = if interim == c {
+    let (connected, disconnected) = if interim == c {
         (d, e)
     } else if interim == d {
         (c, e)
@@ -808,29 +821,29 @@ async fn leads_twice(h: &mut Harness, reply: Reply) -> ScriptResult {
         let start = h.observed.last_index(reelected);
         h.link_only(&[interim, reelected])?;
         h.open_writes(interim, 1).await?;
-        h.wait_while_leading(interim, "the first leader has one more entry", |now| {
-            now.last_index(reelected) > start
+        h.wait_while_leading(interim, "the first leader has one more entry", |observed| {
+            observed.last_index(reelected) > start
         })
         .await?;
     }
-    h.link_star(reelected, &[near, far])?;
+    h.link_star(reelected, &[connected, disconnected])?;
     h.serve(&[reelected]).await?;
     require(
         h.observed.last_index(reelected) < end,
         "the new log grew too long",
     )?;
-    h.link_only(&[reelected, near])?;
+    h.link_only(&[reelected, connected])?;
     if reply == Reply::Late {
         h.hold(witness, reelected, Hold::Released);
     }
     h.open_writes(reelected, 1).await?;
     let written = h.observed.last_index(reelected);
-    h.wait_up_to(h.pace.elections(1), |now| {
-        now.applied_index(reelected) >= written
+    h.wait_up_to(h.pace.elections(1), |observed| {
+        observed.applied_index(reelected) >= written
     })
     .await?;
     // The other three lack that entry, and elect a leader.
-    let rest = h.without(&[reelected, near]);
+    let rest = h.without(&[reelected, connected]);
     h.link_only(&rest)?;
     h.serve(&rest).await.map(drop)
 }

@@ -26,8 +26,9 @@ use crate::launch::Spec;
 
 /// The most attempts at a script. An attempt that loses a race takes only seconds.
 const MAX_TRIES: u32 = 10;
-/// The most tries that end with a long wait, or that the program's design rules out.
-const MAX_HOPELESS: u32 = 2;
+/// A script is abandoned after this many timeouts, or this many attempts that the program's design
+/// rules out.
+const MAX_FUTILE_TRIES: u32 = 2;
 
 /// Runs the scripts, with the state that all their attempts share.
 pub(super) struct SituationRunner<'a> {
@@ -52,7 +53,7 @@ impl<'a> SituationRunner<'a> {
             nonce,
             histories,
             data,
-            pace: Pace::new(Pace::ASSUMED),
+            pace: Pace::new(Pace::ASSUMED_ELECTION_TIME),
             has_failed_by_stall: false,
         }
     }
@@ -154,7 +155,7 @@ impl<'a> SituationRunner<'a> {
         loop {
             result.tries += 1;
             let (history, data) = self.files(&format!("{}-{}", script.name, result.tries));
-            let played = match self.harness(replicas, &history, &data).await {
+            let script_result = match self.harness(replicas, &history, &data).await {
                 Ok(mut harness) => {
                     harness.stall_timeout = if self.has_failed_by_stall {
                         self.pace.short_stall_timeout()
@@ -174,17 +175,17 @@ impl<'a> SituationRunner<'a> {
                 }
                 Err(error) => return Err(error),
             };
-            match played {
+            match script_result {
                 Err(ScriptError::Timeout(_)) => timeouts += 1,
                 Err(ScriptError::RuledOut(_)) => ruled_out += 1,
                 _ => {}
             }
             let has_stalled = matches!(
-                played,
+                script_result,
                 Err(ScriptError::Timeout(_) | ScriptError::Failure(_) | ScriptError::Run(_))
             );
-            result.reason = played.as_ref().err().map(ScriptError::to_string);
-            result.outcome = match played {
+            result.reason = script_result.as_ref().err().map(ScriptError::to_string);
+            result.outcome = match script_result {
                 _ if !result.violations.is_empty() => Outcome::Violated,
                 Ok(()) => Outcome::Passed,
                 Err(
@@ -193,12 +194,12 @@ impl<'a> SituationRunner<'a> {
                     | ScriptError::Cluster(_)
                     | ScriptError::Run(_),
                 ) => Outcome::Failed,
-                Err(_) if ruled_out == MAX_HOPELESS => Outcome::Skipped,
-                Err(_) if timeouts == MAX_HOPELESS || result.tries == MAX_TRIES => {
+                Err(_) if ruled_out == MAX_FUTILE_TRIES => Outcome::Skipped,
+                Err(_) if timeouts == MAX_FUTILE_TRIES || result.tries == MAX_TRIES => {
                     Outcome::NotReached
                 }
-                Err(miss) => {
-                    tracing::info!("{}, attempt {}: {miss}", script.name, result.tries);
+                Err(error) => {
+                    tracing::info!("{}, attempt {}: {error}", script.name, result.tries);
                     let _ = fs::remove_dir_all(data);
                     continue;
                 }
@@ -223,13 +224,13 @@ async fn replace_leader(harness: &mut Harness, has_slow_link: bool) -> ScriptRes
     harness.stall_timeout = harness.pace.stall_timeout();
     let [_, a, b] = harness.begin().await?;
     harness.link_only(&[a, b])?;
-    let cut = Instant::now();
+    let isolated_at = Instant::now();
     if has_slow_link {
         harness.stall_timeout = harness.pace.short_stall_timeout();
         harness.slow_link(a, b)?;
         harness.serve(&[a, b]).await?;
     }
-    harness.elect(&[a, b]).await.map(|_| cut.elapsed())
+    harness.elect(&[a, b]).await.map(|_| isolated_at.elapsed())
 }
 
 /// Makes one attempt, and puts its steps and violations into `result`. Violations are reported even
@@ -242,29 +243,29 @@ async fn play(
 ) -> Result<ScriptResult, StressError> {
     harness.attempt = result.tries;
     harness.suspects = script.exposes.to_vec();
-    let mut played = (script.play)(&mut harness).await;
-    if let Err(ScriptError::LostRace(why)) = played
+    let mut script_result = (script.play)(&mut harness).await;
+    if let Err(ScriptError::LostRace(why)) = script_result
         && harness.may_skip
         && harness.attempt > MAX_TRIES / 2
     {
-        played = Err(ScriptError::RuledOut(why.to_owned()));
+        script_result = Err(ScriptError::RuledOut(why.to_owned()));
     }
-    played = harness.confirm_two_leaders().await.and(played);
+    script_result = harness.confirm_two_leaders().await.and(script_result);
     // A cluster that has violated a guarantee may never recover, so check the history before
     // waiting for recovery.
     if !Evidence::collect(&harness, history).await?.is_empty() {
         harness.read_leader().await;
-    } else if matches!(played, Ok(()) | Err(ScriptError::Timeout(_))) {
-        played = harness.repair_and_read().await.and(played);
+    } else if matches!(script_result, Ok(()) | Err(ScriptError::Timeout(_))) {
+        script_result = harness.repair_and_read().await.and(script_result);
     }
     harness.cancel_sends().await;
     let evidence = Evidence::collect(&harness, history).await?;
-    result.has_crashed = matches!(played, Err(ScriptError::Crash(_)));
+    result.has_crashed = matches!(script_result, Err(ScriptError::Crash(_)));
     if result.has_crashed {
         // The crash's own output locates the bug better than the situation does.
         harness.suspects.clear();
     }
     (result.violations, result.causes) = evidence.explain(&harness.suspects);
     result.steps = std::mem::take(&mut harness.steps);
-    Ok(played)
+    Ok(script_result)
 }

@@ -130,9 +130,9 @@ impl Harness {
 
     /// Sets the state of the proxy's [`Hold`], which holds back the next message from one replica
     /// to another, with its connection.
-    pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
-        self.hold_control(from, to).send_replace(step);
-        self.note_links(match step {
+    pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, state: Hold) {
+        self.hold_control(from, to).send_replace(state);
+        self.note_links(match state {
             Hold::Answered | Hold::Released => {
                 format!("deliver the held message from {from} to {to}")
             }

@@ -12,7 +12,7 @@ use super::{DEPOSED, Harness, ObservedStatus, POLL, ScriptError, ScriptResult, r
 use crate::check::interface::stall::{StallDetector, WRONG_LAST_INDEX, conclusion};
 
 /// The most sends that begin together. A small server may have a short queue of connections.
-const BURST: usize = 40;
+const MAX_BURST: usize = 40;
 /// How long a send stays pending, unless a script cancels it.
 const SEND_TIMEOUT: Duration = Duration::from_secs(60);
 /// A program that takes a snapshot every 5, 10 or 20 entries takes one at each multiple of this
@@ -25,9 +25,9 @@ impl Harness {
         let mut left = count;
         let term = self.observed.term(leader);
         let what = format!("{leader} acknowledges {}", counted(count, "send"));
-        let mut wait = StallDetector::new(self.stall_timeout);
+        let mut stall_detector = StallDetector::new(self.stall_timeout);
         // A burst can delay a slow leader's heartbeats, so each attempt halves its size.
-        let burst_size = (BURST >> (self.attempt - 1)).max(2);
+        let burst_size = (MAX_BURST >> (self.attempt - 1)).max(2);
         while left > 0 {
             let mut burst: JoinSet<bool> = (0..left.min(burst_size))
                 .map(|_| self.clients.send(leader, SEND_TIMEOUT))
@@ -36,14 +36,14 @@ impl Harness {
                 match timeout(self.pace.elections(1), burst.join_next()).await {
                     Ok(Some(Ok(true))) => {
                         left -= 1;
-                        wait = StallDetector::new(self.stall_timeout);
+                        stall_detector = StallDetector::new(self.stall_timeout);
                     }
                     // A new leader may refuse sends for a moment, and a deposed one may never
                     // answer.
                     _ => {
                         self.poll_for(POLL).await?;
                         require(!self.observed.is_deposed(leader, term), DEPOSED)?;
-                        self.check_progress(&mut wait, &what)?;
+                        self.check_progress(&mut stall_detector, &what)?;
                     }
                 }
             }
@@ -70,7 +70,7 @@ impl Harness {
         &mut self,
         leader: NodeId,
     ) -> ScriptResult {
-        for _ in 0..2 * BURST {
+        for _ in 0..2 * MAX_BURST {
             self.pending_sends
                 .spawn(self.clients.send(leader, SEND_TIMEOUT));
             if let Ok(outcome) = timeout(
@@ -107,8 +107,9 @@ impl Harness {
             self.pending_sends.try_join_next().is_none(),
             "the leader accepted no more sends",
         )?;
-        let has_ended =
-            |now: &ObservedStatus| now.last_index(leader) > end || now.is_deposed(leader, term);
+        let has_ended = |observed: &ObservedStatus| {
+            observed.last_index(leader) > end || observed.is_deposed(leader, term)
+        };
         if self
             .wait_up_to(self.pace.short_stall_timeout(), has_ended)
             .await?
@@ -140,13 +141,13 @@ impl Harness {
         let start = self.observed.last_index(leader);
         let mut opened = 0;
         while opened < count {
-            for _ in 0..BURST.min(count - opened) {
+            for _ in 0..MAX_BURST.min(count - opened) {
                 self.pending_sends
                     .spawn(self.clients.send(leader, SEND_TIMEOUT));
                 opened += 1;
             }
-            let is_done = |now: &ObservedStatus| {
-                now.last_index(leader) >= start + opened as u64 || !now.leads(leader)
+            let is_done = |observed: &ObservedStatus| {
+                observed.last_index(leader) >= start + opened as u64 || !observed.leads(leader)
             };
             if !self.wait_up_to(self.pace.elections(1), is_done).await?
                 || !self.observed.leads(leader)
