@@ -39,7 +39,7 @@ fn committed(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// Returns a copy of a committed directory, with the files that every new one has.
+/// Copies a committed directory, and adds the optional CSV files that it lacks.
 fn copy(name: &str) -> tempfile::TempDir {
     let copy = tempfile::tempdir().unwrap();
     copy_into(name, copy.path());
@@ -50,7 +50,7 @@ fn copy_into(name: &str, to: &Path) {
     copy_results(&committed(name), to);
     let dir = ResultDir::open(to).unwrap();
     if name != "open" && !to.join("cluster.csv").exists() {
-        dir.append_cluster(&[second(0, 1, "leader"), second(0, 2, "follower")])
+        dir.append_cluster(&[cluster_row(0, 1, "leader"), cluster_row(0, 2, "follower")])
             .unwrap();
     }
     if name != "open" && !to.join("stages.csv").exists() {
@@ -62,7 +62,7 @@ fn copy_into(name: &str, to: &Path) {
     }
 }
 
-fn second(second: u32, replica: u64, role: &str) -> ClusterRow {
+fn cluster_row(second: u32, replica: u64, role: &str) -> ClusterRow {
     ClusterRow {
         schema_version: SCHEMA_VERSION,
         run_id: RUN.to_owned(),
@@ -150,7 +150,7 @@ fn table_row(dir: &Path, table: &str, start: &str) -> String {
 }
 
 /// Returns the marked lines of a report that begin with a file name.
-fn missing(report: &Report) -> Vec<String> {
+fn file_warnings(report: &Report) -> Vec<String> {
     let lines = report.terminal.lines();
     let marked = lines.filter_map(|line| line.strip_prefix("- ⚠ "));
     let names_file = |line: &&str| {

@@ -38,12 +38,12 @@ fn documented(heading: &str) -> Vec<Field> {
 
 /// The columns of a CSV file. Most tables leave out the first two, which are those of `runs.csv`.
 fn documented_columns(file: &str) -> Vec<Field> {
-    let own = documented(&format!("### `{file}`"));
+    let specific = documented(&format!("### `{file}`"));
     if [RunRow::FILE, ProbeRow::FILE].contains(&file) {
-        return own;
+        return specific;
     }
     let shared = documented("### `runs.csv`").into_iter().take(2);
-    shared.chain(own).collect()
+    shared.chain(specific).collect()
 }
 
 fn documented_in(page: &str, heading: &str) -> Vec<Field> {
@@ -81,7 +81,7 @@ fn check_columns<T: Row>(samples: &[&str]) {
         .iter()
         .map(|field| (field.name.as_str(), field.kind.as_str()))
         .collect();
-    let mut values = 0;
+    let mut checked_values = 0;
     for sample in samples {
         let text = read(&format!("{sample}/{}", T::FILE));
         let mut rows = csv::Reader::from_reader(text.as_bytes());
@@ -94,11 +94,11 @@ fn check_columns<T: Row>(samples: &[&str]) {
                     "{}: {column} is {value:?}, not {kind}",
                     T::FILE
                 );
-                values += 1;
+                checked_values += 1;
             }
         }
     }
-    assert!(values > 0, "{}: no sample has rows", T::FILE);
+    assert!(checked_values > 0, "{}: no sample has rows", T::FILE);
 }
 
 /// Whether the text in a CSV file is a value of this type.
@@ -141,10 +141,10 @@ fn the_page_has_the_columns_of_the_csv_files() {
     }
 }
 
-/// The fields of a JSON value with their types, as `check.operations[].kind`. In an object whose
-/// keys are no fields, `*` stands for each key.
+/// The types of each field of a JSON value, by paths such as `check.operations[].kind`. In a map,
+/// `*` stands for any key.
 fn fields(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
-    fn add(to: &mut BTreeMap<String, BTreeSet<&'static str>>, path: &str, value: &Value) {
+    fn add(types: &mut BTreeMap<String, BTreeSet<&'static str>>, path: &str, value: &Value) {
         let kind = match value {
             Value::Null => "null",
             Value::Bool(_) => "true or false",
@@ -155,19 +155,19 @@ fn fields(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
             Value::Object(_) => "object",
         };
         if !path.is_empty() && !path.ends_with("[]") && !path.ends_with('*') {
-            to.entry(path.to_owned()).or_default().insert(kind);
+            types.entry(path.to_owned()).or_default().insert(kind);
         }
         match value {
             Value::Array(elements) => {
                 for element in elements.iter().filter(|element| element.is_object()) {
-                    add(to, &format!("{path}[]"), element);
+                    add(types, &format!("{path}[]"), element);
                 }
             }
             Value::Object(object) => {
                 for (name, value) in object {
                     let dot = if path.is_empty() { "" } else { "." };
                     let name = if path == "faults" { "*" } else { name };
-                    add(to, &format!("{path}{dot}{name}"), value);
+                    add(types, &format!("{path}{dot}{name}"), value);
                 }
             }
             _ => {}
@@ -206,11 +206,21 @@ fn the_page_has_the_fields_of_the_environment() {
         environment: environment.clone(),
         runs: vec!["telegraft-3-chat-t1".to_owned()],
     });
-    let more: Vec<&String> = later
+    let added_fields: Vec<&String> = later
         .keys()
         .filter(|name| !fields(&environment).contains_key(*name))
         .collect();
-    assert_eq!(more, ["runs"]);
+    assert_eq!(added_fields, ["runs"]);
+}
+
+/// Whether a field of a verdict is one of the keys for rules, kinds of fault, situations or
+/// percentiles. The page does not list these.
+fn is_map_entry(path: &str) -> bool {
+    let Some((parent, _)) = path.rsplit_once('.') else {
+        return false;
+    };
+    parent.starts_with("check.staleness.")
+        || ["check.violated", "check.faults", "course"].contains(&parent)
 }
 
 #[test]
@@ -219,14 +229,7 @@ fn the_page_has_the_fields_of_a_verdict() {
     let mut verdict: StressVerdict = serde_json::from_str(&text).unwrap();
     verdict.course.insert(Situation::KilledLeader, true);
     let mut written = fields(&verdict);
-    // Objects with a key for each rule or kind of fault, or for each percentile.
-    written.retain(|name, _| {
-        let parent = name.rsplit_once('.').map(|(parent, _)| parent);
-        !parent.is_some_and(|parent| {
-            parent.starts_with("check.staleness.")
-                || ["check.violated", "check.faults", "course"].contains(&parent)
-        })
-    });
+    written.retain(|name, _| !is_map_entry(name));
     check_fields("## Verdicts", &written);
 }
 

@@ -44,14 +44,14 @@ fn data(name: &str) -> PathBuf {
 
 /// Creates missing directories once, if golden files are to be updated. Existing ones stay, because
 /// some have files of earlier versions.
-fn update() {
+fn create_missing_fixtures() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let fixtures = [
             ("well", fixtures::well as fn(&Path)),
             ("troubled", fixtures::troubled),
             ("open", fixtures::open),
-            ("shards", fixtures::shared),
+            ("shards", fixtures::shards),
             ("search", fixtures::search),
             ("stress", fixtures::stress),
         ];
@@ -65,7 +65,7 @@ fn update() {
 
 /// Returns a copy of a committed directory without its report.
 fn copy(name: &str) -> tempfile::TempDir {
-    update();
+    create_missing_fixtures();
     let copy = tempfile::tempdir().unwrap();
     copy_results(&data(name), copy.path());
     copy
@@ -95,8 +95,8 @@ fn check(name: &str) {
         assert_golden(data(name).join(format!("tables.{format}")), &text);
     }
     for line in report.terminal.lines() {
-        let table = !line.starts_with('-');
-        assert!(!table || line.chars().count() <= 110, "too wide: {line}");
+        let is_table = !line.starts_with('-');
+        assert!(!is_table || line.chars().count() <= 110, "too wide: {line}");
         assert!(!line.contains('\u{1b}'), "it has colours: {line}");
     }
 }
@@ -177,15 +177,17 @@ fn no_figure_depends_on_the_order_of_the_runs() {
             .markdown
             .split_once("\n## How was it measured?")
             .unwrap();
-        let figures = results
+        let result_lines = results
             .lines()
             .filter(|line| line.starts_with(['|', '-']) || line.starts_with("**"));
-        let others: Vec<&str> = figures.filter(|line| !expected.contains(line)).collect();
+        let changed_lines: Vec<&str> = result_lines
+            .filter(|line| !expected.contains(line))
+            .collect();
         assert!(
-            others.is_empty() || is_updating_golden_files(),
-            "{suite}, seed {seed}: {others:#?}"
+            changed_lines.is_empty() || is_updating_golden_files(),
+            "{suite}, seed {seed}: {changed_lines:#?}"
         );
-        // Both transports of Telegraft fit, and the usual one is the reference.
+        // etcd could be compared with either transport of Telegraft; the default one is chosen.
         let compares_etcd = |line: &str| {
             line.contains("| etcd ×3, 1024 clients |")
                 && line.ends_with("| telegraft ×3, 1024 clients |")
@@ -396,8 +398,8 @@ fn a_second_report_is_the_same() {
     let copy = copy("troubled");
     let first = report::write(copy.path()).unwrap();
     assert_eq!(report::write(copy.path()).unwrap(), first);
-    let left: Vec<_> = fs::read_dir(copy.path()).unwrap().collect();
-    assert!(left.iter().all(|entry| {
+    let entries: Vec<_> = fs::read_dir(copy.path()).unwrap().collect();
+    assert!(entries.iter().all(|entry| {
         let name = entry.as_ref().unwrap().file_name();
         !name.to_string_lossy().ends_with(".new")
     }));
@@ -445,15 +447,15 @@ fn a_report_survives_an_unreadable_runs_csv() {
     };
     let copy = copy("well");
     let good = report::write(copy.path()).unwrap();
-    for (how, bytes) in saved {
+    for (form, bytes) in saved {
         fs::write(copy.path().join("runs.csv"), bytes).unwrap();
         let before = files(copy.path());
         match report::write(copy.path()) {
-            Ok(report) => assert_eq!(report, good, "{how}"),
+            Ok(report) => assert_eq!(report, good, "{form}"),
             Err(error) => {
-                let place = format!("{}:", copy.path().join("runs.csv").display());
-                assert!(error.to_string().starts_with(&place), "{how}: {error}");
-                assert_eq!(files(copy.path()), before, "{how}");
+                let location = format!("{}:", copy.path().join("runs.csv").display());
+                assert!(error.to_string().starts_with(&location), "{form}: {error}");
+                assert_eq!(files(copy.path()), before, "{form}");
             }
         }
     }
@@ -487,7 +489,7 @@ fn a_report_is_not_replaced_by_one_that_lost_runs() {
 }
 
 /// Sets a column in all rows of a run, and adds the column if it does not exist.
-fn set(dir: &Path, run: &str, column: &str, value: &str) {
+fn set_run_column(dir: &Path, run: &str, column: &str, value: &str) {
     let path = dir.join("runs.csv");
     ensure_column(&path, column);
     set_cells(&path, column, value, |_, row| &row[1] == run);
@@ -523,7 +525,7 @@ fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
 
 #[test]
 fn a_disk_that_stalls_by_itself_is_reported() {
-    let said = |count: u32| {
+    let reports_stalls = |count: u32| {
         let copy = copy("well");
         let path = copy.path().join("environment.json");
         let stalls = format!(
@@ -539,11 +541,11 @@ fn a_disk_that_stalls_by_itself_is_reported() {
             "stalled {count} times in 1.50 s, for about 10.2 ms each"
         ))
     };
-    assert!(said(15) && !said(1));
+    assert!(reports_stalls(15) && !reports_stalls(1));
 }
 
 #[test]
-fn a_suite_of_deliveries_is_summed_up_by_them() {
+fn delivery_summary_shows_delivery_latency() {
     let draft = report::draft(&[committed("delivery")]).unwrap();
     let text = draft.summary().terminal("");
     assert!(text.contains("replicas  delivery p50 ms  ops/s"), "{text}");
@@ -552,12 +554,12 @@ fn a_suite_of_deliveries_is_summed_up_by_them() {
 
 #[test]
 fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
-    let sharing = |column: &str, value: &str| {
+    let contention_answer = |column: &str, value: &str| {
         let copy = copy("well");
         for (replicas, trial) in [1, 3].into_iter().flat_map(|n| [(n, 1), (n, 2), (n, 3)]) {
             let run = format!("telegraft-{replicas}-write-heavy-t{trial}");
-            set(copy.path(), &run, "machine_busy", "0.9");
-            set(copy.path(), &run, column, value);
+            set_run_column(copy.path(), &run, "machine_busy", "0.9");
+            set_run_column(copy.path(), &run, column, value);
         }
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
         let mut answers = draft
@@ -567,21 +569,21 @@ fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
             .map(|answer| answer.text.clone());
         answers.find(|text| text.contains("competed for CPU"))
     };
-    let text = sharing("machine_stolen", "0").unwrap();
+    let text = contention_answer("machine_stolen", "0").unwrap();
     // The suite has faults, with which `bench` refuses a CPU limit.
     assert!(
         text.contains("16 % lower") && !text.contains("--cpus"),
         "{text}"
     );
-    assert_eq!(sharing("machine_busy", "0.3"), None);
-    assert_eq!(sharing("hosts", "a b c"), None);
+    assert_eq!(contention_answer("machine_busy", "0.3"), None);
+    assert_eq!(contention_answer("hosts", "a b c"), None);
 }
 
 /// `--target` may name only some replicas, and the audit reads no others.
 #[test]
 fn an_audit_of_some_replicas_is_reported_as_partial() {
     let copy = copy("well");
-    set(
+    set_run_column(
         copy.path(),
         "telegraft-3-write-heavy-t1",
         "audited_replicas",

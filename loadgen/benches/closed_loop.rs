@@ -56,7 +56,7 @@ const WINDOW: Duration = Duration::from_secs(1);
 /// The number of measured pairs of windows. One pair before them is a warm-up.
 const SAMPLES: usize = 15;
 /// The argument with which this program runs as the null system.
-const SERVER: &str = "null-server";
+const SERVER_ARGUMENT: &str = "null-server";
 
 /// Runs the null system until standard input ends.
 fn server_main() {
@@ -86,7 +86,7 @@ struct Server {
 impl Server {
     fn start() -> Self {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .arg(SERVER)
+            .arg(SERVER_ARGUMENT)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -114,7 +114,7 @@ fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().unwrap()
 }
 
-/// Returns the number of threads that the engine uses for so many clients.
+/// Returns the number of threads that the engine uses for this number of clients.
 fn threads(clients: usize) -> usize {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     cores.min(clients)
@@ -178,9 +178,9 @@ impl Fixture {
         let threads = threads(sends.len());
         thread::scope(|scope| {
             let spawn_thread = |nth| {
-                let own: Vec<SendRequest> =
+                let thread_sends: Vec<SendRequest> =
                     sends.iter().skip(nth).step_by(threads).cloned().collect();
-                scope.spawn(move || runtime().block_on(bare_thread(own, window)))
+                scope.spawn(move || runtime().block_on(bare_thread(thread_sends, window)))
             };
             let running: Vec<_> = (0..threads).map(spawn_thread).collect();
             let cpu_at = |moment: Instant| {
@@ -189,8 +189,8 @@ impl Fixture {
             };
             let cpu_before = cpu_at(window.from);
             let cpu_s = cpu_at(window.to) - cpu_before;
-            let done = running.into_iter().map(|thread| thread.join().unwrap());
-            Measurement::new(done.sum(), cpu_s)
+            let counts = running.into_iter().map(|thread| thread.join().unwrap());
+            Measurement::new(counts.sum(), cpu_s)
         })
     }
 
@@ -313,7 +313,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 fn main() -> ExitCode {
-    if std::env::args().nth(1).as_deref() == Some(SERVER) {
+    if std::env::args().nth(1).as_deref() == Some(SERVER_ARGUMENT) {
         server_main();
         return ExitCode::SUCCESS;
     }

@@ -27,16 +27,16 @@ const OPERATIONS: usize = 10_000;
 const LENGTH: Duration = Duration::from_secs(3600);
 
 /// Returns the operations of the workload.
-fn drawn() -> Timeline {
+fn workload_timeline() -> Timeline {
     let workload = load_workload(WORKLOAD, &Overrides::default()).unwrap();
     let scenario = Scenario::new(workload, 1, None).unwrap();
     scenario.timeline(1, Duration::ZERO, LENGTH).unwrap()
 }
 
 /// Writes a recording of the workload's first operations.
-fn record(path: &Path) {
+fn write_recording(path: &Path) {
     let (recording, mut parts) = Recording::begin(path, 1).unwrap();
-    for step in drawn().take(OPERATIONS) {
+    for step in workload_timeline().take(OPERATIONS) {
         parts[0].push(&step);
     }
     drop(parts);
@@ -49,14 +49,14 @@ fn generator(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("generator");
     group.throughput(Throughput::Elements(OPERATIONS as u64));
 
-    let timeline = drawn();
+    let timeline = workload_timeline();
     group.bench_function("draw", |bencher| {
         bencher.iter(|| timeline.clone().take(OPERATIONS).last().unwrap());
     });
 
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("chat.csv");
-    record(&path);
+    write_recording(&path);
     group.bench_function("read-recording", |bencher| {
         bencher.iter(|| Trace::read(&path).unwrap());
     });

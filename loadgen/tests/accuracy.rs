@@ -25,7 +25,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use harness::{
-    OtherProcesses, Plan, RunOutcome, SleepProbe, lock_machine, run, scenario, scheduled_steps,
+    OtherProcesses, Plan, PlannedStall, RunOutcome, SleepProbe, lock_machine, run, scenario,
+    scheduled_steps,
 };
 use hdrhistogram::Histogram;
 use server::Server;
@@ -35,7 +36,7 @@ use telegraft_formats::workload::Step;
 use crate::fit::{ks_distance, ks_p_value};
 
 const SEED: u64 = 42;
-/// How long open operations may take after the window. No test here needs longer.
+/// How long operations in flight may take after the window. No test here needs longer.
 const DRAIN: Duration = Duration::from_secs(10);
 /// The significance level of the goodness-of-fit tests.
 const ALPHA: f64 = 0.001;
@@ -98,10 +99,9 @@ fn format_delays(name: &str, delays: &Histogram<u64>) -> String {
     )
 }
 
-/// Asserts that operations begin on time: with a lag of less than a millisecond at the 99th
-/// percentile, or of little more than the delay with which a thread wakes from sleep at the same
-/// time. Tries several times. If all tries fail while other processes use the machine, the test has
-/// no result and passes.
+/// Asserts that operations begin on time. Their p99 lag must be below 1 ms, or below a small
+/// multiple of a sleeping thread's wake-up delay. Tries several times. If all tries fail under
+/// background load, the test is inconclusive and passes.
 fn assert_begun_in_time(seconds: u64) {
     /// The number of tries. A busy machine has idle moments, too.
     const TRIES: usize = 5;
@@ -112,27 +112,31 @@ fn assert_begun_in_time(seconds: u64) {
     /// The number of cores that other processes may use on a machine that counts as idle.
     const IDLE_CORES: f64 = 0.1;
     let mut reports = Vec::new();
-    let mut idle = false;
+    let mut failed_while_idle = false;
     for _ in 0..TRIES {
         let probe = SleepProbe::start();
         let others = OtherProcesses::start();
         let outcome = run_sends(seconds);
-        let probe = probe.finish();
-        let others = others.cores();
+        let wake_up_delays = probe.finish();
+        let background_cores = others.cores();
         let lag = &outcome.measured.totals.timing.lag;
         reports.push(format!(
-            "{}\n{}\nother processes use {others:.2} cores",
+            "{}\n{}\nother processes use {background_cores:.2} cores",
             format_delays("begun − due", lag),
-            format_delays("a sleeping thread", &probe)
+            format_delays("a sleeping thread", &wake_up_delays)
         ));
         println!("{}", reports[reports.len() - 1]);
-        let bound = BOUND_US.max(MAX_LAG_FACTOR * probe.value_at_quantile(0.99));
+        let bound = BOUND_US.max(MAX_LAG_FACTOR * wake_up_delays.value_at_quantile(0.99));
         if lag.value_at_quantile(0.99) < bound {
             return;
         }
-        idle |= others < IDLE_CORES;
+        failed_while_idle |= background_cores < IDLE_CORES;
     }
-    assert!(!idle, "operations begin late:\n{}", reports.join("\n"));
+    assert!(
+        !failed_while_idle,
+        "operations begin late:\n{}",
+        reports.join("\n")
+    );
     println!("other processes use the machine, so the lag of operations was not tested");
 }
 
@@ -178,13 +182,21 @@ fn gaps_are_exponential() {
     for (seed, seconds, count) in [(SEED, 25, 40_000), (7, 220, 400_000)] {
         let steps = scheduled_steps(&scenario(&poisson(2_000, 64), seed), seed, seconds);
         let p_value_for = |rate: f64| exponential_p_value(gaps(&steps[..count], |at| rate * at));
-        let right = p_value_for(2_000.0);
-        let fast = p_value_for(2_060.0);
-        let slow = p_value_for(1_940.0);
-        println!("seed {seed}: p = {right:.3} for 2,000/s, {fast:.2e} 3 % more, {slow:.2e} less");
-        assert!(right > ALPHA, "seed {seed}: p = {right}");
-        assert!(fast < ALPHA, "seed {seed}: p = {fast} for a wrong rate");
-        assert!(slow < ALPHA, "seed {seed}: p = {slow} for a wrong rate");
+        let p_correct = p_value_for(2_000.0);
+        let p_too_fast = p_value_for(2_060.0);
+        let p_too_slow = p_value_for(1_940.0);
+        println!(
+            "seed {seed}: p = {p_correct:.3} for 2,000/s, {p_too_fast:.2e} 3 % more, {p_too_slow:.2e} less"
+        );
+        assert!(p_correct > ALPHA, "seed {seed}: p = {p_correct}");
+        assert!(
+            p_too_fast < ALPHA,
+            "seed {seed}: p = {p_too_fast} for a wrong rate"
+        );
+        assert!(
+            p_too_slow < ALPHA,
+            "seed {seed}: p = {p_too_slow} for a wrong rate"
+        );
     }
 }
 
@@ -193,12 +205,12 @@ fn gaps_of_a_ramp_are_exponential_after_time_rescaling() {
     let ramp = "model = \"open\"\n[[arrival.stages]]\nrate = 500\nto = 3500\nfor = \"20s\"\n";
     let steps = scheduled_steps(&scenario(ramp, SEED), SEED, 20);
     let expected = |at: f64| 500.0 * at + 3_000.0 / 20.0 / 2.0 * at * at;
-    let right = exponential_p_value(gaps(&steps, expected));
+    let p_correct = exponential_p_value(gaps(&steps, expected));
     // The same for a constant rate with the same mean.
-    let wrong = exponential_p_value(gaps(&steps, |at| 2_000.0 * at));
-    println!("p = {right:.3}, of a constant rate {wrong:.2e}");
-    assert!(right > ALPHA, "p = {right}");
-    assert!(wrong < ALPHA, "p = {wrong} for no ramp");
+    let p_constant = exponential_p_value(gaps(&steps, |at| 2_000.0 * at));
+    println!("p = {p_correct:.3}, of a constant rate {p_constant:.2e}");
+    assert!(p_correct > ALPHA, "p = {p_correct}");
+    assert!(p_constant < ALPHA, "p = {p_constant} for no ramp");
 }
 
 /// Computes the response times of operations with these scheduled times, the longest first. The
@@ -236,17 +248,20 @@ fn measure_stall() -> Result<(), String> {
     const TOLERANCE: f64 = 0.05;
     let server = Server::start(Duration::from_millis(1));
     let scenario = scenario(&constant(RATE, CONNECTIONS), SEED);
-    let stall = (Duration::from_millis(2_500), Duration::from_secs(1));
+    let stall = PlannedStall {
+        after: Duration::from_millis(2_500),
+        length: Duration::from_secs(1),
+    };
     let plan = Plan {
         stall: Some(stall),
         ..plan(6)
     };
     let outcome = run(&server, &scenario, plan);
-    let due = 6 * RATE;
-    outcome.assert_adds_up(due);
+    let scheduled = 6 * RATE;
+    outcome.assert_adds_up(scheduled);
     assert_eq!(
         (outcome.row.ok, outcome.served),
-        (due, due),
+        (scheduled, scheduled),
         "{:?}",
         outcome.row
     );
@@ -257,7 +272,7 @@ fn measure_stall() -> Result<(), String> {
     assert!(stall.held <= CONNECTIONS as u64, "{stall:?}");
     let service = outcome.measured.collected.total[0].service();
     let median_service = service.value_at_quantile(0.5) as f64 / 1e6;
-    let due_times = (0..due).map(|nth| nth as f64 / RATE as f64);
+    let due_times = (0..scheduled).map(|nth| nth as f64 / RATE as f64);
     let expected = expected_response_times(due_times, CONNECTIONS, median_service, stalled);
     let row = &outcome.row;
     let mut result = Ok(());
@@ -271,7 +286,7 @@ fn measure_stall() -> Result<(), String> {
         };
         let measured = measured as f64 / 1e6;
         // The number of longer response times.
-        let longer = usize::try_from(due - (due * per_mille).div_ceil(1_000)).unwrap();
+        let longer = usize::try_from(scheduled - (scheduled * per_mille).div_ceil(1_000)).unwrap();
         let expected = expected[longer];
         println!("response {name}: {measured:.4} s, wanted {expected:.4} s");
         assert!(expected > 0.8, "{name}: {expected} s");
@@ -279,8 +294,8 @@ fn measure_stall() -> Result<(), String> {
             result = Err(format!("{name} is {measured} s, wanted {expected} s"));
         }
     }
-    // Service times, which count from the sending, hardly show the stall: one operation in 190 was
-    // open when it began.
+    // Service times start when a request is sent, so they hardly show the stall: it delayed only
+    // one operation in 190 after that point.
     println!("{}", format_delays("service", service));
     let p99 = service.value_at_quantile(0.99);
     let max = service.max();
@@ -355,7 +370,7 @@ fn operations_without_a_free_connection_are_unfinished() {
 #[test]
 fn an_open_loop_adds_connections_for_a_slow_server_and_reports_its_offered_rate() {
     let _lock = lock_machine();
-    // The server has no sessions, so nothing shows before the load that it needs 200 connections.
+    // The server has no sessions, so the set-up cannot predict that 200 connections are needed.
     let server = Server::start(Duration::from_secs(1));
     let arrival = "model = \"open\"\nrate = 200\nspacing = \"constant\"";
     let outcome = run(&server, &scenario(arrival, SEED), plan(3));

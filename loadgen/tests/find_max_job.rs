@@ -222,7 +222,7 @@ async fn three_searches_find_a_known_capacity() {
         search_known_capacity(),
         search_known_capacity()
     );
-    for outcome in [outcomes.0, outcomes.1, outcomes.2] {
+    for outcome in <[SearchResult; 3]>::from(outcomes) {
         let text = outcome.text();
         let found = outcome.found.unwrap();
         assert!((190.0..=210.0).contains(&found.max_rate), "{text}");
@@ -347,8 +347,8 @@ async fn an_interrupted_search_keeps_its_probes() {
         &url,
         Duration::from_millis(500),
     );
-    let first = results(&dir).join("find-max.csv");
-    let outcome = run(job, wait_for(&first)).await.unwrap();
+    let probes_file = results(&dir).join("find-max.csv");
+    let outcome = run(job, wait_for(&probes_file)).await.unwrap();
     assert!(outcome.interrupted && outcome.found.is_none());
     assert!(!outcome.probes.is_empty());
     assert_recorded(&outcome);

@@ -27,7 +27,7 @@ struct Overload {
     lag_entries: u64,
 }
 
-const USUAL: Overload = Overload {
+const BASELINE: Overload = Overload {
     added: None,
     is_fifo: false,
     is_synced: true,
@@ -122,24 +122,24 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
 }
 
 #[test]
-fn each_control_is_compared_with_what_differs_only_in_it() {
-    let single = Overload {
+fn each_control_is_compared_with_the_otherwise_equal_configuration() {
+    let unbatched = Overload {
         added: Some((Setting::Batch, "1")),
         sends: 100,
-        ..USUAL
+        ..BASELINE
     };
-    let small = Overload {
+    let small_mailbox = Overload {
         added: Some((Setting::MailboxSize, "64")),
         sends: 500,
         refused: &[(Some("mailbox"), 450), (Some("apply"), 150)],
-        ..USUAL
+        ..BASELINE
     };
     let fifo = Overload {
         is_fifo: true,
         heartbeat_us: 8_000,
-        ..USUAL
+        ..BASELINE
     };
-    let section = report_of(&[USUAL, single, small, fifo]);
+    let section = report_of(&[BASELINE, unbatched, small_mailbox, fifo]);
     for sentence in [
         "For group commit, the hypothesis is supported. With batches of up to 1,024 instead of 1 (64 clients), throughput is 2,960 ops/s, compared with 295.",
         "For a small mailbox, the hypothesis is contradicted. With a mailbox size of 64 instead of 4,096 (64 clients), throughput is 1,480 ops/s",
@@ -153,57 +153,73 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     assert!(!section.contains("replication lag reached"), "{section}");
 }
 
-fn with(setting: Setting, value: &'static str, sends: u64) -> Overload {
+fn with_setting(setting: Setting, value: &'static str, sends: u64) -> Overload {
     Overload {
         added: Some((setting, value)),
         sends,
-        ..USUAL
+        ..BASELINE
     }
 }
 
 #[test]
-fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
-    let small = |sends, median_us| Overload {
+fn abstract_and_conclusions_give_the_verdict_on_each_hypothesis() {
+    let small_mailbox = |sends, median_us| Overload {
         median_us,
-        ..with(Setting::MailboxSize, "64", sends)
+        ..with_setting(Setting::MailboxSize, "64", sends)
     };
     let fifo = |sends, heartbeat_us| Overload {
         is_fifo: true,
         sends,
         heartbeat_us,
-        ..USUAL
+        ..BASELINE
     };
-    let single = |sends| with(Setting::Batch, "1", sends);
-    for (controls, lesson) in [
+    let unbatched = |sends| with_setting(Setting::Batch, "1", sends);
+    for (controls, conclusion) in [
         (
-            [single(100), small(1_000, 4_000.0), fifo(1_000, 2_000)],
+            [
+                unbatched(100),
+                small_mailbox(1_000, 4_000.0),
+                fifo(1_000, 2_000),
+            ],
             "group commit raises throughput; a small mailbox raises p99 latency; the priority mailbox has no significant effect on heartbeat delay.",
         ),
         (
-            [single(2_000), small(1_000, 250.0), fifo(1_000, 500)],
+            [
+                unbatched(2_000),
+                small_mailbox(1_000, 250.0),
+                fifo(1_000, 500),
+            ],
             "group commit lowers throughput; a small mailbox lowers p99 latency; the priority mailbox raises heartbeat delay.",
         ),
         (
-            [single(1_000), small(1_000, 1_000.0), fifo(1_000, 8_000)],
+            [
+                unbatched(1_000),
+                small_mailbox(1_000, 1_000.0),
+                fifo(1_000, 8_000),
+            ],
             "group commit has no significant effect on throughput; a small mailbox has no significant effect on p99 latency; the priority mailbox lowers heartbeat delay.",
         ),
         // Both improve what they should, but cost throughput.
         (
-            [single(100), small(500, 250.0), fifo(2_000, 8_000)],
+            [
+                unbatched(100),
+                small_mailbox(500, 250.0),
+                fifo(2_000, 8_000),
+            ],
             "a small mailbox lowers throughput; the priority mailbox lowers throughput.",
         ),
     ] {
-        let results = results_of(&[&[USUAL][..], &controls].concat());
+        let results = results_of(&[&[BASELINE][..], &controls].concat());
         let generated = crate::paper::paper(&results.path().join("results"));
         for text in ["abstract", "conclusions"].map(generated) {
-            assert!(text.contains(lesson), "{lesson} in {text}");
+            assert!(text.contains(conclusion), "{conclusion} in {text}");
         }
     }
 }
 
 #[test]
-fn a_new_leader_gets_a_warning_only_among_replicas_with_a_share_of_a_processor() {
-    let results = results_of(&[USUAL, with(Setting::Cpus, "0.1", 100)]);
+fn unplanned_elections_get_a_warning_with_and_without_a_cpu_limit() {
+    let results = results_of(&[BASELINE, with_setting(Setting::Cpus, "0.1", 100)]);
     let path = results.path().join("results");
     let elected = |run: &str| EventRow {
         schema_version: SCHEMA_VERSION,
@@ -225,7 +241,7 @@ fn a_new_leader_gets_a_warning_only_among_replicas_with_a_share_of_a_processor()
 
 #[test]
 fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
-    let single = |sends| with(Setting::Batch, "1", sends);
+    let unbatched = |sends| with_setting(Setting::Batch, "1", sends);
     let unsynced = |overload| Overload {
         is_synced: false,
         ..overload
@@ -242,15 +258,20 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
             "of 5, and the shared fsync a further factor of 2.",
         ),
     ] {
-        let section = report_of(&[USUAL, single(100), unsynced(USUAL), unsynced(single(sends))]);
+        let section = report_of(&[
+            BASELINE,
+            unbatched(100),
+            unsynced(BASELINE),
+            unsynced(unbatched(sends)),
+        ]);
         assert!(
             section.contains(name) && section.contains(factors),
             "{section}"
         );
     }
-    let section = report_of(&[USUAL, single(100)]);
+    let section = report_of(&[BASELINE, unbatched(100)]);
     assert!(section.contains("No run here separates"), "{section}");
-    let section = report_of(&[USUAL, single(100)].map(unsynced));
+    let section = report_of(&[BASELINE, unbatched(100)].map(unsynced));
     assert!(
         section.contains("batching raises throughput") && !section.contains("shared fsync"),
         "{section}"
@@ -262,7 +283,7 @@ fn without_controls_and_reasons_the_section_claims_neither() {
     let section = report_of(&[Overload {
         refused: &[(None, 30)],
         lag_entries: 5_000,
-        ..USUAL
+        ..BASELINE
     }]);
     for sentence in [
         "In 3 of 3 trials of",
@@ -277,7 +298,7 @@ fn without_controls_and_reasons_the_section_claims_neither() {
 
 #[test]
 fn an_open_loop_gets_its_table_but_no_verdict() {
-    let results = results_of(&[USUAL, with(Setting::Batch, "1", 100)]);
+    let results = results_of(&[BASELINE, with_setting(Setting::Batch, "1", 100)]);
     let path = results.path().join("results");
     for (column, value) in [
         ("arrival", "open"),

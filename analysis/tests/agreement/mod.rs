@@ -38,19 +38,19 @@ fn numbers(text: &str) -> Vec<f64> {
 }
 
 #[track_caller]
-fn assert_near(found: f64, expected: f64, what: &Value) {
+fn assert_near(found: f64, expected: f64, context: &Value) {
     assert!(
         (found - expected).abs() <= expected * 1e-3,
-        "{found} is not {expected}: {what}"
+        "{found} is not {expected}: {context}"
     );
 }
 
 /// Allows for the rounding of two numbers to three significant digits.
 #[track_caller]
-fn assert_rounded(found: f64, expected: f64, what: &Value) {
+fn assert_rounded(found: f64, expected: f64, context: &Value) {
     assert!(
         (found / expected - 1.0).abs() <= 0.01,
-        "{found} is not {expected}: {what}"
+        "{found} is not {expected}: {context}"
     );
 }
 
@@ -92,8 +92,11 @@ impl JsonReport {
             rows[0]["workload"] == *workload && text(&rows[0]["system"]) == text(system)
         });
         let names = list(&self.0["configurations"][at.unwrap()]["runs"]);
-        let is_own = |run: &&Value| names.contains(&run["name"]) && run["valid"] == true;
-        list(&self.0["runs"]).iter().filter(is_own).collect()
+        let is_valid_trial = |run: &&Value| names.contains(&run["name"]) && run["valid"] == true;
+        list(&self.0["runs"])
+            .iter()
+            .filter(is_valid_trial)
+            .collect()
     }
 
     /// Returns the valid results of `system` by trial, for the workload and operation of `row`.
@@ -261,9 +264,9 @@ impl JsonReport {
                 .flat_map(|more| rows.iter().map(move |fewer| (more, fewer)));
             let follows = pairs.any(|(more, fewer)| {
                 let loss = 100.0 * (1.0 - rate(more) / rate(fewer));
-                let is_step =
+                let is_comparable =
                     more["workload"] == fewer["workload"] && more["settings"] == fewer["settings"];
-                is_step && (loss - numbers(before).last().unwrap()).abs() <= 0.5
+                is_comparable && (loss - numbers(before).last().unwrap()).abs() <= 0.5
             });
             assert!(follows, "{claim}: {summary}");
         }
@@ -288,13 +291,13 @@ impl JsonReport {
                     continue;
                 };
                 let digits = point.replace(',', "");
-                let last_digit = match digits.split_once('.') {
+                let resolution = match digits.split_once('.') {
                     Some((_, decimals)) => 0.1_f64.powf(decimals.len() as f64),
                     None => 10_f64.powf((digits.len() - digits.trim_end_matches('0').len()) as f64),
                 };
                 let is_in_table = cells
                     .iter()
-                    .any(|cell| (cell - value).abs() <= last_digit * 0.501);
+                    .any(|cell| (cell - value).abs() <= resolution * 0.501);
                 assert!(is_in_table, "{point} is in no row of {table}: {figure}");
             }
         }
@@ -326,8 +329,8 @@ impl JsonReport {
     }
 }
 
-/// Returns all completed operations divided by all seconds. `ok` counts other operations at the
-/// edges of a trial.
+/// Returns the mean of the rates, weighted by duration. The column `ok` would give another result,
+/// because it treats the operations at the start and end of a trial differently.
 fn pooled(rates: &[f64], seconds: &[f64]) -> f64 {
     let completed = rates.iter().zip(seconds).map(|(rate, time)| rate * time);
     completed.sum::<f64>() / seconds.iter().sum::<f64>()

@@ -20,16 +20,45 @@ const NO_DIFFERENCE: [(&str, bool); 5] = [
     ("no significant difference (", false),
 ];
 
-/// The words after a number that name a difference, with the ratio that they mean, and whether they
-/// are about a rate.
-type Claim = (&'static str, fn(f64) -> f64, bool);
+/// A phrase that turns the number before it into a claim of a difference.
+struct Claim {
+    words: &'static str,
+    /// Converts the number to the claimed ratio.
+    ratio_of: fn(f64) -> f64,
+    is_rate: bool,
+}
+
 const CLAIMS: [Claim; 6] = [
-    (" % fewer", |n| 1.0 - n / 100.0, true),
-    (" % more", |n| 1.0 + n / 100.0, true),
-    (" times as many", |n| n, true),
-    (" % lower", |n| 1.0 - n / 100.0, false),
-    (" % higher", |n| 1.0 + n / 100.0, false),
-    (" times as high", |n| n, false),
+    Claim {
+        words: " % fewer",
+        ratio_of: |percent| 1.0 - percent / 100.0,
+        is_rate: true,
+    },
+    Claim {
+        words: " % more",
+        ratio_of: |percent| 1.0 + percent / 100.0,
+        is_rate: true,
+    },
+    Claim {
+        words: " times as many",
+        ratio_of: |factor| factor,
+        is_rate: true,
+    },
+    Claim {
+        words: " % lower",
+        ratio_of: |percent| 1.0 - percent / 100.0,
+        is_rate: false,
+    },
+    Claim {
+        words: " % higher",
+        ratio_of: |percent| 1.0 + percent / 100.0,
+        is_rate: false,
+    },
+    Claim {
+        words: " times as high",
+        ratio_of: |factor| factor,
+        is_rate: false,
+    },
 ];
 
 /// A ratio of two configurations, computed from their runs.
@@ -54,7 +83,12 @@ pub(super) fn check(report: &Value, markdown: &str) {
         check_no_difference(paragraph, sentence);
         let is_named = |ratio: &Ratio<'_>| sentence.contains(&format!("({}", ratio.workload));
         let names_workload = ratios.iter().any(is_named);
-        for (words, ratio_of, is_rate) in CLAIMS {
+        for Claim {
+            words,
+            ratio_of,
+            is_rate,
+        } in CLAIMS
+        {
             for (at, _) in sentence.match_indices(words) {
                 let digits = sentence[..at].rsplit(' ').next().unwrap();
                 let Some(number) = numbers(digits).pop() else {
@@ -62,15 +96,15 @@ pub(super) fn check(report: &Value, markdown: &str) {
                 };
                 // "Lower" and "higher" belong to the metric that was named last.
                 let last_mention = |metric: &str| sentence[..at].to_lowercase().rfind(metric);
-                let is_rate = is_rate
-                    || last_mention("throughput")
-                        > last_mention("p99").max(last_mention("latency"));
+                let last_latency = last_mention("p99").max(last_mention("latency"));
+                let is_rate = is_rate || last_mention("throughput") > last_latency;
                 let rounding = if number < 10.0 || digits.contains('.') {
                     0.051
                 } else {
                     0.51
                 };
                 let [one, other] = [number - rounding, number + rounding].map(ratio_of);
+                let claimed = one.min(other)..=one.max(other);
                 let supports = |ratio: &Ratio<'_>| {
                     let is_allowed = match ratio.estimate.interval {
                         Some(ends) => shows_difference(ends.low, ends.high),
@@ -78,7 +112,7 @@ pub(super) fn check(report: &Value, markdown: &str) {
                     };
                     ratio.is_rate == is_rate
                         && (is_named(ratio) || !names_workload)
-                        && (one.min(other)..=one.max(other)).contains(&ratio.estimate.value)
+                        && claimed.contains(&ratio.estimate.value)
                         && is_allowed
                 };
                 assert!(
@@ -123,19 +157,27 @@ fn check_no_difference(paragraph: &str, sentence: &str) {
     }
 }
 
+fn operations_and_seconds(row: &Value) -> (f64, f64) {
+    let seconds = row["duration_s"].as_f64().unwrap();
+    (row["ok_per_s"].as_f64().unwrap() * seconds, seconds)
+}
+
 /// Returns the ratios of rates, medians and 99th percentiles between any two configurations, in the
 /// trials that both have.
 fn ratios(report: &Value) -> Vec<Ratio<'_>> {
     let trials_of = |configuration: &Value| -> BTreeMap<u64, &Value> {
-        let is_own = |run: &&Value| {
+        let is_valid_trial = |run: &&Value| {
             list(&configuration["runs"]).contains(&run["name"]) && run["valid"] == true
         };
-        let rows = list(&report["runs"]).iter().filter(is_own).map(|run| {
-            let rows = list(&run["operations"]);
-            rows.iter()
-                .find(|row| row["op"] == "all")
-                .unwrap_or(&rows[0])
-        });
+        let rows = list(&report["runs"])
+            .iter()
+            .filter(is_valid_trial)
+            .map(|run| {
+                let rows = list(&run["operations"]);
+                rows.iter()
+                    .find(|row| row["op"] == "all")
+                    .unwrap_or(&rows[0])
+            });
         rows.map(|row| (row["trial"].as_u64().unwrap(), row))
             .collect()
     };
@@ -153,16 +195,9 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
             .filter_map(|(trial, row)| Some([*row, *base.get(trial)?]))
             .collect();
         let rates = |side: usize| -> Vec<(f64, f64)> {
-            let number = |row: &Value, key| row[key].as_f64().unwrap();
             shared
                 .iter()
-                .map(|pair| {
-                    (
-                        number(pair[side], "ok_per_s"),
-                        number(pair[side], "duration_s"),
-                    )
-                })
-                .map(|(rate, seconds)| (rate * seconds, seconds))
+                .map(|pair| operations_and_seconds(pair[side]))
                 .collect()
         };
         let percentiles = |key: &str| {

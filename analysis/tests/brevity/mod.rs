@@ -16,7 +16,8 @@ fn default_suite_report(trials: u32, out: &Path) -> String {
     for workload in ["write-heavy", "read-heavy", "chat"] {
         variants.extend([0, 1, 3, 5].map(|replicas| -> Variant {
             Box::new(move |row: &mut RunRow| {
-                (row.workload, row.replicas) = (workload.to_owned(), replicas);
+                row.workload = workload.to_owned();
+                row.replicas = replicas;
                 row.generator_delay_p99_us = Some(5_000);
                 if replicas == 0 {
                     row.system = OrOther::Known(System::Null);
@@ -70,8 +71,9 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
             for pair in words.windows(2).filter(|pair| pair[1].starts_with("ms")) {
                 // Whole numbers with one digit are settings.
                 if pair[0].len() > 1 {
-                    let has = |before| cells.contains(&format!("{before}{} ", pair[0]));
-                    assert!(has(' ') || has('–'), "{sentence}");
+                    let is_in_cell_after =
+                        |before| cells.contains(&format!("{before}{} ", pair[0]));
+                    assert!(is_in_cell_after(' ') || is_in_cell_after('–'), "{sentence}");
                     checked += 1;
                 }
             }
@@ -96,7 +98,8 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
     let dir = tempfile::tempdir().unwrap();
     let variant = |workload: &'static str, replicas, verdict: &'static str| -> Variant {
         Box::new(move |row| {
-            (row.workload, row.replicas) = (workload.to_owned(), replicas);
+            row.workload = workload.to_owned();
+            row.replicas = replicas;
             row.verdict = verdict.into();
         })
     };
@@ -154,7 +157,10 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
     let dir = tempfile::tempdir().unwrap();
     let variants =
         [(1, 128), (3, 128), (1, 16_000), (3, 16_000)].map(|(replicas, bytes)| -> Variant {
-            Box::new(move |row| (row.replicas, row.message_bytes) = (replicas, bytes))
+            Box::new(move |row| {
+                row.replicas = replicas;
+                row.message_bytes = bytes;
+            })
         });
     sweep(dir.path(), 3, &variants);
     let text = report::write(dir.path()).unwrap().markdown;

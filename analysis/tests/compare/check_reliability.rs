@@ -10,7 +10,7 @@ use telegraft_formats::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
 
 use crate::fixture::{AFTER, BEFORE, Deliveries, Fixture};
 use crate::regressions::{compared, steady};
-use crate::{directory, row, words};
+use crate::{directory, row, terminal_text};
 
 /// Checks at a limit of 5 %. Returns the judgement, and the sentence, which must agree with it.
 fn judged(mut comparison: Comparison) -> (Judgement, String) {
@@ -20,7 +20,7 @@ fn judged(mut comparison: Comparison) -> (Judgement, String) {
         Judgement::Regressed => "Regression of more than 5 %: ",
         Judgement::Incomplete => "The check against ",
     };
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(text.starts_with(beginning), "{text}");
     (judgement, comparison.sentence())
 }
@@ -74,7 +74,7 @@ fn a_loss_that_is_significant_alone_may_be_chance_among_many_rows() {
     let caveat = "The CIs do not rule out 16 % lower throughput, ";
     assert_judged(&before, &after, Judgement::Passed, "% higher p50");
     assert_judged(&before, &after, Judgement::Passed, caveat);
-    let text = words(&compared(&before, &after));
+    let text = terminal_text(&compared(&before, &after));
     let level = "are 99.7 % CIs (95 % jointly: Bonferroni correction for 15 comparisons)";
     assert!(
         text.contains(level) && text.contains("inconclusive (−16 to +"),
@@ -122,7 +122,7 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
     let suite = directory(&dir, "suite", &BEFORE, &[steady(), sparse]);
     assert_eq!(precision_reached(&suite[0]), Some(f64::INFINITY));
     fs::write(suite[0].join("suite.toml"), "precision = 0.2\ntrials = 5\n").unwrap();
-    let text = words(&compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
+    let text = terminal_text(&compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
     assert!(text.contains("have a row without a CI"), "{text}");
 }
 
@@ -134,7 +134,7 @@ fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
         p99_us: 2_000_000.0,
         ..steady()
     };
-    for (name, fixture, is_named) in [("slow", slow, true), ("quick", steady(), false)] {
+    for (name, fixture, expects_warning) in [("slow", slow, true), ("quick", steady(), false)] {
         let earlier = directory(
             &dir,
             &format!("{name}-earlier"),
@@ -142,24 +142,25 @@ fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
             std::slice::from_ref(&fixture),
         );
         let current = directory(&dir, name, &AFTER, &[fixture]);
-        let mut sides = [&earlier, &current];
-        let mut text = || {
-            sides.reverse();
-            words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
+        let warns_in_each_order = || {
+            [(&current, &earlier), (&earlier, &current)].map(|(a, b)| {
+                terminal_text(&compare::sides(a, b, NOISE).unwrap())
+                    .contains("computed in two ways")
+            })
         };
-        assert!(!text().contains("computed in two ways"));
-        // Only the current rule fills the column `overloaded`. It and all later columns are empty
-        // here.
+        assert_eq!(warns_in_each_order(), [false; 2]);
+        // A value in the column `overloaded` identifies the current formula. The fixture leaves
+        // that column and all later ones empty.
         let path = current[0].join("runs.csv");
         let rows = fs::read_to_string(&path).unwrap();
         let mut from_end = rows.lines().next().unwrap().rsplit(',');
-        let later = ",".repeat(from_end.position(|column| column == "overloaded").unwrap());
-        let filled = rows.replace(&format!(",{later}\n"), &format!(",0{later}\n"));
-        fs::write(path, filled).unwrap();
-        assert_eq!(
-            [text(), text()].map(|output| output.contains("computed in two ways")),
-            [is_named; 2]
+        let later_commas = ",".repeat(from_end.position(|column| column == "overloaded").unwrap());
+        let filled = rows.replace(
+            &format!(",{later_commas}\n"),
+            &format!(",0{later_commas}\n"),
         );
+        fs::write(path, filled).unwrap();
+        assert_eq!(warns_in_each_order(), [expects_warning; 2]);
     }
 }
 
@@ -178,11 +179,11 @@ fn a_limit_below_the_noise_threshold_still_applies() {
 }
 
 #[test]
-fn null_tells_a_change_of_the_machine_from_a_regression() {
+fn null_separates_machine_drift_from_a_regression() {
     use Judgement::{Incomplete, Passed, Regressed};
     let slower = "machine drift: in after, null has 40 % lower throughput in write-heavy, which may \
                   explain a regression in 3 rows";
-    for (product, machine, expected, text) in [
+    for (system_speed, null_speed, expected, text) in [
         (0.6, 0.6, Incomplete, slower),
         (0.3, 0.6, Regressed, "70 % lower throughput"),
         (0.6, 1.0, Regressed, "40 % lower throughput"),
@@ -196,7 +197,10 @@ fn null_tells_a_change_of_the_machine_from_a_regression() {
         (0.8, 1.4, Regressed, "20 % lower throughput"),
         (1.4, 1.4, Passed, "against before."),
     ] {
-        let after = [at_speed(&steady(), product), at_speed(&null(), machine)];
+        let after = [
+            at_speed(&steady(), system_speed),
+            at_speed(&null(), null_speed),
+        ];
         assert_judged(&[steady(), null()], &after, expected, text);
     }
     let slow = [at_speed(&null(), 0.5)];
@@ -218,7 +222,7 @@ fn the_system_that_ran_first_is_the_baseline() {
     let new = system("new", 0.5);
     let null = at_speed(&null(), 0.1);
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
-    assert!(words(&forwards).contains("A is the baseline, system old."));
+    assert!(terminal_text(&forwards).contains("A is the baseline, system old."));
     let (_, sentence) = judged(forwards);
     let expected = "new ×3 has 50 % lower throughput than old ×3";
     assert!(sentence.contains(expected), "{sentence}");
@@ -236,19 +240,19 @@ fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
         system,
         ..steady()
     };
-    let all = [
+    let fixtures = [
         fixture("chat", "new"),
         fixture("sends", "old"),
         fixture("sends", "new"),
     ];
-    let suite = directory(&dir, "suite", &BEFORE, &all);
+    let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     std::fs::write(
         suite[0].join("suite.toml"),
         "systems = [\"old\", \"new\"]\n",
     )
     .unwrap();
     let comparison = compare::by(&suite, Setting::System, NOISE).unwrap();
-    assert!(words(&comparison).contains("A is the baseline, system old."));
+    assert!(terminal_text(&comparison).contains("A is the baseline, system old."));
     let (judgement, sentence) = judged(comparison);
     assert_eq!(judgement, Judgement::Incomplete, "{sentence}");
 }
@@ -257,14 +261,14 @@ fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
 fn trials_of_different_baselines_do_not_pass() {
     let dir = tempfile::tempdir().unwrap();
     let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+{}", row.trial % 2));
-    let all = [
+    let fixtures = [
         Fixture { change, ..steady() },
         Fixture {
             mailbox: "fifo",
             ..steady()
         },
     ];
-    let suite = directory(&dir, "suite", &BEFORE, &all);
+    let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
     assert_eq!(judged(comparison).0, Judgement::Incomplete);
 }
@@ -272,14 +276,14 @@ fn trials_of_different_baselines_do_not_pass() {
 #[test]
 fn a_suite_that_was_interrupted_does_not_pass() {
     let dir = tempfile::tempdir().unwrap();
-    let all = [
+    let fixtures = [
         steady(),
         Fixture {
             mailbox: "fifo",
             ..steady()
         },
     ];
-    let suite = directory(&dir, "suite", &BEFORE, &all);
+    let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     for (planned, expected) in [
         (steady().trials, Judgement::Passed),
         (20, Judgement::Incomplete),
@@ -311,7 +315,7 @@ fn deliveries_are_judged() {
         Judgement::Incomplete,
         unknown,
     );
-    let text = words(&compared(&prompt, &delivering(1.0, 0.1)));
+    let text = terminal_text(&compared(&prompt, &delivering(1.0, 0.1)));
     assert!(text.contains("arrived % 100 10.0"), "{text}");
 }
 
@@ -407,8 +411,8 @@ fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
     // One of five trials takes 2⁵ times as long.
     let row = row(&comparison, "write-heavy", "response_p99_us");
     assert!((row["ratio"]["value"].as_f64().unwrap() - 2.0).abs() < 0.02);
-    assert!(words(&comparison).contains("geometric means"));
-    assert!(!words(&damaged(steady(), |_| {})).contains("geometric"));
+    assert!(terminal_text(&comparison).contains("geometric means"));
+    assert!(!terminal_text(&damaged(steady(), |_| {})).contains("geometric"));
 }
 
 #[test]
@@ -511,7 +515,11 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
             .starts_with("Only the stall frequency differs")
     );
     let line = "0 of 20 trials stalled in A, and 5 of 20 in B (+4.2 to +46 % of the trials)";
-    assert!(words(&comparison).contains(line), "{}", words(&comparison));
+    assert!(
+        terminal_text(&comparison).contains(line),
+        "{}",
+        terminal_text(&comparison)
+    );
     assert_eq!(
         comparison.find_regressions(0.3).judgement(),
         Judgement::Passed
@@ -596,7 +604,11 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
         )
         .unwrap();
         let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-        assert!(words(&comparison).contains(text), "{}", words(&comparison));
+        assert!(
+            terminal_text(&comparison).contains(text),
+            "{}",
+            terminal_text(&comparison)
+        );
         assert_eq!(judged(comparison).0, expected);
     }
 }
@@ -623,7 +635,7 @@ fn a_build_that_is_compared_with_itself_gets_a_warning() {
     let dir = tempfile::tempdir().unwrap();
     let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+1{SAME_BUILD}"));
     let suite = directory(&dir, "suite", &BEFORE, &[Fixture { change, ..steady() }]);
-    let text = words(&compare::by(&suite, Setting::Build, NOISE).unwrap());
+    let text = terminal_text(&compare::by(&suite, Setting::Build, NOISE).unwrap());
     assert!(text.contains("the builds cannot differ"), "{text}");
 }
 
@@ -631,17 +643,17 @@ fn a_build_that_is_compared_with_itself_gets_a_warning() {
 fn sides_with_different_systems_are_pointed_to_the_option() {
     let dir = tempfile::tempdir().unwrap();
     let side = |system| directory(&dir, system, &BEFORE, &[Fixture { system, ..steady() }]);
-    let found = compare::sides(&side("old"), &side("new"), NOISE).unwrap();
-    assert!(found.sentence().ends_with("so add --by system."));
+    let comparison = compare::sides(&side("old"), &side("new"), NOISE).unwrap();
+    assert!(comparison.sentence().ends_with("so add --by system."));
 }
 
 #[test]
 fn the_terminal_lists_the_rows_that_a_passed_check_quotes() {
-    let well = [PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/well")];
-    let mut found = compare::sides(&well, &well, NOISE).unwrap();
-    let sends = |comparison: &Comparison| comparison.terminal().matches("\n  send ").count();
-    let before = sends(&found);
-    let judgement = found.find_regressions(0.05).judgement();
-    assert_eq!(judgement, Judgement::Passed, "{}", found.terminal());
-    assert!(sends(&found) > before, "{}", found.terminal());
+    let results = [PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/well")];
+    let mut comparison = compare::sides(&results, &results, NOISE).unwrap();
+    let send_rows = |comparison: &Comparison| comparison.terminal().matches("\n  send ").count();
+    let before = send_rows(&comparison);
+    let judgement = comparison.find_regressions(0.05).judgement();
+    assert_eq!(judgement, Judgement::Passed, "{}", comparison.terminal());
+    assert!(send_rows(&comparison) > before, "{}", comparison.terminal());
 }

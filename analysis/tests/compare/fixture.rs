@@ -30,7 +30,7 @@ pub(crate) struct Fixture {
     pub(crate) p50_us: f64,
     pub(crate) p99_us: f64,
     /// How many times as much p99 varies between trials as the throughput does.
-    pub(crate) tail_varies: f64,
+    pub(crate) p99_variation: f64,
     /// The trial with so many failures that the p99 of all trials is beyond the timeout.
     pub(crate) timed_out: Option<u32>,
     /// The trial that is invalid, because the generator was saturated.
@@ -65,7 +65,7 @@ pub(crate) const SENDS: Fixture = Fixture {
     ok_per_s: 5_000.0,
     p50_us: 9_000.0,
     p99_us: 20_000.0,
-    tail_varies: 20.0,
+    p99_variation: 20.0,
     timed_out: None,
     invalid: None,
     seen: None,
@@ -169,7 +169,7 @@ impl Origin {
 
 impl Deliveries {
     fn row(self, send: &RunRow) -> RunRow {
-        let slower = |latency| LatencyUs::Known((us(latency) * self.slowdown) as u64);
+        let slower = |latency| LatencyUs::Known((to_micros(latency) * self.slowdown) as u64);
         let ok = (send.ok as f64 * self.arrived) as u64;
         RunRow {
             op: "seen".into(),
@@ -189,16 +189,16 @@ fn with_ascending_percentiles(mut row: RunRow) -> RunRow {
         row.response_p90_us = row.response_p99_us;
         row.response_p95_us = row.response_p99_us;
         row.response_p999_us = row.response_p99_us;
-        if us(row.response_max_us) < us(row.response_p99_us) {
+        if to_micros(row.response_max_us) < to_micros(row.response_p99_us) {
             row.response_max_us = row.response_p99_us;
         }
     }
     row
 }
 
-fn us(latency: LatencyUs) -> f64 {
+fn to_micros(latency: LatencyUs) -> f64 {
     match latency {
-        LatencyUs::Known(us) => us as f64,
+        LatencyUs::Known(micros) => micros as f64,
         LatencyUs::BeyondTimeout | LatencyUs::None => SENDS.p99_us,
     }
 }
@@ -207,14 +207,14 @@ fn us(latency: LatencyUs) -> f64 {
 /// between them.
 fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
     const STEPS: u64 = 1_000;
-    let p50 = us(row.response_p50_us);
-    let p99 = us(row.response_p99_us);
+    let p50 = to_micros(row.response_p50_us);
+    let p99 = to_micros(row.response_p99_us);
     let ok = row.ok;
     (1..=STEPS).map(move |step| {
         let share = step as f64 / STEPS as f64;
-        let us = p50 * (p99 / p50).powf((share - 0.5) / 0.49);
+        let micros = p50 * (p99 / p50).powf((share - 0.5) / 0.49);
         let up_to = |step: u64| (ok * step).div_ceil(STEPS);
-        (us.round() as u64, up_to(step) - up_to(step - 1))
+        (micros.round() as u64, up_to(step) - up_to(step - 1))
     })
 }
 
@@ -231,8 +231,8 @@ impl Fixture {
         let length = Duration::from_secs(DURATION_S.into());
         for row in &rows {
             let mut histogram = latency_histogram();
-            for (us, count) in latencies(row) {
-                histogram.record_n(us, count).unwrap();
+            for (micros, count) in latencies(row) {
+                histogram.record_n(micros, count).unwrap();
             }
             writer
                 .write(row.op.as_str(), Duration::ZERO, length, &histogram)
@@ -249,17 +249,17 @@ impl Fixture {
     }
 
     fn row(&self, trial: u32, origin: &Origin) -> RunRow {
-        let null = self.system == "null";
-        let or_none = |value: &'static str| if null { "-" } else { value };
+        let is_null = self.system == "null";
+        let unless_null = |value: &'static str| if is_null { "-" } else { value };
         // p99 varies in another order than p50 and the throughput.
         let factor = TRIAL_FACTORS[trial as usize % TRIAL_FACTORS.len()];
-        let tail = 1.0
-            + (TRIAL_FACTORS[(trial as usize + 2) % TRIAL_FACTORS.len()] - 1.0) * self.tail_varies;
+        let shifted_factor = TRIAL_FACTORS[(trial as usize + 2) % TRIAL_FACTORS.len()];
+        let p99_factor = 1.0 + (shifted_factor - 1.0) * self.p99_variation;
         let ok_per_s = self.ok_per_s * factor;
         let ok = (ok_per_s * f64::from(DURATION_S)).round() as u64;
-        let latency = |us: f64| LatencyUs::Known(us.round() as u64);
+        let latency = |micros: f64| LatencyUs::Known(micros.round() as u64);
         let p50 = latency(self.p50_us / factor);
-        let mut p99 = latency(self.p99_us * tail);
+        let mut p99 = latency(self.p99_us * p99_factor);
         let mut unknown = 0;
         if self.timed_out == Some(trial) {
             p99 = LatencyUs::BeyondTimeout;
@@ -284,9 +284,9 @@ impl Fixture {
             workload: self.workload.to_owned(),
             system: self.system.into(),
             replicas: self.replicas,
-            durability: or_none("fsync").into(),
-            consistency: or_none("linearizable").into(),
-            mailbox: or_none(self.mailbox).into(),
+            durability: unless_null("fsync").into(),
+            consistency: unless_null("linearizable").into(),
+            mailbox: unless_null(self.mailbox).into(),
             targets: "leader".into(),
             arrival: self.arrival.into(),
             clients: 64,

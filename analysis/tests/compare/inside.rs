@@ -4,7 +4,7 @@ use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::stats::NOISE;
 
 use crate::fixture::{BEFORE, Fixture, Origin, SENDS};
-use crate::{check, directory, row, verdict, words};
+use crate::{check_golden, directory, row, terminal_text, verdict};
 
 #[test]
 fn compares_settings_within_a_suite() {
@@ -32,9 +32,9 @@ fn compares_settings_within_a_suite() {
     };
     let suite = directory(&dir, "suite", &BEFORE, &[SENDS, fifo, five, one, null]);
     let by = |setting| compare::by(&suite, setting, NOISE).unwrap().terminal();
-    check("by-mailbox.txt", &by(Setting::Mailbox));
-    check("by-replicas.txt", &by(Setting::Replicas));
-    check("by-system.txt", &by(Setting::System));
+    check_golden("by-mailbox.txt", &by(Setting::Mailbox));
+    check_golden("by-replicas.txt", &by(Setting::Replicas));
+    check_golden("by-system.txt", &by(Setting::System));
     let nothing = compare::by(&suite, Setting::Durability, NOISE).unwrap();
     assert!(nothing.is_empty());
     assert!(nothing.terminal().contains("There is nothing to compare:"));
@@ -83,7 +83,7 @@ fn values_in_different_directories_may_drift() {
     );
     let both = [lanes, fifo].concat();
     let comparison = compare::by(&both, Setting::Mailbox, NOISE).unwrap();
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(text.contains("⚠ some values of the setting"), "{text}");
     let row = row(&comparison, "write-heavy", "ok_per_s");
     assert_eq!(row["system"], "telegraft ×3, lanes → fifo");
@@ -101,7 +101,7 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
     };
     let suite = directory(&dir, "suite", &BEFORE, &[SENDS, fifo]);
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(!text.contains("different directories"), "{text}");
     assert!(text.contains("is excluded: "), "{text}");
 }
@@ -121,7 +121,7 @@ fn compares_the_halves_of_a_configuration() {
     };
     let suite = directory(&dir, "suite", &BEFORE, &[six, few, one.clone()]);
     let comparison = compare::halves(&suite, NOISE).unwrap();
-    check("halves.txt", &comparison.terminal());
+    check_golden("halves.txt", &comparison.terminal());
     assert_eq!(verdict(&comparison, "chat", "ok_per_s"), "too-few-trials");
     let alone = directory(&dir, "alone", &BEFORE, &[one]);
     assert!(compare::halves(&alone, NOISE).unwrap().is_empty());

@@ -4,7 +4,7 @@ use telegraft_analysis::compare::{self, Judgement};
 use telegraft_analysis::stats::NOISE;
 
 use crate::fixture::{AFTER, BEFORE, Fixture, Origin, SENDS};
-use crate::{directory, verdict, words};
+use crate::{directory, terminal_text, verdict};
 
 /// Many short trials of [`SENDS`], under another name.
 const SHORT: Fixture = Fixture {
@@ -35,30 +35,30 @@ fn a_baseline_with_longer_trials_is_checked_with_a_warning() {
         let new = directory(&dir, name, &AFTER, &[new]);
         let mut comparison = compare::sides(&old, &new, NOISE).unwrap();
         assert_eq!(comparison.find_regressions(0.05).judgement(), expected);
-        let text = words(&comparison);
+        let text = terminal_text(&comparison);
         let lengths = "10 s after a warm-up of 1 s (A), 0.4 s after a warm-up of 0.15 s (B)";
         assert!(text.contains(lengths), "{text}");
     }
 }
 
 #[test]
-fn the_same_places_are_compared_whatever_else_their_tables_have() {
+fn unused_sites_in_an_rtt_matrix_do_not_prevent_a_comparison() {
     let dir = tempfile::tempdir().unwrap();
-    let with = |table| {
+    let with_rtts = |matrix| {
         [Fixture {
-            round_trips: Some(table),
+            round_trips: Some(matrix),
             ..SENDS
         }]
     };
-    let old = directory(&dir, "old", &BEFORE, &with("a-b-4ms-a-c-9ms-b-c-7ms"));
-    for (table, expected) in [
+    let old = directory(&dir, "old", &BEFORE, &with_rtts("a-b-4ms-a-c-9ms-b-c-7ms"));
+    for (matrix, expected) in [
         ("a-c-9ms-a-b-4ms-c-b-7ms-a-far-2s", Judgement::Passed),
         ("a-b-4ms-a-c-9ms-b-c-8ms", Judgement::Incomplete),
     ] {
-        let new = directory(&dir, table, &AFTER, &with(table));
+        let new = directory(&dir, matrix, &AFTER, &with_rtts(matrix));
         let mut comparison = compare::sides(&old, &new, NOISE).unwrap();
         assert_eq!(comparison.find_regressions(0.05).judgement(), expected);
-        let warns = words(&comparison).contains("the RTT matrices differ");
+        let warns = terminal_text(&comparison).contains("the RTT matrices differ");
         assert_eq!(warns, expected == Judgement::Passed);
     }
 }
@@ -78,7 +78,7 @@ fn a_trend_continues_across_a_change_of_length() {
     ];
     let comparison = compare::trend(&sides, NOISE).unwrap();
     assert_eq!(verdict(&comparison, "write-heavy", "ok_per_s"), "slower");
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(text.contains("since wednesday"), "{text}");
     assert_eq!(text.matches("different lengths").count(), 1, "{text}");
 }
@@ -94,7 +94,7 @@ fn trials_of_the_same_length_are_preferred() {
             verdict(&comparison, "write-heavy", "ok_per_s"),
             "within-noise"
         );
-        assert!(!words(&comparison).contains("different lengths"));
+        assert!(!terminal_text(&comparison).contains("different lengths"));
     }
 }
 

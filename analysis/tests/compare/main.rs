@@ -25,7 +25,7 @@ use telegraft_test_support::assert_golden;
 use tempfile::TempDir;
 
 /// Compares a text with a golden file.
-fn check(name: &str, text: &str) {
+fn check_golden(name: &str, text: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/compare/expected")
         .join(name);
@@ -48,7 +48,7 @@ fn directory(
 fn before_and_after(dir: &TempDir) -> [Vec<PathBuf>; 2] {
     let reads = Fixture {
         workload: "read-only",
-        tail_varies: 1.0,
+        p99_variation: 1.0,
         ..SENDS
     };
     let open = Fixture {
@@ -100,7 +100,7 @@ fn before_and_after(dir: &TempDir) -> [Vec<PathBuf>; 2] {
 }
 
 /// Returns the text for terminals in one line.
-fn words(comparison: &Comparison) -> String {
+fn terminal_text(comparison: &Comparison) -> String {
     let text = comparison.terminal();
     let words: Vec<&str> = text.split_whitespace().collect();
     words.join(" ")
@@ -130,15 +130,15 @@ fn compares_two_sides() {
     let dir = tempfile::tempdir().unwrap();
     let [before, after] = before_and_after(&dir);
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
-    check("sides.txt", &comparison.terminal());
-    check("sides.md", &comparison.markdown());
-    check("sides.json", &(comparison.json() + "\n"));
+    check_golden("sides.txt", &comparison.terminal());
+    check_golden("sides.md", &comparison.markdown());
+    check_golden("sides.json", &(comparison.json() + "\n"));
     for line in comparison.terminal().lines() {
         assert!(line.chars().count() <= 80, "too wide: {line}");
     }
 
     let back = compare::sides(&after, &before, NOISE).unwrap();
-    for (metric, there, and_back) in [
+    for (metric, forward, backward) in [
         ("ok_per_s", "faster", "slower"),
         ("response_p50_us", "faster", "slower"),
         (
@@ -147,8 +147,8 @@ fn compares_two_sides() {
             "no-difference-seen",
         ),
     ] {
-        assert_eq!(verdict(&comparison, "write-heavy", metric), there);
-        assert_eq!(verdict(&back, "write-heavy", metric), and_back);
+        assert_eq!(verdict(&comparison, "write-heavy", metric), forward);
+        assert_eq!(verdict(&back, "write-heavy", metric), backward);
     }
 }
 
@@ -204,7 +204,7 @@ fn one_step_of_the_clock_is_noise() {
     let dir = tempfile::tempdir().unwrap();
     let fast = Fixture {
         p50_us: 3.0,
-        tail_varies: 0.0,
+        p99_variation: 0.0,
         ..SENDS
     };
     let a = directory(&dir, "a", &BEFORE, std::slice::from_ref(&fast));
@@ -258,7 +258,7 @@ fn warns_about_different_machines_and_identical_runs() {
         ..AFTER
     };
     let there = directory(&dir, "there", &there, &[SENDS]);
-    let text = words(&compare::sides(&here, &there, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&here, &there, NOISE).unwrap());
     assert!(
         text.contains("processor Example CPU @ 2.00GHz (A), Other CPU (B)"),
         "{text}"
@@ -270,11 +270,11 @@ fn warns_about_different_machines_and_identical_runs() {
     );
     assert!(text.contains("drift can look like"), "{text}");
 
-    let text = words(&compare::sides(&here, &here, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&here, &here, NOISE).unwrap());
     assert!(text.contains("5 runs are on both sides"), "{text}");
 
     let both = [here.clone(), there].concat();
-    let text = words(&compare::sides(&both, &here, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&both, &here, NOISE).unwrap());
     assert!(text.contains("of A are from different machines"), "{text}");
 }
 
@@ -290,12 +290,12 @@ fn different_host_names_do_not_mean_different_machines() {
         ..BEFORE
     };
     let other = directory(&dir, "other", &other, &[SENDS]);
-    let text = words(&compare::sides(&one, &other, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&one, &other, NOISE).unwrap());
     assert!(!text.contains('⚠'), "{text}");
     let expected = "Other differences: host bench-1 (A), 3f1c5ab7d0e2 (B).";
     assert!(text.contains(expected), "{text}");
     let both = [one.clone(), other].concat();
-    let text = words(&compare::sides(&both, &one, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&both, &one, NOISE).unwrap());
     assert!(!text.contains("different machines"), "{text}");
 }
 
@@ -322,7 +322,7 @@ fn configurations_without_a_counterpart_have_a_reason() {
     let b = directory(&dir, "b", &AFTER, &[fifo]);
     let comparison = compare::sides(&a, &b, NOISE).unwrap();
     assert!(comparison.is_empty());
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     for expected in [
         "- only in A: write-heavy: telegraft ×3 (mailbox lanes, not fifo); write-heavy: telegraft ×5",
         "- only in B: write-heavy: telegraft ×3 (mailbox fifo, not lanes)",
@@ -341,7 +341,7 @@ fn interleaved_directories_have_no_drift() {
         ..BEFORE
     };
     let b = directory(&dir, "b", &interleaved, &[SENDS]);
-    let text = words(&compare::sides(&a, &b, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&a, &b, NOISE).unwrap());
     assert!(!text.contains('⚠'), "{text}");
 }
 
@@ -349,16 +349,16 @@ fn interleaved_directories_have_no_drift() {
 fn missing_directories_are_errors_and_malformed_rows_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let missing = vec![dir.path().join("missing")];
-    let there = directory(&dir, "there", &BEFORE, &[SENDS]);
-    assert!(compare::sides(&missing, &there, NOISE).is_err());
+    let existing = directory(&dir, "there", &BEFORE, &[SENDS]);
+    assert!(compare::sides(&missing, &existing, NOISE).is_err());
     assert!(compare::by(&missing, Setting::Mailbox, NOISE).is_err());
     assert!(compare::halves(&missing, NOISE).is_err());
 
-    fs::remove_file(there[0].join("environment.json")).unwrap();
-    let runs = there[0].join("runs.csv");
+    fs::remove_file(existing[0].join("environment.json")).unwrap();
+    let runs = existing[0].join("runs.csv");
     let text = fs::read_to_string(&runs).unwrap();
     fs::write(&runs, text.replacen(",closed,64,", ",closed,many,", 1)).unwrap();
-    let text = words(&compare::sides(&there, &there, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&existing, &existing, NOISE).unwrap());
     assert!(text.contains("runs.csv:2: "), "{text}");
     assert!(
         text.contains("the machine of there (A) is unknown"),

@@ -9,7 +9,7 @@ use telegraft_analysis::stats::NOISE;
 use tempfile::TempDir;
 
 use crate::fixture::{BEFORE, SENDS};
-use crate::{directory, row, verdict, words};
+use crate::{directory, row, terminal_text, verdict};
 
 fn file(dir: &TempDir, name: &str, text: &str) -> PathBuf {
     let path = dir.path().join(name);
@@ -54,7 +54,7 @@ fn compares_the_output_of_other_tools() {
     ];
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
     assert_eq!(verdict(&comparison, "YCSB", "ok_per_s"), "faster");
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(
         text.contains("drift can look like") && !text.contains("different tools"),
         "{text}"
@@ -72,11 +72,11 @@ fn compares_the_output_of_other_tools() {
     let row = row(&comparison, "YCSB → etcd benchmark", "response_p99_us");
     assert_eq!(row["verdict"], "untestable");
     assert_eq!(row["why"], "not in B");
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(text.contains("⚠ different tools"), "{text}");
 
     let results = directory(&dir, "results", &BEFORE, &[SENDS]);
-    let text = words(&compare::sides(&results, &before, NOISE).unwrap());
+    let text = terminal_text(&compare::sides(&results, &before, NOISE).unwrap());
     assert!(text.contains("⚠ different tools"), "{text}");
     let mixed = [results, vec![etcd]].concat();
     let text = compare::sides(&mixed, &before, NOISE)
@@ -133,7 +133,7 @@ fn copies_of_a_file_count_once() {
     let row = row(&comparison, "YCSB", "ok_per_s");
     assert_eq!(row["verdict"], "too-few-trials");
     assert_eq!(row["a"]["trials"], 1);
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     for warning in [
         "⚠ one.txt is given more than once: the duplicate is ignored",
         "⚠ link.txt has the same content as one.txt: the duplicate is ignored",
@@ -144,7 +144,7 @@ fn copies_of_a_file_count_once() {
     ] {
         assert!(text.contains(warning), "{warning}: {text}");
     }
-    let text = words(&compared(&side[..1], &[other, one]));
+    let text = terminal_text(&compared(&side[..1], &[other, one]));
     let warning = "⚠ both sides include the content of one.txt";
     assert!(text.contains(warning), "{text}");
 }
@@ -162,21 +162,24 @@ fn failures_are_reported() {
     ] {
         assert_eq!(row(&comparison, "YCSB", metric)["why"], why);
     }
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     let warning = "⚠ bad: 100 % of the operations (insert) failed";
     assert!(text.contains(warning), "{text}");
 }
 
-/// Checks two files for regressions. Each has three runs, which a function makes from their
-/// numbers.
-fn check(before: &dyn Fn(u32) -> String, after: &dyn Fn(u32) -> String) -> (Judgement, String) {
+/// Checks two files of three runs each for regressions. `before` and `after` return a tool's output
+/// for a run number. Returns the judgement and the lines that explain it.
+fn judge_outputs(
+    before: &dyn Fn(u32) -> String,
+    after: &dyn Fn(u32) -> String,
+) -> (Judgement, String) {
     let dir = tempfile::tempdir().unwrap();
     let before = file(&dir, "before", &[1, 2, 3].map(before).concat());
     let after = file(&dir, "after", &[4, 5, 6].map(after).concat());
     let mut comparison = compared(&[before], &[after]);
-    let found = comparison.find_regressions(0.05);
-    let lines = [found.found.clone(), found.not_judged.clone()].concat();
-    (found.judgement(), lines.join("\n"))
+    let regressions = comparison.find_regressions(0.05);
+    let lines = [regressions.found.clone(), regressions.not_judged.clone()].concat();
+    (regressions.judgement(), lines.join("\n"))
 }
 
 /// Returns runs of hey that last a minute and have more than a million responses.
@@ -193,8 +196,8 @@ fn hey(rate: u32, p99_s: &'static str) -> impl Fn(u32) -> String {
 #[test]
 fn a_halved_rate_of_hey_is_a_regression() {
     let before = hey(40_000, "0.0030");
-    assert_eq!(check(&before, &before).0, Judgement::Passed);
-    let (judgement, lines) = check(&before, &hey(20_000, "0.0030"));
+    assert_eq!(judge_outputs(&before, &before).0, Judgement::Passed);
+    let (judgement, lines) = judge_outputs(&before, &hey(20_000, "0.0030"));
     assert_eq!(judgement, Judgement::Regressed);
     assert!(lines.starts_with("hey, all ops/s"), "{lines}");
 }
@@ -211,13 +214,13 @@ fn a_longer_p99_of_oha_is_a_regression() {
             )
         }
     };
-    let (judgement, lines) = check(&oha(2), &oha(200));
+    let (judgement, lines) = judge_outputs(&oha(2), &oha(200));
     assert_eq!(judgement, Judgement::Regressed);
     assert!(lines.starts_with("oha, all p99 ms"), "{lines}");
 }
 
 /// Returns runs of YCSB whose throughput covers about 1,000 operations.
-fn reads(lines: &'static str) -> impl Fn(u32) -> String {
+fn ycsb_runs(lines: &'static str) -> impl Fn(u32) -> String {
     move |run| {
         format!("[OVERALL], RunTime(ms), 1000\n[OVERALL], Throughput(ops/sec), 100{run}\n{lines}")
     }
@@ -225,28 +228,32 @@ fn reads(lines: &'static str) -> impl Fn(u32) -> String {
 
 #[test]
 fn a_check_never_passes_because_a_value_is_missing() {
-    let whole = reads("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
-    assert_eq!(check(&whole, &whole).0, Judgement::Passed);
-    let no_p99 = reads("[READ], 95thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
-    let half = reads("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 500\n");
-    let failing = reads(
+    let complete = ycsb_runs("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
+    assert_eq!(judge_outputs(&complete, &complete).0, Judgement::Passed);
+    let no_p99 = ycsb_runs("[READ], 95thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
+    let half = ycsb_runs("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 500\n");
+    let failing = ycsb_runs(
         "[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 980\n[READ], Return=ERROR, 20\n",
     );
-    let zero = reads("[READ], 99thPercentileLatency(ms), 0\n[READ], Return=OK, 1000\n");
+    let zero = ycsb_runs("[READ], 99thPercentileLatency(ms), 0\n[READ], Return=OK, 1000\n");
     for (before, after, expected) in [
         (&no_p99, &no_p99, "before (run 1): it has no p99 of `read`"),
-        (&no_p99, &whole, "before (run 1): it has no p99 of `read`"),
-        (&whole, &no_p99, "YCSB, read p99 ms: not in B"),
+        (
+            &no_p99,
+            &complete,
+            "before (run 1): it has no p99 of `read`",
+        ),
+        (&complete, &no_p99, "YCSB, read p99 ms: not in B"),
         (&half, &half, "it lists only 500 of its 1,001 operations"),
-        (&reads(""), &reads(""), "it has no p99 of `all`"),
+        (&ycsb_runs(""), &ycsb_runs(""), "it has no p99 of `all`"),
         (
             &failing,
             &failing,
             "read p99 ms: >timeout in 3 of 3 trials of A",
         ),
-        (&zero, &whole, "read p99 ms: 0 in a trial of A"),
+        (&zero, &complete, "read p99 ms: 0 in a trial of A"),
     ] {
-        let (judgement, lines) = check(before, after);
+        let (judgement, lines) = judge_outputs(before, after);
         assert_eq!(judgement, Judgement::Incomplete, "{expected}: {lines}");
         assert!(lines.contains(expected), "{expected}: {lines}");
     }
@@ -270,7 +277,7 @@ fn a_run_that_a_file_repeats_counts_once() {
     let other = hey(40_000, "0.0030")(3);
     let comparison = compared(&[file(&dir, "runs", &runs)], &[file(&dir, "other", &other)]);
     assert_eq!(row(&comparison, "hey", "ok_per_s")["a"]["trials"], 2);
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     let warning = "runs (run 3) has the same content as runs (run 1)";
     assert!(text.contains(warning), "{text}");
 }
@@ -286,5 +293,5 @@ fn a_rate_is_all_operations_over_all_time() {
     let runs = [file(&dir, "runs", &[1, 2, 12].map(run).concat())];
     let comparison = compared(&runs, &runs);
     assert_eq!(row(&comparison, "YCSB", "ok_per_s")["a"]["value"], 1_200.0);
-    assert!(words(&comparison).contains("(3 trials of 5 s each)"));
+    assert!(terminal_text(&comparison).contains("(3 trials of 5 s each)"));
 }

@@ -5,7 +5,7 @@ use telegraft_analysis::stats::NOISE;
 use telegraft_formats::results::RunRow;
 
 use crate::fixture::{AFTER, BEFORE, Fixture, SENDS};
-use crate::{check, directory, row, verdict, words};
+use crate::{check_golden, directory, row, terminal_text, verdict};
 
 /// Returns the labels of the compared pairs.
 fn labels(comparison: &Comparison) -> Vec<String> {
@@ -17,26 +17,28 @@ fn labels(comparison: &Comparison) -> Vec<String> {
     labels
 }
 
-/// Sets the values that end the row's name, such as `-clients-8-rtt-1000`.
+/// Applies the settings in the suffix of the run id, such as `-clients-8-rtt-1000`.
 fn apply_suffix(row: &mut RunRow) {
     let id = row.run_id.clone();
     let words: Vec<&str> = id.split('-').collect();
-    for two in words.windows(2) {
-        match (two[0], two[1].parse::<u16>()) {
-            ("clients", Ok(n)) => {
-                row.clients = n.into();
-                row.connections = n.into();
+    for key_and_value in words.windows(2) {
+        match (key_and_value[0], key_and_value[1].parse::<u16>()) {
+            ("clients", Ok(value)) => {
+                row.clients = value.into();
+                row.connections = value.into();
             }
-            ("rate", Ok(n)) => row.target_rate_per_s = Some(n.into()),
-            ("bytes", Ok(n)) => row.message_bytes = n.into(),
-            ("rtt", Ok(n)) => row.rtt_us = Some(n.into()),
-            ("sync", Ok(n)) => row.sync_time_us = Some(n.into()),
-            ("jitter", Ok(n)) => row.jitter_us = Some(n.into()),
-            ("megabytes", Ok(n)) => row.bandwidth_bytes_per_s = Some(u64::from(n) * 1_000_000),
-            ("far", Ok(n)) => row.client_rtt_us = Some(n.into()),
+            ("rate", Ok(value)) => row.target_rate_per_s = Some(value.into()),
+            ("bytes", Ok(value)) => row.message_bytes = value.into(),
+            ("rtt", Ok(value)) => row.rtt_us = Some(value.into()),
+            ("sync", Ok(value)) => row.sync_time_us = Some(value.into()),
+            ("jitter", Ok(value)) => row.jitter_us = Some(value.into()),
+            ("megabytes", Ok(value)) => {
+                row.bandwidth_bytes_per_s = Some(u64::from(value) * 1_000_000)
+            }
+            ("far", Ok(value)) => row.client_rtt_us = Some(value.into()),
             _ => continue,
         }
-        row.config_hash += &two.concat();
+        row.config_hash += &key_and_value.concat();
     }
 }
 
@@ -62,7 +64,7 @@ fn each_value_of_a_sweep_is_compared_with_the_lowest() {
     ];
     let suite = directory(&dir, "suite", &BEFORE, &sweep);
     let by = |setting| compare::by(&suite, setting, NOISE).unwrap();
-    check("by-clients.txt", &by(Setting::Clients).terminal());
+    check_golden("by-clients.txt", &by(Setting::Clients).terminal());
     let expected = [64, 1, 8].map(|n| format!("telegraft ×3, none → 5 ms, clients {n}"));
     assert_eq!(labels(&by(Setting::Rtt)), expected);
     assert!(by(Setting::SyncTime).is_empty() && by(Setting::Part).is_empty());
@@ -144,7 +146,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
         (&row["paired"], &row["verdict"]),
         (&true.into(), &"slower".into())
     );
-    let text = words(&comparison);
+    let text = terminal_text(&comparison);
     assert!(
         text.contains("(5 trials of 10 s, then 4 trials of 10 s)"),
         "{text}"
@@ -171,7 +173,7 @@ fn a_part_without_changes_is_compared_with_its_original() {
     assert_eq!(verdict(&by_part, "write-heavy", "ok_per_s"), "within-noise");
     assert!(labels(&by_part)[0].contains("heavy → telegraft-3-lanes-write-heavy-again"));
     let by_mailbox = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    assert!(words(&by_mailbox).contains("(10 trials of 10 s, then 5 trials of 10 s)"));
+    assert!(terminal_text(&by_mailbox).contains("(10 trials of 10 s, then 5 trials of 10 s)"));
 }
 
 #[test]
@@ -201,7 +203,7 @@ fn disturbed_trials_count_and_get_one_warning() {
             row(&comparison, "write-heavy", "ok_per_s")["a"]["trials"],
             5
         );
-        let text = words(&comparison);
+        let text = terminal_text(&comparison);
         for side in expected {
             let warning = format!("{side} CPU steal reached up to 30 %");
             assert!(text.contains(&warning), "{text}");

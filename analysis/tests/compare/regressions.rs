@@ -17,7 +17,7 @@ pub(crate) fn compared(before: &[Fixture], after: &[Fixture]) -> Comparison {
 /// Varies so little that its intervals are about 1.4 % wide.
 pub(crate) fn steady() -> Fixture {
     Fixture {
-        tail_varies: 1.0,
+        p99_variation: 1.0,
         ..SENDS
     }
 }
@@ -42,15 +42,19 @@ fn a_regression_is_a_significant_loss_that_exceeds_the_limit() {
         (p50(0.5), false),
     ] {
         let mut comparison = compared(&[steady()], std::slice::from_ref(&after));
-        let found = comparison.find_regressions(0.05);
+        let regressions = comparison.find_regressions(0.05);
         let expected = if regressed {
             Judgement::Regressed
         } else {
             Judgement::Passed
         };
-        assert_eq!(found.judgement(), expected, "{after:?}: {found:?}");
-        assert_eq!(found.judged, 3);
-        assert_eq!(found.found.len(), usize::from(regressed));
+        assert_eq!(
+            regressions.judgement(),
+            expected,
+            "{after:?}: {regressions:?}"
+        );
+        assert_eq!(regressions.judged, 3);
+        assert_eq!(regressions.found.len(), usize::from(regressed));
     }
 
     let mut comparison = compared(&[steady()], &[throughput(0.8)]);
@@ -58,9 +62,9 @@ fn a_regression_is_a_significant_loss_that_exceeds_the_limit() {
         serde_json::from_str(&comparison.json()).unwrap()
     };
     assert!(json(&comparison)["regressions"].is_null(), "nobody asked");
-    let found = comparison.find_regressions(0.05).found.join("\n");
+    let regressions = comparison.find_regressions(0.05).found.join("\n");
     let expected = "write-heavy: telegraft ×3, send ops/s: 20 % slower (";
-    assert!(found.starts_with(expected), "{found}");
+    assert!(regressions.starts_with(expected), "{regressions}");
     let json = json(&comparison);
     assert_eq!(json["regression_limit"], 0.05);
     assert_eq!(json["regressions"].as_array().unwrap().len(), 1);
@@ -73,7 +77,7 @@ fn a_regression_is_a_significant_loss_that_exceeds_the_limit() {
 
 /// A check that passes without data would be worse than none.
 #[test]
-fn what_the_first_side_has_must_be_judged() {
+fn every_configuration_of_the_baseline_must_be_judged() {
     let chat = Fixture {
         workload: "chat",
         ..steady()
@@ -108,23 +112,27 @@ fn what_the_first_side_has_must_be_judged() {
         ),
     ] {
         let mut comparison = compared(&both, &after);
-        let found = comparison.find_regressions(0.05);
-        assert_eq!(found.not_judged, [expected]);
-        assert_eq!(found.judgement(), Judgement::Incomplete);
+        let regressions = comparison.find_regressions(0.05);
+        assert_eq!(regressions.not_judged, [expected]);
+        assert_eq!(regressions.judgement(), Judgement::Incomplete);
     }
     // A new configuration has no baseline, so it cannot regress.
     let mut comparison = compared(&[steady()], &both);
-    let found = comparison.find_regressions(0.05);
-    assert_eq!(found.judgement(), Judgement::Passed, "{found:?}");
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!(
+        regressions.judgement(),
+        Judgement::Passed,
+        "{regressions:?}"
+    );
     // A regression takes precedence over rows that could not be judged.
     let slow = Fixture {
         ok_per_s: 1_000.0,
         ..steady()
     };
     let mut comparison = compared(&both, &[slow]);
-    let found = comparison.find_regressions(0.05);
-    assert_eq!(found.judgement(), Judgement::Regressed);
-    assert_eq!(found.not_judged.len(), 1);
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!(regressions.judgement(), Judgement::Regressed);
+    assert_eq!(regressions.not_judged.len(), 1);
 }
 
 /// The p99 of a workload that kills its leader may be unknown in every run.
@@ -136,9 +144,9 @@ fn a_row_without_a_value_on_the_first_side_cannot_regress() {
     };
     let both = std::slice::from_ref(&killed);
     let mut comparison = compared(both, both);
-    let found = comparison.find_regressions(0.05);
-    assert_eq!((found.judged, found.without_baseline), (2, 1));
-    assert_eq!(found.judgement(), Judgement::Passed);
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!((regressions.judged, regressions.without_baseline), (2, 1));
+    assert_eq!(regressions.judgement(), Judgement::Passed);
 }
 
 #[test]
@@ -155,7 +163,7 @@ fn settings_are_checked_without_their_unpaired_configurations() {
     };
     let suite = directory(&dir, "suite", &BEFORE, &[steady(), fifo, five]);
     let mut comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    let found = comparison.find_regressions(0.05);
-    assert_eq!(found.judgement(), Judgement::Regressed);
-    assert!(found.not_judged.is_empty(), "{found:?}");
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!(regressions.judgement(), Judgement::Regressed);
+    assert!(regressions.not_judged.is_empty(), "{regressions:?}");
 }

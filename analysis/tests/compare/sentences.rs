@@ -14,9 +14,9 @@ fn sentence(before: &[Fixture], after: &[Fixture]) -> String {
     let before = directory(&dir, "before", &BEFORE, before);
     let after = directory(&dir, "after", &AFTER, after);
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
-    let first: String = comparison.terminal().split("\n\n").take(1).collect();
+    let first_paragraph: String = comparison.terminal().split("\n\n").take(1).collect();
     let sentence = comparison.sentence();
-    assert_eq!(first.trim_end().replace('\n', " "), sentence);
+    assert_eq!(first_paragraph.trim_end().replace('\n', " "), sentence);
     sentence
 }
 
@@ -24,12 +24,12 @@ fn sentence(before: &[Fixture], after: &[Fixture]) -> String {
 fn steady(workload: &'static str) -> Fixture {
     Fixture {
         workload,
-        tail_varies: 1.0,
+        p99_variation: 1.0,
         ..SENDS
     }
 }
 
-fn faster(fixture: &Fixture, factor: f64) -> Fixture {
+fn scaled_throughput(fixture: &Fixture, factor: f64) -> Fixture {
     Fixture {
         ok_per_s: fixture.ok_per_s * factor,
         ..fixture.clone()
@@ -52,17 +52,23 @@ fn the_sentence_names_the_largest_difference() {
     for (before, after, expected) in [
         (
             vec![writes.clone(), reads.clone()],
-            vec![faster(&writes, 1.5), reads.clone()],
+            vec![scaled_throughput(&writes, 1.5), reads.clone()],
             "after has 1.5× higher throughput than before in write-heavy; no significant difference in read-heavy (throughput −1 to +1.1 %).",
         ),
         (
             vec![writes.clone(), reads.clone()],
-            vec![faster(&writes, 1.08), faster(&reads, 1.04)],
+            vec![
+                scaled_throughput(&writes, 1.08),
+                scaled_throughput(&reads, 1.04),
+            ],
             "after has 8 % higher throughput than before in write-heavy; read-heavy is faster, too.",
         ),
         (
             vec![writes.clone(), reads.clone()],
-            vec![faster(&writes, 1.08), faster(&reads, 0.8)],
+            vec![
+                scaled_throughput(&writes, 1.08),
+                scaled_throughput(&reads, 0.8),
+            ],
             "after has 20 % lower throughput than before in read-heavy, but has 8 % higher throughput \
              in write-heavy.",
         ),
@@ -78,7 +84,11 @@ fn the_sentence_names_the_largest_difference() {
         ),
         (
             three.to_vec(),
-            vec![faster(&three[0], 1.3), three[1].clone(), three[2].clone()],
+            vec![
+                scaled_throughput(&three[0], 1.3),
+                three[1].clone(),
+                three[2].clone(),
+            ],
             "after has 30 % higher throughput than before in write-heavy; no significant difference in \
              2 other workloads (throughput −1.1 to +1.1 %).",
         ),
@@ -103,12 +113,18 @@ fn changes_of_null_are_not_the_answer() {
     let cluster = steady("write-heavy");
     let found = sentence(
         &[cluster.clone(), null.clone()],
-        &[faster(&cluster, 1.2), faster(&null, 2.0)],
+        &[
+            scaled_throughput(&cluster, 1.2),
+            scaled_throughput(&null, 2.0),
+        ],
     );
     let expected = "after has 20 % higher throughput than before in write-heavy; the control (null) \
                     changed too, so this may be machine drift.";
     assert_eq!(found, expected);
-    let alone = sentence(std::slice::from_ref(&null), &[faster(&null, 2.0)]);
+    let alone = sentence(
+        std::slice::from_ref(&null),
+        &[scaled_throughput(&null, 2.0)],
+    );
     assert_eq!(
         alone,
         "after has 2× higher throughput than before in write-heavy."
@@ -117,7 +133,7 @@ fn changes_of_null_are_not_the_answer() {
 
 #[test]
 fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
-    let two = |workload| Fixture {
+    let two_trials = |workload| Fixture {
         trials: 2,
         ..steady(workload)
     };
@@ -125,17 +141,17 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
     for (before, after, expected) in [
         (
             vec![writes.clone()],
-            vec![faster(&two("write-heavy"), 2.0)],
+            vec![scaled_throughput(&two_trials("write-heavy"), 2.0)],
             "after has too few trials for a significance test: run with --trials 3 or more.",
         ),
         (
-            vec![two("write-heavy")],
-            vec![two("write-heavy")],
+            vec![two_trials("write-heavy")],
+            vec![two_trials("write-heavy")],
             "before and after have too few trials for a significance test: run with --trials 3 or more.",
         ),
         (
-            vec![writes.clone(), two("chat")],
-            vec![writes.clone(), two("chat")],
+            vec![writes.clone(), two_trials("chat")],
+            vec![writes.clone(), two_trials("chat")],
             "No significant difference between before and after (throughput −0.9 to +0.9 %); chat has \
              too few trials (run with --trials 3 or more).",
         ),
@@ -189,8 +205,8 @@ fn settings_and_halves_have_a_sentence_too() {
         ok_per_s: 12_000.0,
         ..steady("write-heavy")
     };
-    let all = [steady("write-heavy"), fifo, five, null];
-    let suite = directory(&dir, "suite", &BEFORE, &all);
+    let fixtures = [steady("write-heavy"), fifo, five, null];
+    let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     for (setting, expected) in [
         (
             Setting::Mailbox,
@@ -232,7 +248,7 @@ fn names_are_text_in_every_format() {
     let dir = tempfile::tempdir().unwrap();
     let name = "*new*\u{1b}[31m";
     let before = directory(&dir, "old", &BEFORE, &[SENDS]);
-    let after = directory(&dir, name, &AFTER, &[faster(&SENDS, 2.0)]);
+    let after = directory(&dir, name, &AFTER, &[scaled_throughput(&SENDS, 2.0)]);
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
     assert!(!comparison.terminal().contains('\u{1b}'));
     assert!(

@@ -8,9 +8,9 @@ use telegraft_analysis::stats::NOISE;
 use tempfile::TempDir;
 
 use crate::fixture::{BEFORE, Fixture, Origin, SENDS};
-use crate::{check, directory, words};
+use crate::{check_golden, directory, terminal_text};
 
-/// The builds of four days.
+/// One suite nonce for each of four days.
 const NONCES: [&str; 4] = ["day-0", "day-1", "day-2", "day-3"];
 
 /// Writes a directory that was measured on the day `nth`.
@@ -26,12 +26,12 @@ fn day(dir: &TempDir, nth: u64, name: &str, configurations: &[Fixture]) -> Vec<P
 fn sends(ok_per_s: f64) -> Fixture {
     Fixture {
         ok_per_s,
-        tail_varies: 1.0,
+        p99_variation: 1.0,
         ..SENDS
     }
 }
 
-fn reads(p50_us: f64) -> Fixture {
+fn chat(p50_us: f64) -> Fixture {
     Fixture {
         workload: "chat",
         arrival: "open",
@@ -51,11 +51,11 @@ fn four_days(dir: &TempDir) -> Vec<Vec<PathBuf>> {
             dir,
             3,
             "thursday",
-            &[sends(4_420.0), reads(9_000.0), new.clone()],
+            &[sends(4_420.0), chat(9_000.0), new.clone()],
         ),
-        day(dir, 1, "tuesday", &[sends(5_010.0), reads(12_000.0)]),
-        day(dir, 0, "monday", &[sends(5_000.0), reads(9_000.0)]),
-        day(dir, 2, "wednesday", &[sends(4_400.0), reads(9_000.0), new]),
+        day(dir, 1, "tuesday", &[sends(5_010.0), chat(12_000.0)]),
+        day(dir, 0, "monday", &[sends(5_000.0), chat(9_000.0)]),
+        day(dir, 2, "wednesday", &[sends(4_400.0), chat(9_000.0), new]),
     ]
 }
 
@@ -66,8 +66,8 @@ fn shows_the_trend_in_order_of_time() {
     let sentence = "thursday has 12 % lower throughput than monday in write-heavy, since wednesday; no \
                     significant difference in chat (p50 −1 to +1 %).";
     assert_eq!(comparison.sentence(), sentence);
-    check("trend.txt", &comparison.terminal());
-    check("trend.md", &comparison.markdown());
+    check_golden("trend.txt", &comparison.terminal());
+    check_golden("trend.md", &comparison.markdown());
     for line in comparison.terminal().lines() {
         assert!(line.chars().count() <= 80, "too wide: {line}");
     }
@@ -107,9 +107,9 @@ fn the_ends_of_a_trend_are_compared_like_two_sides() {
 fn a_change_that_went_away_again_is_named() {
     let dir = tempfile::tempdir().unwrap();
     let days = [
-        day(&dir, 0, "a", &[reads(9_000.0)]),
-        day(&dir, 1, "b", &[reads(12_000.0)]),
-        day(&dir, 2, "c", &[reads(9_000.0)]),
+        day(&dir, 0, "a", &[chat(9_000.0)]),
+        day(&dir, 1, "b", &[chat(12_000.0)]),
+        day(&dir, 2, "c", &[chat(9_000.0)]),
     ];
     let comparison = compare::trend(&days, NOISE).unwrap();
     let expected = "No significant difference between a and c (p50 −0.8 to +0.8 %), but in between, b \
@@ -122,16 +122,19 @@ fn a_trend_is_checked_for_regressions_from_its_first_to_its_last_directory() {
     let dir = tempfile::tempdir().unwrap();
     let days = four_days(&dir);
     let mut comparison = compare::trend(&days, NOISE).unwrap();
-    let found = comparison.find_regressions(0.05);
-    assert_eq!(found.judgement(), Judgement::Regressed);
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!(regressions.judgement(), Judgement::Regressed);
     // `new` is not in the first directory.
-    assert!(found.not_judged.is_empty(), "{found:?}");
+    assert!(regressions.not_judged.is_empty(), "{regressions:?}");
     // The last directory lacks `write-heavy`, which the first one has.
-    let gone = day(&dir, 3, "friday", &[reads(9_000.0)]);
+    let gone = day(&dir, 3, "friday", &[chat(9_000.0)]);
     let mut comparison = compare::trend(&[days[2].clone(), days[1].clone(), gone], NOISE).unwrap();
-    let found = comparison.find_regressions(0.05);
-    assert_eq!(found.judgement(), Judgement::Incomplete);
-    assert_eq!(found.not_judged, ["write-heavy: telegraft ×3: not in C"]);
+    let regressions = comparison.find_regressions(0.05);
+    assert_eq!(regressions.judgement(), Judgement::Incomplete);
+    assert_eq!(
+        regressions.not_judged,
+        ["write-heavy: telegraft ×3: not in C"]
+    );
 }
 
 #[test]
@@ -178,5 +181,8 @@ fn many_directories_fit_the_terminal() {
         "{text}"
     );
     assert!(text.contains('…'), "{text}");
-    assert!(words(&comparison).contains("L compared with A"), "{text}");
+    assert!(
+        terminal_text(&comparison).contains("L compared with A"),
+        "{text}"
+    );
 }

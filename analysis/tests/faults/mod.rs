@@ -12,18 +12,31 @@ use tempfile::TempDir;
 
 use crate::fixtures::{Variant, sweep};
 use crate::paper::paper;
-use crate::set;
+use crate::set_run_column;
 
 const FIRST_RUN: &str = "variant-0-t1";
 
-/// Writes one trial of each configuration: its replicas, its round trip in ms, and its longest gap
-/// after the fault.
-fn with_fault(fault: &str, target: &str, configurations: &[(usize, u64, u32)]) -> TempDir {
+/// A configuration, and its longest gap between writes after the fault.
+struct FaultRun {
+    replicas: usize,
+    rtt_ms: u64,
+    gap_ms: u32,
+}
+
+/// Writes one trial of each configuration, with `fault` injected into `target`.
+fn with_fault(fault: &str, target: &str, configurations: &[FaultRun]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
-    let variant = |&(replicas, rtt_ms, gap_ms): &(usize, u64, u32)| -> Variant {
+    let variant = |configuration: &FaultRun| -> Variant {
+        let FaultRun {
+            replicas,
+            rtt_ms,
+            gap_ms,
+        } = *configuration;
         Box::new(move |row: &mut RunRow| {
-            (row.replicas, row.rtt_us) = (replicas, Some(rtt_ms * 1_000));
-            (row.duration_s, row.failover_ms) = (10.0, Some(gap_ms.into()));
+            row.replicas = replicas;
+            row.rtt_us = Some(rtt_ms * 1_000);
+            row.duration_s = 10.0;
+            row.failover_ms = Some(gap_ms.into());
             row.response_mean_us = Some(rtt_ms as f64 * 1e3);
         })
     };
@@ -46,6 +59,14 @@ fn with_fault(fault: &str, target: &str, configurations: &[(usize, u64, u32)]) -
         .append_events(&events)
         .unwrap();
     dir
+}
+
+fn run(replicas: usize, rtt_ms: u64, gap_ms: u32) -> FaultRun {
+    FaultRun {
+        replicas,
+        rtt_ms,
+        gap_ms,
+    }
 }
 
 fn without_faults(trials: u32) -> TempDir {
@@ -73,7 +94,7 @@ fn numbers_in_answer(json: &Value) -> Vec<u32> {
 
 #[test]
 fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
-    for (target, write_ms, before, gap_ms, is_outage) in [
+    for (target, write_ms, gap_before_ms, gap_ms, is_outage) in [
         ("follower", 200, "231", 269, false),
         ("follower", 200, "231", 907, true),
         ("follower", 1, "3", 41, false),
@@ -84,8 +105,8 @@ fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
         ("follower", 1, "", 269, true),
         ("leader", 1, "600", 907, true),
     ] {
-        let dir = with_fault("kill", target, &[(3, write_ms, gap_ms)]);
-        set(dir.path(), FIRST_RUN, "gap_before_fault_ms", before);
+        let dir = with_fault("kill", target, &[run(3, write_ms, gap_ms)]);
+        set_run_column(dir.path(), FIRST_RUN, "gap_before_fault_ms", gap_before_ms);
         let row = &json(dir.path())["tables"]["failover"]["rows"][0];
         assert_eq!(row["failover_ms"].as_f64(), Some(gap_ms.into()));
         assert_eq!(row["outages"] != 0, is_outage, "{row}");
@@ -97,7 +118,7 @@ fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
 #[test]
 fn faults_are_counted_and_a_lost_quorum_is_named() {
     let second_kill = ("kill", 2, "follower");
-    for (replicas, later, name, has_quorum) in [
+    for (replicas, later_events, name, has_quorum) in [
         (
             3,
             vec![second_kill, ("leader", 3, "term 2")],
@@ -124,9 +145,9 @@ fn faults_are_counted_and_a_lost_quorum_is_named() {
             false,
         ),
     ] {
-        let dir = with_fault("kill", "follower", &[(replicas, 1, 3_200)]);
+        let dir = with_fault("kill", "follower", &[run(replicas, 1, 3_200)]);
         let results = ResultDir::open(dir.path()).unwrap();
-        for (event, replica, detail) in later {
+        for (event, replica, detail) in later_events {
             let row = EventRow {
                 schema_version: 1,
                 run_id: FIRST_RUN.to_owned(),
@@ -146,7 +167,7 @@ fn faults_are_counted_and_a_lost_quorum_is_named() {
 
 #[test]
 fn only_a_single_leader_fault_is_judged_by_the_election_timeout() {
-    for (target, gap_ms, lesson) in [
+    for (target, gap_ms, conclusion) in [
         (
             "leader",
             1_020,
@@ -159,21 +180,20 @@ fn only_a_single_leader_fault_is_judged_by_the_election_timeout() {
         ),
         ("follower", 1_020, None),
     ] {
-        let dir = with_fault("kill", target, &[(3, 1, gap_ms)]);
-        set(dir.path(), FIRST_RUN, "election_min_ms", "600");
-        set(dir.path(), FIRST_RUN, "election_max_ms", "1200");
+        let dir = with_fault("kill", target, &[run(3, 1, gap_ms)]);
+        set_run_column(dir.path(), FIRST_RUN, "election_min_ms", "600");
+        set_run_column(dir.path(), FIRST_RUN, "election_max_ms", "1200");
         let text = paper(dir.path())("conclusions");
-        assert_eq!(
-            text.contains(lesson.unwrap_or("election timeout")),
-            lesson.is_some(),
-            "{text}"
-        );
+        match conclusion {
+            Some(conclusion) => assert!(text.contains(conclusion), "{text}"),
+            None => assert!(!text.contains("election timeout"), "{text}"),
+        }
     }
 }
 
 #[test]
 fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
-    let dir = with_fault("kill", "leader", &[(3, 1, 8_000)]);
+    let dir = with_fault("kill", "leader", &[run(3, 1, 8_000)]);
     let events = dir.path().join("events.csv");
     let last_write = format!("1,{FIRST_RUN},2.0,{LAST_WRITE},0,\n");
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
@@ -185,9 +205,9 @@ fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
 }
 
 #[test]
-fn the_new_leader_stands_beside_the_outage_that_clients_saw() {
-    let dir = with_fault("partition", "leader", &[(3, 1, 4_520)]);
-    set(dir.path(), FIRST_RUN, "new_leader_ms", "834");
+fn the_election_time_is_shown_with_the_outage() {
+    let dir = with_fault("partition", "leader", &[run(3, 1, 4_520)]);
+    set_run_column(dir.path(), FIRST_RUN, "new_leader_ms", "834");
     let json = json(dir.path());
     let row = &json["tables"]["failover"]["rows"][0];
     assert_eq!(row["failover_ms"].as_f64(), Some(4_520.0));
@@ -200,15 +220,20 @@ fn the_new_leader_stands_beside_the_outage_that_clients_saw() {
 
 #[test]
 fn a_sweep_shows_and_plots_every_outage() {
-    let all = [(3, 10, 511), (3, 40, 722), (5, 10, 633), (5, 40, 944)];
-    let dir = with_fault("kill", "leader", &all);
+    let runs = [
+        run(3, 10, 511),
+        run(3, 40, 722),
+        run(5, 10, 633),
+        run(5, 40, 944),
+    ];
+    let dir = with_fault("kill", "leader", &runs);
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     let shown = numbers(&draft.styled_summary(""));
     report::write_all(&[dir.path().to_owned()], dir.path()).unwrap();
     for setting in ["rtt", "replicas"] {
         let svg = fs::read_to_string(dir.path().join(format!("plots/failover-{setting}.svg")));
         let plotted = numbers(&svg.unwrap().replace(['<', '>'], " "));
-        for (.., ms) in all {
+        for ms in runs.iter().map(|run| run.gap_ms) {
             assert!(
                 shown.contains(&ms) && plotted.contains(&ms),
                 "{ms}: {shown:?} {plotted:?}"
@@ -219,10 +244,11 @@ fn a_sweep_shows_and_plots_every_outage() {
 
 #[test]
 fn a_long_sweep_is_summarised_by_its_extremes() {
-    let all: Vec<_> = (1..=10)
-        .map(|n| (3, n.into(), 500 + n * 7 % 11 * 10))
+    // The gaps are 510, 520, …, 600 ms, shuffled.
+    let runs: Vec<_> = (1..=10_u32)
+        .map(|rtt_ms| run(3, rtt_ms.into(), 500 + rtt_ms * 7 % 11 * 10))
         .collect();
-    let mut shown = numbers_in_answer(&json(with_fault("kill", "leader", &all).path()));
+    let mut shown = numbers_in_answer(&json(with_fault("kill", "leader", &runs).path()));
     shown.retain(|number| *number > 500);
     assert_eq!(shown, [510, 600]);
 }
@@ -230,19 +256,19 @@ fn a_long_sweep_is_summarised_by_its_extremes() {
 #[test]
 fn an_impossible_audit_leaves_the_other_checks_in_the_verdict() {
     let dir = without_faults(7);
-    set(
+    set_run_column(
         dir.path(),
         FIRST_RUN,
         "audit",
         "not possible: http://127.0.0.1:1 is behind",
     );
-    set(dir.path(), FIRST_RUN, "verdict", "invalid:audit");
+    set_run_column(dir.path(), FIRST_RUN, "verdict", "invalid:audit");
     let summary = &json(dir.path())["summary"];
     assert_eq!(summary["consistent"], Value::Null);
     assert_eq!(numbers(summary["verdict"].as_str().unwrap()), [6, 1, 7]);
     assert!(!paper(dir.path())("abstract").contains("127.0.0.1"));
 
-    set(dir.path(), "variant-0-t5", "audit", "a message is lost");
+    set_run_column(dir.path(), "variant-0-t5", "audit", "a message is lost");
     assert_eq!(json(dir.path())["summary"]["consistent"], false);
 }
 
@@ -277,7 +303,7 @@ fn the_report_and_the_paper_name_failed_and_repeated_runs() {
 #[test]
 fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
     for (replicas, has_quorum) in [(2, false), (3, true)] {
-        let dir = with_fault("kill", "leader", &[(replicas, 1, 2_000), (5, 1, 400)]);
+        let dir = with_fault("kill", "leader", &[run(replicas, 1, 2_000), run(5, 1, 400)]);
         let summary = json(dir.path())["summary"].to_string();
         assert_eq!(
             summary.contains("lowers write outage"),

@@ -16,9 +16,12 @@ const FILES: [&str; 6] = [
 /// Files that older directories lack.
 const OPTIONAL_FILES: [&str; 4] = ["cluster.csv", "stages.csv", "events.csv", "find-max.csv"];
 
-/// Applies `change` to each file in turn. The report must have the lines that `expected` returns,
-/// and must cover the other files.
-fn each_file(change: impl Fn(Vec<u8>) -> Vec<u8>, expected: impl Fn(&str, usize) -> Vec<String>) {
+/// Applies `change` to each file in turn. `expected` gets the file's name and original line count,
+/// and returns the prefixes of the expected warnings. The report must still cover the other files.
+fn check_each_file(
+    change: impl Fn(Vec<u8>) -> Vec<u8>,
+    expected: impl Fn(&str, usize) -> Vec<String>,
+) {
     for file in FILES {
         let copy = copy("well");
         let path = copy.path().join(file);
@@ -26,12 +29,15 @@ fn each_file(change: impl Fn(Vec<u8>) -> Vec<u8>, expected: impl Fn(&str, usize)
         let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
         fs::write(&path, change(bytes)).unwrap();
         let report = report(copy.path());
-        let missing = missing(&report);
+        let file_warnings = file_warnings(&report);
         for line in expected(file, lines) {
-            let found = missing.iter().any(|other| other.starts_with(&line));
-            assert!(found, "{line}: {missing:?}");
+            let found = file_warnings.iter().any(|other| other.starts_with(&line));
+            assert!(found, "{line}: {file_warnings:?}");
         }
-        if missing.iter().any(|line| line.starts_with("runs.csv:1: ")) {
+        if file_warnings
+            .iter()
+            .any(|line| line.starts_with("runs.csv:1: "))
+        {
             assert!(report.terminal.contains("There is no run to report"))
         } else {
             assert!(report.terminal.contains("telegraft ×3"), "{file}")
@@ -46,18 +52,18 @@ fn text(bytes: Vec<u8>) -> String {
 #[test]
 fn a_complete_directory_has_no_warnings() {
     let whole = report(copy("well").path());
-    assert_eq!(missing(&whole), Vec::<String>::new());
+    assert_eq!(file_warnings(&whole), Vec::<String>::new());
     // Directories from before these files existed are complete, too.
     let older = copy("well");
     for file in OPTIONAL_FILES {
         fs::remove_file(older.path().join(file)).unwrap();
     }
-    assert_eq!(missing(&report(older.path())), Vec::<String>::new());
+    assert_eq!(file_warnings(&report(older.path())), Vec::<String>::new());
 }
 
 #[test]
 fn a_missing_column_is_named() {
-    each_file(
+    check_each_file(
         |bytes| {
             text(bytes)
                 .replacen("schema_version", "version", 1)
@@ -109,7 +115,7 @@ fn extra_columns_and_other_line_ends_change_nothing() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn rows_of_a_later_version_are_left_out_one_by_one() {
-    each_file(
+    check_each_file(
         |bytes| text(bytes).replacen("\n1,", "\n9,", 1).into_bytes(),
         |file, _| {
             vec![format!(
@@ -123,7 +129,7 @@ fn rows_of_a_later_version_are_left_out_one_by_one() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn a_partial_last_line_is_skipped() {
-    each_file(
+    check_each_file(
         |mut bytes| {
             bytes.extend(b"1,telegraft-3-wri");
             bytes
@@ -140,7 +146,7 @@ fn a_partial_last_line_is_skipped() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
-    each_file(
+    check_each_file(
         |bytes| bytes.trim_ascii_end().to_vec(),
         |file, lines| {
             vec![format!(
@@ -153,7 +159,7 @@ fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn malformed_lines_are_skipped_one_by_one() {
-    each_file(
+    check_each_file(
         |mut bytes| {
             bytes.extend(b"1,\xff\xfe\n1,\0\n");
             bytes.extend(vec![b'7'; 2 << 20]);
@@ -174,7 +180,7 @@ fn malformed_lines_are_skipped_one_by_one() {
 
 #[test]
 fn an_empty_file_is_reported() {
-    each_file(
+    check_each_file(
         |_| Vec::new(),
         |file, _| vec![format!("{file}:1: it is empty")],
     );
@@ -189,7 +195,11 @@ fn directories_in_place_of_files_are_reported() {
         fs::create_dir(copy.path().join(file)).unwrap();
         let report = report(copy.path());
         let line = format!("{file}: it is not a regular file");
-        assert!(missing(&report).contains(&line), "{:?}", missing(&report));
+        assert!(
+            file_warnings(&report).contains(&line),
+            "{:?}",
+            file_warnings(&report)
+        );
     }
 }
 
@@ -203,7 +213,7 @@ fn a_device_is_not_read() {
         fs::remove_file(copy.path().join(file)).unwrap();
         std::os::unix::fs::symlink("/dev/zero", copy.path().join(file)).unwrap();
         let report = report(copy.path());
-        assert!(missing(&report).contains(&format!("{file}: it is not a regular file")));
+        assert!(file_warnings(&report).contains(&format!("{file}: it is not a regular file")));
     }
 }
 
@@ -229,7 +239,7 @@ fn runs_without_rows_are_reported_once() {
         )
     };
     assert_eq!(
-        missing(&report(copy.path())),
+        file_warnings(&report(copy.path())),
         [
             problem("lost-t1", "intervals.csv"),
             problem("lost-t2", "cluster.csv"),
@@ -243,13 +253,13 @@ fn runs_without_rows_are_reported_once() {
 fn runs_without_rows_and_operations_have_a_report() {
     let copy = copy("well");
     let runs = copy.path().join("runs.csv");
-    let head = |text: String| text.lines().next().unwrap().to_owned() + "\n";
-    edit(&runs, head);
-    let none = report(copy.path());
-    assert!(missing(&none).contains(&"runs.csv: it has no rows".to_owned()));
-    assert!(none.terminal.contains("There is no run to report"));
+    let header_only = |text: String| text.lines().next().unwrap().to_owned() + "\n";
+    edit(&runs, header_only);
+    let without_runs = report(copy.path());
+    assert!(file_warnings(&without_runs).contains(&"runs.csv: it has no rows".to_owned()));
+    assert!(without_runs.terminal.contains("There is no run to report"));
 
-    // A run without due operations.
+    // A run in which no operation was scheduled.
     let row = "1,idle-t1,00,default,idle,telegraft,3,fsync,linearizable,lanes,leader,closed,1,1,1,\
                ,1,1,2026-03-01T12:30:06Z,0,0,all,0,0,0,0,0,0,0,,,,,,,,,,,0,0,,ok,valid,,,,,,\n";
     edit(&runs, |text| text + row);
@@ -295,18 +305,18 @@ fn numbers_out_of_range() {
         });
         let report = report(copy.path());
         let line = format!("runs.csv:2: {reason}");
-        let missing = missing(&report);
-        let found = missing.iter().any(|other| other.starts_with(&line));
-        assert!(found, "{line}: {missing:?}");
+        let file_warnings = file_warnings(&report);
+        let found = file_warnings.iter().any(|other| other.starts_with(&line));
+        assert!(found, "{line}: {file_warnings:?}");
         assert!(report.terminal.contains("telegraft ×3"));
     }
     let copy = copy("well");
-    let most = format!(",{0},{0},{0},{0},", u64::MAX);
+    let max_counts = format!(",{0},{0},{0},{0},", u64::MAX);
     edit(&copy.path().join("runs.csv"), |text| {
-        text.replace(",0,0,0,", &most)
+        text.replace(",0,0,0,", &max_counts)
     });
     edit(&copy.path().join("intervals.csv"), |text| {
-        text.replace(",0,0,", &most[..most.len() / 2])
+        text.replace(",0,0,", &max_counts[..max_counts.len() / 2])
     });
     assert!(report(copy.path()).terminal.contains("telegraft ×3"));
 }
@@ -319,12 +329,12 @@ fn run_ids_with_paths_are_rejected() {
             text.replacen("\n1,telegraft", "\n1,../../telegraft", 1)
         });
     }
-    let missing = missing(&report(copy.path()));
+    let file_warnings = file_warnings(&report(copy.path()));
     for file in ["runs.csv", "intervals.csv", "cluster.csv"] {
         let start = format!("{file}:2: run_id \"../../telegraft");
         assert!(
-            missing.iter().any(|line| line.starts_with(&start)),
-            "{missing:?}"
+            file_warnings.iter().any(|line| line.starts_with(&start)),
+            "{file_warnings:?}"
         );
     }
 }
@@ -334,7 +344,7 @@ fn duplicate_rows_count_once() {
     let expected = report(copy("well").path());
     let copy = copy("well");
     let mut problems = Vec::new();
-    for (file, what) in [
+    for (file, problem) in [
         (
             "runs.csv",
             "telegraft-1-write-heavy-t1 has a duplicate row for send: the first is used",
@@ -350,18 +360,18 @@ fn duplicate_rows_count_once() {
     ] {
         let path = copy.path().join(file);
         edit(&path, |text| {
-            let again = match file {
+            let duplicate = match file {
                 "cluster.csv" => text.lines().last(),
                 _ => text.lines().nth(1),
             };
-            let again = again.unwrap().to_owned();
-            text + &again + "\n"
+            let duplicate = duplicate.unwrap().to_owned();
+            text + &duplicate + "\n"
         });
         let lines = fs::read_to_string(&path).unwrap().lines().count();
-        problems.push(format!("{file}:{lines}: {what}"));
+        problems.push(format!("{file}:{lines}: {problem}"));
     }
     let report = report(copy.path());
-    assert_eq!(missing(&report), problems);
+    assert_eq!(file_warnings(&report), problems);
     let tables = |report: &Report| {
         let (_, results) = report
             .markdown
@@ -381,7 +391,7 @@ fn intervals_of_unknown_operations_are_reported() {
             .replacen(",1,send,", ",0,send,", 1)
     });
     assert_eq!(
-        missing(&report(copy.path())),
+        file_warnings(&report(copy.path())),
         [
             "intervals.csv:3: runs.csv has no row of red for telegraft-1-write-heavy-t1: skipped",
             "intervals.csv:4: second 0 of send of telegraft-1-write-heavy-t1 is duplicated: the first is used",
@@ -404,7 +414,7 @@ fn runs_with_missing_rows_do_not_count() {
     let remove_rows = |dir: &Path, lost: &[&str]| {
         edit(&dir.join("runs.csv"), |text| without_rows(&text, lost));
     };
-    for (lost, wrong) in [
+    for (lost, reason) in [
         (
             &["read", "all"][..],
             "its rows \"read\", \"all\" are missing",
@@ -415,13 +425,13 @@ fn runs_with_missing_rows_do_not_count() {
         let copy = copy("well");
         remove_rows(copy.path(), lost);
         let report = report(copy.path());
-        let expected = format!("runs.csv: {RUN}: {wrong}: the run is invalid");
+        let expected = format!("runs.csv: {RUN}: {reason}: the run is invalid");
         assert!(
-            missing(&report).contains(&expected),
+            file_warnings(&report).contains(&expected),
             "{:?}",
-            missing(&report)
+            file_warnings(&report)
         );
-        let line = format!("- ⚠ {RUN}: incomplete: {wrong}\n");
+        let line = format!("- ⚠ {RUN}: incomplete: {reason}\n");
         assert!(report.terminal.contains(&line), "{}", report.terminal);
         for op in ["send", "read", "all"] {
             let row = format!("| write-heavy | {op} | ⚠ telegraft ×3 |");
@@ -433,7 +443,7 @@ fn runs_with_missing_rows_do_not_count() {
         // The terminal output has line breaks within sentences.
         let text = compared.terminal();
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains(&format!("incomplete: {wrong}")), "{text}");
+        assert!(text.contains(&format!("incomplete: {reason}")), "{text}");
     }
 
     // Without another trial, the histograms show which rows are missing.

@@ -7,7 +7,7 @@ use hdrhistogram::Histogram;
 
 use super::*;
 
-fn path(dir: &Path) -> PathBuf {
+fn hlog_path(dir: &Path) -> PathBuf {
     dir.join(format!("latency/{RUN}.total.hlog"))
 }
 
@@ -16,7 +16,7 @@ fn problems(dir: &Path) -> Vec<String> {
     let file = format!("latency/{RUN}.total.hlog");
     let report = report(dir);
     assert!(report.terminal.contains("telegraft ×3"));
-    missing(&report)
+    file_warnings(&report)
         .into_iter()
         .map(|line| match line.strip_prefix(&file) {
             Some(rest) => rest.to_owned(),
@@ -28,16 +28,16 @@ fn problems(dir: &Path) -> Vec<String> {
 #[test]
 fn missing_histograms_and_directories_are_reported() {
     let copy = copy("well");
-    fs::remove_file(path(copy.path())).unwrap();
+    fs::remove_file(hlog_path(copy.path())).unwrap();
     assert_eq!(problems(copy.path()), [": there is no such file"]);
-    fs::create_dir(path(copy.path())).unwrap();
+    fs::create_dir(hlog_path(copy.path())).unwrap();
     assert_eq!(problems(copy.path()), [": it is not a regular file"]);
 }
 
 #[test]
 fn a_corrupt_histogram_does_not_affect_the_others() {
     let copy = copy("well");
-    let whole = fs::read_to_string(path(copy.path())).unwrap();
+    let whole = fs::read_to_string(hlog_path(copy.path())).unwrap();
     let lines: Vec<&str> = whole.lines().collect();
     let send = lines
         .iter()
@@ -58,7 +58,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
         let mut lines = lines.clone();
         let line = format!("{head},{bad}");
         lines[send] = &line;
-        fs::write(path(copy.path()), lines.join("\n") + "\n").unwrap();
+        fs::write(hlog_path(copy.path()), lines.join("\n") + "\n").unwrap();
         let problems = problems(copy.path());
         let start = format!(":{}: {reason}", send + 1);
         assert!(problems[0].starts_with(&start), "{start}: {problems:?}");
@@ -69,7 +69,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
         assert_eq!(problems.len(), 2, "the reads are whole: {problems:?}");
     }
     let torn = &whole[..whole.len() - 9];
-    fs::write(path(copy.path()), torn).unwrap();
+    fs::write(hlog_path(copy.path()), torn).unwrap();
     assert_eq!(
         problems(copy.path())[0],
         format!(
@@ -84,7 +84,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
 fn histograms_of_another_precision_count() {
     let copy = copy("well");
     let runs = fs::read_to_string(copy.path().join("runs.csv")).unwrap();
-    let ok = |op: &str| -> u64 {
+    let successes = |op: &str| -> u64 {
         let row = runs
             .lines()
             .find(|line| line.contains(RUN) && line.contains(&format!(",{op},")));
@@ -94,7 +94,7 @@ fn histograms_of_another_precision_count() {
     let mut writer = dir.create_total_hlog(RUN, SystemTime::UNIX_EPOCH).unwrap();
     for op in ["send", "read"] {
         let mut coarse = Histogram::<u64>::new_with_bounds(1_000, 10_000_000, 1).unwrap();
-        coarse.record_n(123_456, ok(op)).unwrap();
+        coarse.record_n(123_456, successes(op)).unwrap();
         writer
             .write(op, Duration::ZERO, Duration::from_secs(10), &coarse)
             .unwrap();
@@ -123,14 +123,14 @@ fn many_equal_problems_share_one_line() {
     let large = dir.path().join("large");
     large::write(&large, 60, 1).unwrap();
     fs::remove_dir_all(large.join("latency")).unwrap();
-    let missing = missing(&report(&large));
-    let absent = missing
+    let file_warnings = file_warnings(&report(&large));
+    let absent = file_warnings
         .iter()
         .filter(|line| line.ends_with(": there is no such file"));
     // The other line is about environment.json.
-    assert_eq!(absent.count(), 20 + 1 + 1, "{missing:?}");
+    assert_eq!(absent.count(), 20 + 1 + 1, "{file_warnings:?}");
     let more = "latency: 40 more of its files: there is no such file".to_owned();
-    assert!(missing.contains(&more), "{missing:?}");
+    assert!(file_warnings.contains(&more), "{file_warnings:?}");
 }
 
 /// Each histogram is compared with its row. A wrong one does not affect the others.
@@ -151,7 +151,7 @@ fn service_times_and_totals_are_checked_too() {
         }
     }
     let dir = ResultDir::open(copy.path()).unwrap();
-    let write = |all: &Histogram<u64>| {
+    let problems_with_total = |all: &Histogram<u64>| {
         let mut writer = dir.create_total_hlog(run, SystemTime::UNIX_EPOCH).unwrap();
         for interval in &intervals {
             let histogram = &interval.histogram;
@@ -164,21 +164,27 @@ fn service_times_and_totals_are_checked_too() {
             .write("all-service", Duration::ZERO, length, all)
             .unwrap();
         writer.finish().unwrap();
-        let mut problems = missing(&report(copy.path()));
+        let mut problems = file_warnings(&report(copy.path()));
         problems.retain(|line| line.starts_with("latency/"));
         problems
     };
     let service_problem = format!(
         "{file}: it has 4501 latencies of send-service, but 4500 successes according to runs.csv: skipped"
     );
-    assert_eq!(write(&all), std::slice::from_ref(&service_problem));
+    assert_eq!(
+        problems_with_total(&all),
+        std::slice::from_ref(&service_problem)
+    );
     all.record(7).unwrap();
     let total_problem = |tag: &str| {
         format!(
             "{file}: it has 5001 latencies of {tag}, but 5000 successes according to runs.csv: skipped"
         )
     };
-    assert_eq!(write(&all), [service_problem, total_problem("all")]);
+    assert_eq!(
+        problems_with_total(&all),
+        [service_problem, total_problem("all")]
+    );
     // The remaining histograms give the response times; those of all operations are their sum.
     report(copy.path());
     let row = |op: &str| {
@@ -191,10 +197,10 @@ fn service_times_and_totals_are_checked_too() {
 
 /// Moves the histograms of [`RUN`] into the packed log, and returns the path of that log.
 fn pack(dir: &Path) -> PathBuf {
-    let own = fs::read_to_string(path(dir)).unwrap();
+    let run_log = fs::read_to_string(hlog_path(dir)).unwrap();
     let packed = dir.join("latency/totals.hlog");
-    fs::write(&packed, own.replace("Tag=", &format!("Tag={RUN}/"))).unwrap();
-    fs::remove_file(path(dir)).unwrap();
+    fs::write(&packed, run_log.replace("Tag=", &format!("Tag={RUN}/"))).unwrap();
+    fs::remove_file(hlog_path(dir)).unwrap();
     packed
 }
 
@@ -209,17 +215,17 @@ fn packed_histograms_give_the_same_report() {
 #[test]
 fn a_damaged_packed_log_is_reported_and_a_runs_own_log_comes_first() {
     let copy = copy("well");
-    let own = fs::read(path(copy.path())).unwrap();
+    let run_log = fs::read(hlog_path(copy.path())).unwrap();
     let packed = pack(copy.path());
     let text = fs::read_to_string(&packed).unwrap();
     fs::write(&packed, text.replace("/send,", "/send,x")).unwrap();
-    let found = missing(&report(copy.path())).join("\n");
+    let found = file_warnings(&report(copy.path())).join("\n");
     assert!(found.starts_with("latency/totals.hlog:"), "{found}");
     assert!(
         found.contains(&format!("totals.hlog: for {RUN}, it has 0 latencies")),
         "{found}"
     );
 
-    fs::write(path(copy.path()), own).unwrap();
-    assert_eq!(missing(&report(copy.path())).len(), 1);
+    fs::write(hlog_path(copy.path()), run_log).unwrap();
+    assert_eq!(file_warnings(&report(copy.path())).len(), 1);
 }

@@ -67,10 +67,10 @@ proptest! {
                         }
                     }
                     Change::Truncate(at) => bytes.truncate(at % len),
-                    Change::AppendCopy(at, more) => {
+                    Change::AppendCopy(at, copy_len) => {
                         let from = at % len;
                         let part = bytes[from.min(bytes.len())..].to_vec();
-                        let part = &part[..part.len().min(more % 2_000)];
+                        let part = &part[..part.len().min(copy_len % 2_000)];
                         bytes.extend_from_slice(part);
                     }
                 }

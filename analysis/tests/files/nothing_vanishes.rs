@@ -1,4 +1,4 @@
-//! Whatever a report is given and does not use is counted in its summary, and no violation is lost.
+//! A report's summary counts every input that the report does not use, and loses no violation.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -137,14 +137,14 @@ fn a_copied_file_of_runs_counts_once_in_either_order() {
 #[test]
 fn a_users_table_does_not_replace_the_report_of_results() {
     let results = copy("open");
-    let own = tempfile::tempdir().unwrap();
-    let file = own.path().join("runs.csv");
+    let user_dir = tempfile::tempdir().unwrap();
+    let file = user_dir.path().join("runs.csv");
     fs::write(&file, "nodes,tps\n3,7\n").unwrap();
     let table = report::ForeignReport::of_tables(std::slice::from_ref(&file), &"".parse().unwrap())
         .unwrap();
     let error = table.write(results.path()).unwrap_err().to_string();
     assert!(error.contains("it holds results"), "{error}");
-    table.write(own.path()).unwrap();
+    table.write(user_dir.path()).unwrap();
 }
 
 #[test]
@@ -245,7 +245,7 @@ proptest! {
     ) {
         let root = tempfile::tempdir().unwrap();
         copy_results(&committed("open"), &root.path().join("sound"));
-        let mut given = run_count(&committed("open"));
+        let mut input_runs = run_count(&committed("open"));
         let mut is_violated = false;
         let mut without_rows = Vec::new();
         for (at, (name, damages, draw)) in inputs.iter().enumerate() {
@@ -270,7 +270,7 @@ proptest! {
             let fails_stress = *name == "stress/violated" && (has_rows || has_verdict);
             is_violated |= fails_situation || (fails_audit && has_rows) || fails_stress;
             if has_rows {
-                given += runs;
+                input_runs += runs;
             } else {
                 without_rows.push(format!("input-{at}"));
             }
@@ -282,8 +282,8 @@ proptest! {
         match draft.json() {
             Ok(json) => {
                 let used = serde_json::from_str::<Value>(&json).unwrap()["runs"].as_array().unwrap().len();
-                let counted = number_after("readable row): ", &text) + number_after("as duplicates: ", &text);
-                prop_assert_eq!(used + counted, given, "{}", text);
+                let skipped = number_after("readable row): ", &text) + number_after("as duplicates: ", &text);
+                prop_assert_eq!(used + skipped, input_runs, "{}", text);
             }
             // A file without any readable row ends the command.
             Err(error) => prop_assert!(error.to_string().contains("runs.csv:2"), "{}", error),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::*;
 
 /// The variable that passes the directory to the child process.
-const DIRECTORY: &str = "TELEGRAFT_LARGE_RESULTS";
+const DIRECTORY_VARIABLE: &str = "TELEGRAFT_LARGE_RESULTS";
 
 /// 50 runs with 600 intervals each would take 75 MB for decoded histograms, and as much again for
 /// the rows of the CSV files.
@@ -15,7 +15,6 @@ const MAX_KIB: u64 = 60 * 1024;
 /// Many times the usual duration, because other tests run at the same time.
 const MAX_TIME: Duration = Duration::from_secs(60);
 
-/// A twentieth of 1,000 runs.
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "slow: CI runs it"]
@@ -27,7 +26,7 @@ fn large_directories_fit_into_little_memory() {
     let began = Instant::now();
     let child = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "scale::child", "--ignored", "--nocapture"])
-        .env(DIRECTORY, &large)
+        .env(DIRECTORY_VARIABLE, &large)
         .output()
         .unwrap();
     let took = began.elapsed();
@@ -49,7 +48,7 @@ fn large_directories_fit_into_little_memory() {
 #[test]
 #[ignore = "the test above runs it"]
 fn child() {
-    let Some(dir) = std::env::var_os(DIRECTORY) else {
+    let Some(dir) = std::env::var_os(DIRECTORY_VARIABLE) else {
         return;
     };
     report(Path::new(&dir));

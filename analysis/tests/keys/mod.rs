@@ -59,14 +59,14 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
         }
     }
     assert!(missing.is_empty(), "{name} lacks {missing:#?}");
-    let text = directory.join("write-up.md");
-    fs::write(&text, markers).unwrap();
-    if let Err(error) = write_up(&[directory.to_owned()], directory, &text, false) {
+    let write_up_path = directory.join("write-up.md");
+    fs::write(&write_up_path, markers).unwrap();
+    if let Err(error) = write_up(&[directory.to_owned()], directory, &write_up_path, false) {
         panic!("{name}: {error}");
     }
 }
 
-/// What today's version makes of a result directory.
+/// The output of the current version for a result directory.
 struct Output<'a> {
     json: Value,
     directory: &'a Path,
@@ -101,7 +101,7 @@ impl Output<'_> {
             }),
             ("macros", _) => {
                 let macros = self.table_file("values", "tex");
-                names.all(|end| macros.contains(&format!("{{\\{owner}{end}}}")))
+                names.all(|suffix| macros.contains(&format!("{{\\{owner}{suffix}}}")))
             }
             ("table", _) => has_in_order(header(&self.query(owner, TableFormat::Csv)), list),
             ("table-json", _) => {
@@ -159,7 +159,8 @@ fn header(csv: &str) -> Vec<&str> {
 fn has_in_order(columns: Vec<&str>, pinned: &str) -> bool {
     let mut columns = columns.into_iter();
     pinned.split(',').all(|key| {
-        if key == "marked" || key.ends_with("replicas") || key.ends_with("_of") {
+        let is_appended = key == "marked" || key.ends_with("replicas") || key.ends_with("_of");
+        if is_appended {
             columns.any(|column| column == key)
         } else {
             columns.next() == Some(key)

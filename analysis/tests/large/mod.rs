@@ -25,10 +25,10 @@ const REPLICAS: u64 = 3;
 const TRIALS: usize = 5;
 
 /// One run in this many loses its leader.
-const WITH_FAULTS: usize = 50;
+const RUNS_PER_FAULT: usize = 50;
 
 /// The name of the original run. It is as long as those of the copies.
-const COPIED: &str = "telegraft-3-load-00000";
+const ORIGINAL_RUN: &str = "telegraft-3-load-00000";
 
 fn id(run: usize) -> String {
     format!("telegraft-3-load-{run:05}")
@@ -60,20 +60,20 @@ pub(crate) fn write(
 
     let began = UNIX_EPOCH + Duration::from_secs(1_772_368_205);
     let length = Duration::from_secs(u64::from(seconds));
-    let mut log = dir.create_total_hlog(COPIED, began)?;
+    let mut log = dir.create_total_hlog(ORIGINAL_RUN, began)?;
     for (tag, histogram) in &histograms {
         log.write(tag, Duration::ZERO, length, histogram)?;
     }
     log.finish()?;
-    let latency = |run: &str| path.join("latency").join(format!("{run}.total.hlog"));
+    let hlog_path = |run: &str| path.join("latency").join(format!("{run}.total.hlog"));
     for run in 1..runs {
-        fs::copy(latency(COPIED), latency(&id(run)))?;
+        fs::copy(hlog_path(ORIGINAL_RUN), hlog_path(&id(run)))?;
     }
 
     dir.append_intervals(&intervals(seconds))?;
-    copies(path, IntervalRow::FILE, runs)?;
+    copy_rows(path, IntervalRow::FILE, runs)?;
     dir.append_cluster(&cluster(seconds))?;
-    copies(path, ClusterRow::FILE, runs)?;
+    copy_rows(path, ClusterRow::FILE, runs)?;
 
     let rows: Vec<RunRow> = (0..runs)
         .flat_map(|run| {
@@ -86,13 +86,13 @@ pub(crate) fn write(
 }
 
 /// Replaces the rows of the original run by copies for all runs.
-fn copies(path: &Path, file: &str, runs: usize) -> io::Result<()> {
+fn copy_rows(path: &Path, file: &str, runs: usize) -> io::Result<()> {
     let text = fs::read_to_string(path.join(file))?;
     let (head, rows) = text.split_once('\n').unwrap_or_default();
     let mut writer = BufWriter::with_capacity(1 << 20, File::create(path.join(file))?);
     writeln!(writer, "{head}")?;
     for run in 0..runs {
-        writer.write_all(rows.replace(COPIED, &id(run)).as_bytes())?;
+        writer.write_all(rows.replace(ORIGINAL_RUN, &id(run)).as_bytes())?;
     }
     writer.flush()
 }
@@ -153,7 +153,7 @@ fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow
         cluster_cpu_cores: 1.37,
         audit: AuditResult::Ok.into(),
         verdict: RunVerdict::Valid.into(),
-        failover_ms: run.is_multiple_of(WITH_FAULTS).then_some(812.5),
+        failover_ms: run.is_multiple_of(RUNS_PER_FAULT).then_some(812.5),
         generator_delay_p99_us: Some(148),
         steady: SteadyResult::Steady.into(),
         audited_replicas: Some(3),
@@ -165,7 +165,7 @@ fn intervals(seconds: u32) -> Vec<IntervalRow> {
     let rows_at = |second: u32| {
         OPERATIONS.map(|op| IntervalRow {
             schema_version: SCHEMA_VERSION,
-            run_id: COPIED.to_owned(),
+            run_id: ORIGINAL_RUN.to_owned(),
             second,
             op: op.into(),
             ok: 500 + u64::from(second % 7),
@@ -191,15 +191,15 @@ fn intervals(seconds: u32) -> Vec<IntervalRow> {
 
 fn cluster(seconds: u32) -> Vec<ClusterRow> {
     let sample = |second: u32, replica: u64| {
-        let leader = replica == 1 + u64::from(second / 200) % REPLICAS;
+        let is_leader = replica == 1 + u64::from(second / 200) % REPLICAS;
         let index = u64::from(second) * 2_000 + 1_500;
-        let timed = |us: u64| leader.then_some(us + u64::from(second % 13));
+        let leader_only = |us: u64| is_leader.then_some(us + u64::from(second % 13));
         ClusterRow {
             schema_version: SCHEMA_VERSION,
-            run_id: COPIED.to_owned(),
+            run_id: ORIGINAL_RUN.to_owned(),
             second,
             replica,
-            role: if leader { "leader" } else { "follower" }.into(),
+            role: if is_leader { "leader" } else { "follower" }.into(),
             term: Some(1 + u64::from(second / 200)),
             commit_index: Some(index - replica),
             applied_index: Some(index - 2 * replica),
@@ -209,14 +209,14 @@ fn cluster(seconds: u32) -> Vec<ClusterRow> {
             anon_bytes: Some(31_457_280 + u64::from(second)),
             log_bytes_per_s: Some(351_232.5 + f64::from(second)),
             fdatasyncs_per_s: Some(612.5),
-            queue_p50_us: timed(12),
-            queue_p99_us: timed(97),
+            queue_p50_us: leader_only(12),
+            queue_p99_us: leader_only(97),
             log_write_p50_us: Some(131),
             log_write_p99_us: Some(404),
-            commit_p50_us: timed(301),
-            commit_p99_us: timed(902),
-            apply_p50_us: timed(9),
-            apply_p99_us: timed(44),
+            commit_p50_us: leader_only(301),
+            commit_p99_us: leader_only(902),
+            apply_p50_us: leader_only(9),
+            apply_p99_us: leader_only(44),
             ..ClusterRow::default()
         }
     };

@@ -1,4 +1,4 @@
-//! The pages of a report show plots before they tell, and fold the rest without losing any of it.
+//! The pages of a report show plots first, and collapse the details without losing any.
 
 use std::fs;
 use std::path::Path;
@@ -11,15 +11,26 @@ fn read(directory: &Path, name: &str) -> String {
     fs::read_to_string(directory.join(name)).unwrap()
 }
 
-/// Reports a fixture, and returns its directory with `report.md` and `report.html`.
-fn pages(name: &str) -> (tempfile::TempDir, String, String) {
+/// A report's directory, and the texts of its `report.md` and `report.html`.
+struct Pages {
+    dir: tempfile::TempDir,
+    markdown: String,
+    html: String,
+}
+
+/// Writes the report of a fixture.
+fn pages(name: &str) -> Pages {
     let dir = copy(name);
     let markdown = report::write(dir.path()).unwrap().markdown;
     let html = read(dir.path(), "report.html");
-    (dir, markdown, html)
+    Pages {
+        dir,
+        markdown,
+        html,
+    }
 }
 
-/// Returns what readers see before they open a fold.
+/// Returns the page without its collapsed blocks.
 fn open_part(page: &str) -> String {
     let parts = page.split("<details>");
     let open = parts.map(|part| match part.split_once("</details>") {
@@ -39,16 +50,16 @@ fn first_plots(markdown: &str) -> Vec<&str> {
 }
 
 fn assert_order(text: &str, parts: &[&str]) {
-    let places: Vec<_> = parts.iter().map(|part| text.find(part)).collect();
+    let positions: Vec<_> = parts.iter().map(|part| text.find(part)).collect();
     assert!(
-        places[0].is_some() && places.is_sorted(),
-        "{parts:?} at {places:?} in {text}"
+        positions[0].is_some() && positions.is_sorted(),
+        "{parts:?} at {positions:?} in {text}"
     );
 }
 
 #[test]
 fn a_page_begins_with_the_verdict_the_warnings_and_plots_of_what_was_varied() {
-    let (_dir, markdown, html) = pages("well");
+    let Pages { markdown, html, .. } = pages("well");
     assert_eq!(
         first_plots(&markdown),
         ["throughput-replicas", "latency-replicas"]
@@ -61,7 +72,7 @@ fn a_page_begins_with_the_verdict_the_warnings_and_plots_of_what_was_varied() {
         &["class=\"answer\"", "<svg", "<table", answer, "<section"],
     );
 
-    let (_dir, markdown, _) = pages("troubled");
+    let markdown = pages("troubled").markdown;
     assert_order(&markdown, &["\n**", "\n- ⚠", "![", "\n| "]);
     let (lead, _) = markdown.split_once("\n## ").unwrap();
     assert!(lead.rfind("\n- ⚠") < lead.find("!["), "{lead}");
@@ -69,11 +80,11 @@ fn a_page_begins_with_the_verdict_the_warnings_and_plots_of_what_was_varied() {
 
 #[test]
 fn searches_and_stress_runs_begin_with_their_own_plots() {
-    let (_dir, markdown, _) = pages("search");
+    let markdown = pages("search").markdown;
     assert!(first_plots(&markdown)[0].starts_with("offered-load"));
     let (top, _) = markdown.split_once("![").unwrap();
     assert!(top.contains("ops/s"), "{top}");
-    let (_dir, markdown, _) = pages("stress");
+    let markdown = pages("stress").markdown;
     assert_eq!(first_plots(&markdown)[0], "stress-telegraft-3-stress-s8");
     let open = open_part(&markdown);
     assert_order(
@@ -94,7 +105,7 @@ fn a_single_run_begins_with_its_rate_over_time_and_its_percentiles() {
 
 #[test]
 fn a_question_shows_its_answer_and_plots_and_folds_its_tables() {
-    let (_dir, markdown, _) = pages("well");
+    let markdown = pages("well").markdown;
     for title in [
         "How fast is the cluster?",
         "How long does an operation take?",
@@ -114,7 +125,11 @@ fn a_question_shows_its_answer_and_plots_and_folds_its_tables() {
 #[test]
 fn no_warning_and_no_file_is_lost() {
     for name in ["well", "troubled", "open", "shards", "search", "stress"] {
-        let (dir, markdown, html) = pages(name);
+        let Pages {
+            dir,
+            markdown,
+            html,
+        } = pages(name);
         let warnings = |text: &str| text.matches("\n- ⚠").count();
         assert_eq!(
             warnings(&open_part(&markdown)),
@@ -144,13 +159,13 @@ fn no_warning_and_no_file_is_lost() {
 #[test]
 fn captions_are_short_and_files_keep_the_definitions() {
     for name in ["well", "open", "search", "stress"] {
-        let (_dir, _, html) = pages(name);
+        let html = pages(name).html;
         for caption in html.split("</strong>").skip(1) {
             let (caption, _) = caption.split_once("<span class=\"files\">").unwrap();
             assert!(caption.matches(". ").count() <= 3, "{caption}");
         }
     }
-    let (dir, markdown, _) = pages("well");
+    let Pages { dir, markdown, .. } = pages("well");
     let definition = "Successful operations per second, pooled over trials.";
     assert!(markdown.contains(definition) && !open_part(&markdown).contains(definition));
     assert!(read(dir.path(), "tables/throughput.tex").contains(definition));

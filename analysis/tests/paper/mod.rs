@@ -18,10 +18,12 @@ use crate::fixtures::{Variant, sweep};
 fn variant(system: System, transport: Transport, sends: u64) -> Variant {
     Box::new(move |row: &mut RunRow| {
         if system == System::Null {
-            (row.system, row.replicas) = (OrOther::Known(system), 0);
+            row.system = OrOther::Known(system);
+            row.replicas = 0;
         }
         row.suite = "exam".to_owned();
-        (row.transport, row.ok) = (Some(OrOther::Known(transport)), sends);
+        row.transport = Some(OrOther::Known(transport));
+        row.ok = sends;
     })
 }
 
@@ -74,11 +76,14 @@ fn each_transport_has_its_own_ceiling() {
     }
 }
 
-/// A closed loop with so many sends, whose median response time is `median_ms`.
+/// A closed loop that completes `sends` sends with a median response time of `median_ms`.
 fn load(replicas: usize, clients: usize, sends: u64, median_ms: f64) -> Variant {
     Box::new(move |row| {
-        (row.replicas, row.clients, row.connections) = (replicas, clients, clients);
-        (row.ok, row.response_mean_us) = (sends, Some(median_ms * 1e3));
+        row.replicas = replicas;
+        row.clients = clients;
+        row.connections = clients;
+        row.ok = sends;
+        row.response_mean_us = Some(median_ms * 1e3);
     })
 }
 
@@ -86,7 +91,7 @@ fn paper_of(trials: u32, variants: &[Variant]) -> impl Fn(&str) -> String + use<
     let dir = tempfile::tempdir().unwrap();
     let results = dir.path().join("results");
     sweep(&results, trials, variants);
-    // A floor needs the time of a sync that overwrites.
+    // The lower bound on latency needs the duration of an fsync after an overwrite.
     let path = results.join("environment.json");
     let mut machine: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     machine["fdatasync_overwrite"] = machine["fdatasync"].clone();
@@ -127,7 +132,7 @@ fn a_sweep_gets_its_set_up_tables_and_figures_but_no_findings() {
 }
 
 #[test]
-fn the_data_select_the_lessons() {
+fn the_conclusions_follow_from_the_data() {
     let replicas = |replicas, sends| vec![load(1, 64, 930, 1.0), load(replicas, 64, sends, 1.0)];
     let ceiling = |sends| {
         vec![
@@ -135,15 +140,16 @@ fn the_data_select_the_lessons() {
             variant(System::Null, Transport::Http, sends),
         ]
     };
-    let far = |median_ms: f64| -> Vec<Variant> {
+    let with_80_ms_rtt = |median_ms: f64| -> Vec<Variant> {
         let delayed = move |row: &mut RunRow| {
             row.clients = 1;
-            (row.rtt_us, row.client_rtt_us) = (Some(80_000), Some(0));
+            row.rtt_us = Some(80_000);
+            row.client_rtt_us = Some(0);
             row.response_mean_us = Some(median_ms * 1e3);
         };
         vec![Box::new(delayed)]
     };
-    for (trials, variants, lesson) in [
+    for (trials, variants, conclusion) in [
         (1, replicas(3, 465), "(1 trial, too few for a CI)."),
         (
             3,
@@ -175,10 +181,14 @@ fn the_data_select_the_lessons() {
             ceiling(930),
             "adding a log and consensus leaves throughput about the same",
         ),
-        (3, far(90.0), "With the emulated delays, users would"),
         (
             3,
-            far(90.0),
+            with_80_ms_rtt(90.0),
+            "With the emulated delays, users would",
+        ),
+        (
+            3,
+            with_80_ms_rtt(90.0),
             "A slow network or disk matters more than the software.",
         ),
         (
@@ -198,14 +208,17 @@ fn the_data_select_the_lessons() {
         ),
     ] {
         let conclusions = paper_of(trials, &variants)("conclusions");
-        assert!(conclusions.contains(lesson), "{lesson} in {conclusions}");
+        assert!(
+            conclusions.contains(conclusion),
+            "{conclusion} in {conclusions}"
+        );
     }
 }
 
 #[test]
 fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_lessons() {
     let exam = crate::committed("exam");
-    let plain = paper(&exam);
+    let generated = paper(&exam);
     let directory = exam.file_name().unwrap().to_str().unwrap();
     for expected in [
         directory,
@@ -213,15 +226,15 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         "over loopback",
         "writes are unavailable for",
     ] {
-        assert!(plain("abstract").contains(expected), "{expected}");
+        assert!(generated("abstract").contains(expected), "{expected}");
     }
-    let words = plain("abstract");
+    let words = generated("abstract");
     let words = words.split([' ', '~']);
     let numbers: Vec<_> = words
         .filter(|word| word.contains(char::is_numeric))
         .collect();
     assert!(numbers.len() <= 12, "{numbers:?}");
-    let threats = plain("threats");
+    let threats = generated("threats");
     let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
     assert_eq!(titles.len(), 5, "{threats}");
     for (title, expected) in titles
@@ -231,7 +244,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         assert!(title.starts_with(expected), "{threats}");
     }
     assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
-    let conclusions = plain("conclusions");
+    let conclusions = generated("conclusions");
     assert_eq!(conclusions.matches("\\item").count(), 6, "{conclusions}");
     for condition in [
         "After a leader crash",
@@ -241,7 +254,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         assert!(conclusions.contains(condition), "{conclusions}");
     }
 
-    for (name, reason) in [
+    for (name, expected) in [
         ("abstract", "adding a log and consensus lowers throughput"),
         (
             "consistency-answer",
@@ -270,17 +283,21 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
             "split votes: on average, an election takes 1.75 terms",
         ),
     ] {
-        assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
+        assert!(
+            generated(name).contains(expected),
+            "{expected} in {}",
+            generated(name)
+        );
     }
     // In this run, only the intervals of the last two steps include 1.
-    let steps = plain("replicas-answer");
+    let steps = generated("replicas-answer");
     for (from, is_named) in [(1, false), (3, false), (5, true), (7, true)] {
         let step = format!("from {from} to ");
         assert_eq!(steps.contains(&step), is_named, "{steps}");
     }
-    assert!(!plain("elections-table").contains("p99"));
+    assert!(!generated("elections-table").contains("p99"));
 
-    let method = plain("method");
+    let method = generated("method");
     let (before, _) = method.split_once(" workloads (").unwrap();
     let (_, rows) = method.split_once("\\midrule").unwrap();
     let rows = rows.split("\\bottomrule").next().unwrap().matches("\\\\\n");
@@ -321,7 +338,11 @@ fn a_comparison_names_its_change_once() {
     let dir = tempfile::tempdir().unwrap();
     let results = dir.path().join("results");
     let clients = |clients: usize, sends: u64| -> Variant {
-        Box::new(move |row| (row.clients, row.connections, row.ok) = (clients, clients, sends))
+        Box::new(move |row| {
+            row.clients = clients;
+            row.connections = clients;
+            row.ok = sends;
+        })
     };
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
@@ -330,7 +351,7 @@ fn a_comparison_names_its_change_once() {
 }
 
 #[test]
-fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
+fn a_caveat_reaches_the_answers_the_conclusions_and_the_abstract() {
     let disturbed = |replicas, sends| -> Variant {
         let load = load(replicas, 64, sends, 1.0);
         Box::new(move |row| {
@@ -346,7 +367,7 @@ fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
         assert!(text.contains(caveat), "{name}: {text}");
     }
     assert!(generated("abstract").contains("have caveats"));
-    // An examiner cannot measure again.
+    // The paper's readers cannot act on advice to measure again.
     let threats = generated("threats");
     assert!(
         threats.contains("CPU steal reached") && !threats.contains("Measure again"),

@@ -11,7 +11,7 @@ use telegraft_test_support::{ensure_column, set_cells};
 use super::{load, paper, paper_of};
 use crate::fixtures::{Variant, sweep};
 
-fn set_all(results: &Path, column: &str, value: &str) {
+fn set_column(results: &Path, column: &str, value: &str) {
     let path = results.join("runs.csv");
     ensure_column(&path, column);
     set_cells(&path, column, value, |line, _| line > 1);
@@ -33,8 +33,8 @@ fn busy_machine(column: &str, value: &str) -> tempfile::TempDir {
         1,
         &[load(1, 64, 930, 1.0), load(3, 64, 465, 1.0)],
     );
-    set_all(dir.path(), "machine_busy", "0.95");
-    set_all(dir.path(), column, value);
+    set_column(dir.path(), "machine_busy", "0.95");
+    set_column(dir.path(), column, value);
     dir
 }
 
@@ -132,7 +132,7 @@ fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
         });
         let dir = tempfile::tempdir().unwrap();
         sweep(dir.path(), 1, &variants);
-        set_all(dir.path(), "overloaded", "1");
+        set_column(dir.path(), "overloaded", "1");
         let text = markdown(dir.path());
         assert!(text.contains("up to 50 % below the offered rate"), "{text}");
         assert_eq!(text.contains("lower --rate"), is_advised, "{text}");

@@ -1,4 +1,4 @@
-//! The answers see only the results of their subject.
+//! The answers use only the results of the subject: the system that the report is about.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,10 +15,16 @@ use crate::data;
 use crate::fixtures::{Variant, sweep};
 
 /// A closed loop of a user's program.
-pub(super) fn own(name: &'static str, replicas: usize, sends: u64, median_ms: f64) -> Variant {
+pub(super) fn program_variant(
+    name: &'static str,
+    replicas: usize,
+    sends: u64,
+    median_ms: f64,
+) -> Variant {
     Box::new(move |row| {
         load(replicas, 64, sends, median_ms)(row);
-        (row.system, row.mailbox) = (name.into(), "-".into());
+        row.system = name.into();
+        row.mailbox = "-".into();
         row.config_hash = format!("hash{replicas}");
         row.promises = Some(Promises::of(&[
             Promise::Stores,
@@ -28,15 +34,15 @@ pub(super) fn own(name: &'static str, replicas: usize, sends: u64, median_ms: f6
     })
 }
 
-/// Writes results of a user's program into `root/directory`. Each cluster has its replicas and its
-/// sends.
-pub(super) fn program(
+/// Writes results of a user's program into `root/directory`. Each of the `clusters` is a number of
+/// replicas and a number of sends.
+pub(super) fn program_results(
     root: &Path,
     directory: &str,
     name: &'static str,
     clusters: &[(usize, u64)],
 ) -> PathBuf {
-    let variant = |&(replicas, sends): &(usize, u64)| own(name, replicas, sends, 5.0);
+    let variant = |&(replicas, sends): &(usize, u64)| program_variant(name, replicas, sends, 5.0);
     let path = root.join(directory);
     let variants: Vec<_> = clusters.iter().map(variant).collect();
     sweep(&path, 3, &variants);
@@ -87,11 +93,11 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
 #[test]
 fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
     let dir = tempfile::tempdir().unwrap();
-    let mine = program(dir.path(), "own", "mine", &[(1, 930), (3, 465)]);
-    let yours = program(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
+    let mine = program_results(dir.path(), "own", "mine", &[(1, 930), (3, 465)]);
+    let yours = program_results(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
     add_situation(&yours, "yours", "passed");
     // Only Telegraft has a stress run, a fail-over, reads and a ceiling.
-    let ours = data("well");
+    let telegraft = data("well");
     let stressed = data("stress/five");
     let answers = |paths: &[PathBuf]| {
         let mut summary = summary(paths);
@@ -102,8 +108,8 @@ fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
     };
     let alone = [mine.clone()];
     for paths in [
-        [&mine, &ours, &stressed, &yours],
-        [&stressed, &ours, &mine, &yours],
+        [&mine, &telegraft, &stressed, &yours],
+        [&stressed, &telegraft, &mine, &yours],
     ] {
         let paths = paths.map(PathBuf::clone);
         assert_same_paper(&alone, &paths);
@@ -120,7 +126,7 @@ fn a_peer_changes_nothing_in_the_paper_on_telegraft() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
         data("stress/five"),
-        program(dir.path(), "peer", "etcd", &[(3, 930)]),
+        program_results(dir.path(), "peer", "etcd", &[(3, 930)]),
     ];
     assert_same_paper(&paths[..1], &paths);
 }
@@ -129,7 +135,7 @@ fn a_peer_changes_nothing_in_the_paper_on_telegraft() {
 fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
-        program(dir.path(), "own", "mine", &[(3, 930)]),
+        program_results(dir.path(), "own", "mine", &[(3, 930)]),
         data("stress/violated"),
     ];
     assert_same_paper(&paths[..1], &paths);
@@ -145,9 +151,9 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
 #[test]
 fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
     let dir = tempfile::tempdir().unwrap();
-    let new = program(dir.path(), "v3", "mine", &[(3, 1_860)]);
-    let old = program(dir.path(), "v2", "mine", &[(3, 930)]);
-    let oldest = program(dir.path(), "v1", "mine", &[(1, 930), (3, 465)]);
+    let new = program_results(dir.path(), "v3", "mine", &[(3, 1_860)]);
+    let old = program_results(dir.path(), "v2", "mine", &[(3, 930)]);
+    let oldest = program_results(dir.path(), "v1", "mine", &[(1, 930), (3, 465)]);
     for (path, standing) in [(&new, "passed"), (&old, "passed"), (&oldest, "violated")] {
         add_situation(path, "mine", standing);
     }
@@ -175,15 +181,15 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
 fn an_edited_system_file_is_compared_and_quoted() {
     let dir = tempfile::tempdir().unwrap();
     let side = |flag: &str, sends| {
-        let path = program(dir.path(), flag, "mine", &[(3, sends)]);
+        let path = program_results(dir.path(), flag, "mine", &[(3, sends)]);
         let runs = fs::read_to_string(path.join("runs.csv")).unwrap();
         fs::write(path.join("runs.csv"), runs.replace("hash3", flag)).unwrap();
         let file = format!("name = 'mine'\ncommand = ['{flag}']\n");
         fs::write(path.join("system-mine.toml"), file).unwrap();
         [path]
     };
-    let found = compare::sides(&side("slow", 930), &side("fast", 1_860), NOISE).unwrap();
-    let text = found
+    let comparison = compare::sides(&side("slow", 930), &side("fast", 1_860), NOISE).unwrap();
+    let text = comparison
         .terminal()
         .split_whitespace()
         .collect::<Vec<_>>()
@@ -212,7 +218,7 @@ fn edit_rows(path: &Path, from: &str, to: &str) {
 fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [("v2", "mine"), ("v1", "mine"), ("other", "yours")]
-        .map(|(directory, name)| program(dir.path(), directory, name, &[(3, 930)]));
+        .map(|(directory, name)| program_results(dir.path(), directory, name, &[(3, 930)]));
     add_situation(&paths[0], "mine", "passed");
     add_situation(&paths[1], "mine", "failed");
     edit_rows(&paths[1], ",ok,", ",not possible: no leader,");
@@ -240,7 +246,7 @@ fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
 #[test]
 fn the_suite_of_another_system_does_not_choose_the_percentiles() {
     let dir = tempfile::tempdir().unwrap();
-    let paths = ["etcd", "mine"].map(|name| program(dir.path(), name, name, &[(3, 930)]));
+    let paths = ["etcd", "mine"].map(|name| program_results(dir.path(), name, name, &[(3, 930)]));
     fs::write(paths[0].join("suite.toml"), "percentiles = [75]\n").unwrap();
     assert!(summary(&paths[..1]).terminal("").contains("p75"));
     assert!(!summary(&paths).terminal("").contains("p75"));
@@ -249,7 +255,7 @@ fn the_suite_of_another_system_does_not_choose_the_percentiles() {
 #[test]
 fn the_paper_explains_a_delayed_ack_once() {
     let root = tempfile::tempdir().unwrap();
-    let results = program(root.path(), "mine", "mine", &[(1, 930), (3, 465)]);
+    let results = program_results(root.path(), "mine", "mine", &[(1, 930), (3, 465)]);
     let runs = results.join("runs.csv");
     let text = fs::read_to_string(&runs).unwrap();
     let (head, rows) = text.split_once('\n').unwrap();
@@ -257,12 +263,16 @@ fn the_paper_explains_a_delayed_ack_once() {
         .split(',')
         .position(|column| column == "delayed_ack")
         .unwrap();
-    let waiting = rows.lines().map(|row| {
+    let delayed_rows = rows.lines().map(|row| {
         let mut cells: Vec<_> = row.split(',').collect();
         cells[at] = "1";
         cells.join(",") + "\n"
     });
-    fs::write(&runs, format!("{head}\n{}", waiting.collect::<String>())).unwrap();
+    fs::write(
+        &runs,
+        format!("{head}\n{}", delayed_rows.collect::<String>()),
+    )
+    .unwrap();
     let paper = paper(&[results]);
     let files_with = |words: &str| {
         let found = paper.iter().filter(|(_, text)| text.contains(words));

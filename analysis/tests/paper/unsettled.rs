@@ -1,11 +1,11 @@
-//! A wide interval is not worded as an absence.
+//! A wide confidence interval is called inconclusive, and never "no difference".
 
 use telegraft_analysis::report::{self, Question};
 
 use super::{load, paper};
 use crate::fixtures::{Variant, sweep};
 
-/// A closed loop of an exam, with so many sends in each of three trials.
+/// A closed loop of the suite `exam`. `sends` has the number of sends in each trial.
 fn uneven(replicas: usize, clients: usize, sends: [u64; 3]) -> Variant {
     Box::new(move |row| {
         row.suite = "exam".to_owned();
@@ -14,7 +14,7 @@ fn uneven(replicas: usize, clients: usize, sends: [u64; 3]) -> Variant {
 }
 
 #[test]
-fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loads() {
+fn an_inconclusive_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loads() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [
         uneven(1, 64, [930; 3]),
@@ -25,7 +25,7 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
         uneven(3, 8, [1_860, 837, 465]),
     ];
     sweep(dir.path(), 3, &variants);
-    let others = "Across 3 loads, 3 replicas were slower than 1 in 8 of 9 paired trials. The change is significant for 1 of these loads: ";
+    let other_loads = "Across 3 loads, 3 replicas were slower than 1 in 8 of 9 paired trials. The change is significant for 1 of these loads: ";
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     let mut answers = draft.summary().answers.iter();
     let answer = &answers
@@ -34,7 +34,7 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
         .text;
     assert!(answer.contains("an inconclusive change"), "{answer}");
     assert!(
-        answer.contains(&format!("{others}−50 % in write-heavy (4 clients).")),
+        answer.contains(&format!("{other_loads}−50 % in write-heavy (4 clients).")),
         "{answer}"
     );
     let generated = paper(dir.path());
@@ -45,7 +45,7 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
             "estimated $-$4",
             "CI $-$",
             "inconclusive",
-            others,
+            other_loads,
         ] {
             assert!(text.contains(expected), "{expected} in {text}");
         }

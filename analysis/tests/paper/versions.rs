@@ -1,29 +1,29 @@
-//! The paper on a user's program: two versions of it, and its slower networks.
+//! The paper on a user's program: comparisons of two versions, and sweeps of the RTT.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{Question, write_paper};
 
-use super::subject::{own, paper, program, summary};
+use super::subject::{paper, program_results, program_variant, summary};
 use crate::fixtures::{Variant, sweep};
 
 /// Writes a suite with interleaved trials of `old` and `new`. The last trial is invalid for `new`,
 /// and fast for `old`.
 fn versions(root: &Path) -> PathBuf {
     let old: Variant = Box::new(|row| {
-        own("old", 3, if row.trial == 4 { 9_300 } else { 465 }, 8.0)(row);
+        program_variant("old", 3, if row.trial == 4 { 9_300 } else { 465 }, 8.0)(row);
     });
     let new: Variant = Box::new(|row| {
-        own("new", 3, 1_860, 2.0)(row);
+        program_variant("new", 3, 1_860, 2.0)(row);
         if row.trial == 4 {
             row.verdict = "invalid:schedule-missed".into();
         }
     });
-    in_turns(root, &[old, new])
+    write_interleaved(root, &[old, new])
 }
 
-fn in_turns(root: &Path, old_and_new: &[Variant; 2]) -> PathBuf {
+fn write_interleaved(root: &Path, old_and_new: &[Variant; 2]) -> PathBuf {
     let path = root.join("versions");
     sweep(&path, 4, old_and_new);
     let suite = fs::read_to_string(path.join("suite.toml")).unwrap();
@@ -45,10 +45,10 @@ fn rows_keep_their_released_names() {
 }
 
 #[test]
-fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
+fn versions_are_compared_by_their_interleaved_trials() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
-        program(dir.path(), "exam", "old", &[(3, 930)]),
+        program_results(dir.path(), "exam", "old", &[(3, 930)]),
         versions(dir.path()),
     ];
     let text = summary(&paths).terminal("");
@@ -99,7 +99,7 @@ fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
 
 #[test]
 fn a_version_that_loses_messages_is_not_praised() {
-    for (failing, name, expected) in [
+    for (first_failing_trial, name, expected) in [
         (4, "abstract.tex", "However, new violated its guarantees."),
         (
             1,
@@ -109,20 +109,24 @@ fn a_version_that_loses_messages_is_not_praised() {
     ] {
         let dir = tempfile::tempdir().unwrap();
         let new: Variant = Box::new(move |row| {
-            own("new", 3, 1_860, 2.0)(row);
-            if row.trial >= failing {
-                (row.audit, row.verdict) = ("a message is lost".into(), "invalid:audit".into());
+            program_variant("new", 3, 1_860, 2.0)(row);
+            if row.trial >= first_failing_trial {
+                row.audit = "a message is lost".into();
+                row.verdict = "invalid:audit".into();
             }
         });
-        let files = paper(&[in_turns(dir.path(), &[own("old", 3, 465, 8.0), new])]);
+        let files = paper(&[write_interleaved(
+            dir.path(),
+            &[program_variant("old", 3, 465, 8.0), new],
+        )]);
         assert!(files[name].contains(expected), "{}", files[name]);
     }
 }
 
 #[test]
-fn programs_that_did_not_take_turns_are_no_versions() {
+fn programs_without_interleaved_trials_are_not_versions() {
     let dir = tempfile::tempdir().unwrap();
-    let paths = ["old", "new"].map(|name| program(dir.path(), name, name, &[(3, 930)]));
+    let paths = ["old", "new"].map(|name| program_results(dir.path(), name, name, &[(3, 930)]));
     let files = paper(&paths);
     assert!(!files["values.tex"].contains("HasVersions"));
     assert!(files["systems-answer.tex"].contains("were not interleaved"));
@@ -133,22 +137,23 @@ fn an_author_whose_file_lacks_the_section_is_told() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [versions(dir.path())];
     let out = dir.path().join("paper");
-    let is_told = || {
+    let has_note = || {
         let notes = write_paper(&paths, &out).unwrap().left_out;
         notes.concat().contains("main.tex lacks")
     };
-    assert!(!is_told());
+    assert!(!has_note());
     fs::write(out.join("main.tex"), "\\documentclass{article}").unwrap();
-    assert!(is_told());
+    assert!(has_note());
 }
 
 #[test]
-fn round_trips_get_a_plot_and_no_table_only_repeats_the_next() {
+fn an_rtt_sweep_gets_a_plot_and_no_redundant_throughput_table() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [0, 20, 80].map(|ms: u32| -> Variant {
         Box::new(move |row| {
-            own("mine", 3, 930, f64::from(ms + 2))(row);
-            (row.rtt_us, row.config_hash) = (Some(u64::from(ms) * 1_000), ms.to_string());
+            program_variant("mine", 3, 930, f64::from(ms + 2))(row);
+            row.rtt_us = Some(u64::from(ms) * 1_000);
+            row.config_hash = ms.to_string();
         })
     });
     sweep(dir.path(), 3, &variants);

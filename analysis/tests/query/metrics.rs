@@ -11,14 +11,14 @@ use super::{assert_near, axes, committed, filtered, query, report_tables, table,
 use crate::data;
 use crate::fixtures::sweep;
 
-const CRASH: &str = "telegraft-3-kill-leader-t1";
+const CRASH_RUN: &str = "telegraft-3-kill-leader-t1";
 
 fn has_flag(row: &Value, flag: &str) -> bool {
     row["flags"].as_str().unwrap().contains(flag)
 }
 
-/// Returns the fixture `well`, in which a file has only these `rows`. They belong to [`CRASH`], and
-/// leave all other columns empty.
+/// Copies the fixture `well`, and replaces the rows of `file` by `rows` of the run [`CRASH_RUN`].
+/// Only `columns` have values.
 fn well_with(file: &str, columns: &str, rows: &[&str]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     copy_results(&data("well"), dir.path());
@@ -34,7 +34,7 @@ fn well_with(file: &str, columns: &str, rows: &[&str]) -> TempDir {
     header.extend(others);
     let lines: Vec<String> = rows
         .iter()
-        .map(|row| format!("1,{CRASH},{row}{empty}\n"))
+        .map(|row| format!("1,{CRASH_RUN},{row}{empty}\n"))
         .collect();
     fs::write(path, header.join(",") + "\n" + &lines.concat()).unwrap();
     dir
@@ -94,19 +94,19 @@ fn election_time_and_delivery_latency_equal_the_report() {
         ("elections", "election-time", "election_p50_ms", "p50_ms"),
         ("delivery", "delivery-latency", "seen_p50_ms", "seen_p50_ms"),
     ] {
-        let mut own = table(&query(&committed(name)), "", "", metric);
+        let mut queried = table(&query(&committed(name)), "", "", metric);
         let mut reported = report_tables(&committed(name))[name]["rows"]
             .as_array()
             .unwrap()
             .clone();
-        // Positive numbers have the order of their bits.
-        own.sort_by_key(|row| row[key].as_f64().map(f64::to_bits));
+        // Positive floats sort like their bit patterns.
+        queried.sort_by_key(|row| row[key].as_f64().map(f64::to_bits));
         reported.sort_by_key(|row| row[reported_key].as_f64().map(f64::to_bits));
-        assert_eq!(own.len(), reported.len());
-        for (own, reported) in own.iter().zip(&reported) {
+        assert_eq!(queried.len(), reported.len());
+        for (queried, reported) in queried.iter().zip(&reported) {
             match reported[reported_key].as_f64() {
-                Some(ms) => assert_near(&own[key], ms),
-                None => assert!(has_flag(own, "beyond the timeout"), "{own}"),
+                Some(ms) => assert_near(&queried[key], ms),
+                None => assert!(has_flag(queried, "beyond the timeout"), "{queried}"),
             }
         }
     }

@@ -115,6 +115,16 @@ fn is_same_cell(queried: &Value, reported: &Value) -> bool {
     }
 }
 
+/// Whether two rows have the same workload, operation, system and number of replicas.
+fn has_same_labels(queried: &Value, reported: &Value) -> bool {
+    let system = reported["system"].as_str().unwrap();
+    let replicas = queried["replicas"].as_u64();
+    queried["workload"] == reported["workload"]
+        && queried["op"] == reported["op"].as_str().unwrap_or("all")
+        && system.contains(queried["system"].as_str().unwrap())
+        && replicas.is_none_or(|count| system.contains(&format!("×{count}")))
+}
+
 /// Matches each row of the report to a different row of `table`. Returns the number of compared
 /// cells.
 fn assert_equal_to_report(path: &Path) -> usize {
@@ -143,14 +153,8 @@ fn assert_equal_to_report(path: &Path) -> usize {
                 .split(' ')
                 .filter(|key| row.get(key).is_some())
                 .collect();
-            let system = row["system"].as_str().unwrap();
             let found = unused.iter().position(|queried| {
-                queried["workload"] == row["workload"]
-                    && queried["op"] == row["op"].as_str().unwrap_or("all")
-                    && system.contains(queried["system"].as_str().unwrap())
-                    && queried["replicas"]
-                        .as_u64()
-                        .is_none_or(|count| system.contains(&format!("×{count}")))
+                has_same_labels(queried, row)
                     && keys
                         .iter()
                         .all(|key| is_same_cell(&queried[key.replace("typical", "ops")], &row[key]))
@@ -236,15 +240,15 @@ fn ratios_equal_the_report() {
     };
     let rows = table(&query, "replicas", "", "throughput");
     let reported = report_tables(&path);
-    let others = reported["systems"]["rows"].as_array().unwrap().iter();
-    let others: Vec<_> = others
+    let etcd_rows = reported["systems"]["rows"].as_array().unwrap().iter();
+    let etcd_rows: Vec<_> = etcd_rows
         .filter(|row| {
             row["system"].as_str().unwrap().starts_with("etcd")
                 && row["ops_per_s_ratio"].is_number()
         })
         .collect();
-    assert!(!others.is_empty());
-    for row in others {
+    assert!(!etcd_rows.is_empty());
+    for row in etcd_rows {
         let is_same = |queried: &Value| {
             ["workload", "ops_per_s_ratio", "ops_per_s_ratio_95"]
                 .iter()
@@ -398,9 +402,17 @@ proptest! {
     ) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("grid.csv");
-        let lines: Vec<_> = grid.iter().map(|(r, c, s)| format!("{r},{c},raft{s},{r}{c}{s}\n")).collect();
+        let lines: Vec<_> = grid
+            .iter()
+            .map(|(replicas, clients, system)| {
+                format!("{replicas},{clients},raft{system},{replicas}{clients}{system}\n")
+            })
+            .collect();
         fs::write(&path, format!("replicas,clients,system,throughput\n{}", lines.concat())).unwrap();
-        let expected: Vec<u64> = grid.iter().map(|(r, c, s)| r * 100 + c * 10 + s).collect();
+        let expected: Vec<u64> = grid
+            .iter()
+            .map(|(replicas, clients, system)| replicas * 100 + clients * 10 + system)
+            .collect();
         let mut query = query(&path);
 
         let mut cells = Vec::new();
@@ -408,7 +420,8 @@ proptest! {
             let (_, name) = row.as_object().unwrap().iter().find(|(key, _)| key.ends_with(order[0])).unwrap();
             for (key, cell) in row.as_object().unwrap() {
                 if let Some((column, value)) = key.strip_suffix("_ops_per_s").zip(cell.as_u64()) {
-                    prop_assert!(column.ends_with(digit(value, order[1])) && name.to_string().contains(digit(value, order[0])));
+                    prop_assert!(column.ends_with(digit(value, order[1])));
+                    prop_assert!(name.to_string().contains(digit(value, order[0])));
                     cells.push(value);
                 }
             }
@@ -416,11 +429,12 @@ proptest! {
         cells.sort_unstable();
         prop_assert_eq!(&cells, &expected);
 
-        let least = expected[0] / 100;
-        query.relative_to = format!("replicas={least}").parse().ok();
+        let fewest_replicas = expected[0] / 100;
+        query.relative_to = format!("replicas={fewest_replicas}").parse().ok();
         for row in table(&query, "", "", "") {
             let value = row["ops_per_s"].as_u64().unwrap();
-            let baseline = Some(least * 100 + value % 100).filter(|throughput| expected.contains(throughput));
+            let baseline = fewest_replicas * 100 + value % 100;
+            let baseline = expected.contains(&baseline).then_some(baseline);
             let divisor = row["ops_per_s_ratio"].as_f64().map(|ratio| (value as f64 / ratio).round() as u64);
             prop_assert_eq!(divisor, baseline);
         }

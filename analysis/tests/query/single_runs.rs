@@ -50,10 +50,10 @@ fn a_plot_over_time_has_the_seconds_of_the_chosen_trial() {
     for (filter, trial) in [("", 1), ("trial=2", 2)] {
         let run = format!("telegraft-1-write-heavy-t{trial}");
         let first_second = |column: &'static str| {
-            let own = rows
+            let matching = rows
                 .iter()
                 .filter(|row| row["run_id"] == run && row["second"] == "0");
-            own.map(move |row| row[column].parse::<f64>().unwrap())
+            matching.map(move |row| row[column].parse::<f64>().unwrap())
         };
         let query = filtered(&path, &format!("workload=write-heavy replicas=1 {filter}"));
         let mut drawn = points(&query, axes("time", "throughput p99"));

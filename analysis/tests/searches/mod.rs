@@ -7,7 +7,7 @@ use telegraft_analysis::report;
 
 use crate::fixtures::probes;
 
-/// The first search is lucky, and the other two find 700 and 600.
+/// Probed rates, and whether each met the SLO. The three searches find 1,400, 700 and 600 ops/s.
 const THREE_SEARCHES: [(u64, bool); 8] = [
     (800, true),
     (1_600, false),
@@ -51,7 +51,7 @@ fn the_answer_is_the_median_of_the_searches_and_the_plot_marks_it() {
 }
 
 #[test]
-fn a_probe_that_met_the_goal_counts_although_the_generator_was_late() {
+fn a_probe_that_met_the_slo_is_valid_although_the_generator_was_late() {
     let dir = tempfile::tempdir().unwrap();
     probes(dir.path(), &[(400, true), (600, false), (500, true)]);
     let path = dir.path().join("runs.csv");

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use crate::fixtures::{self, RUN, ShardFixture, times_us, write_shard};
 
 /// The whole load from one generator.
-const WHOLE: ShardFixture = ShardFixture {
+const UNSHARDED: ShardFixture = ShardFixture {
     shard: "",
     part: 0,
     parts: 1,
@@ -19,15 +19,15 @@ const WHOLE: ShardFixture = ShardFixture {
 };
 
 /// The shards of a run by four generators.
-const FOUR: [&str; 4] = ["1/4", "2/4", "3/4", "4/4"];
+const SHARD_NAMES: [&str; 4] = ["1/4", "2/4", "3/4", "4/4"];
 
 /// Returns the shards of a run by four generators.
 fn four_shards() -> [ShardFixture; 4] {
     std::array::from_fn(|part| ShardFixture {
-        shard: FOUR[part],
+        shard: SHARD_NAMES[part],
         part,
         parts: 4,
-        ..WHOLE
+        ..UNSHARDED
     })
 }
 
@@ -70,7 +70,7 @@ fn table(dir: &Path, name: &str) -> String {
 
 #[test]
 fn four_shards_have_the_same_report_as_one_generator() {
-    let whole = report_on(&[WHOLE]);
+    let whole = report_on(&[UNSHARDED]);
     let sharded = report_on(&four_shards());
     assert_eq!(rows(&sharded.report), rows(&whole.report));
 
@@ -92,7 +92,7 @@ fn failures_of_all_shards_count_in_percentiles() {
     // of reads. No shard could show that on its own.
     let whole = report_on(&[ShardFixture {
         failed: 12,
-        ..WHOLE
+        ..UNSHARDED
     }]);
     let sharded = report_on(&four_shards().map(|fixture| ShardFixture {
         failed: 3,
@@ -245,8 +245,8 @@ fn shards_with_different_clocks_are_reported_with_the_rate_of_their_common_time(
     let expected = "- ⚠ The shards of load-write-heavy-t1 started 30.0 s apart by the clocks of their \
                 generators, and none ran longer than 10.0 s.";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
-    let wrong = "| ⚠ they began 30.0 s apart |";
-    assert!(report.markdown.contains(wrong), "{}", report.markdown);
+    let warning = "| ⚠ they began 30.0 s apart |";
+    assert!(report.markdown.contains(warning), "{}", report.markdown);
     // 8,191 sends in 10 s, as without the gap.
     let row = "| write-heavy | send | telegraft ×3 | 819 |";
     let text = table(dir.path(), "throughput");
@@ -305,15 +305,15 @@ fn separate_directories_share_one_report() {
 
     // A different kernel counts as a different machine, and an unknown machine differs from all
     // others.
-    let apart = "| write-heavy | send | telegraft ×3, in b | 3.00 |";
+    let separate_row = "| write-heavy | send | telegraft ×3, in b | 3.00 |";
     fs::write(&environment, json.replace("6.12.1", "6.12.2")).unwrap();
     let text = report::write_all(&both, &out).unwrap().markdown;
-    assert!(text.contains(apart), "{text}");
+    assert!(text.contains(separate_row), "{text}");
     for path in &both {
         fs::remove_file(path.join("environment.json")).unwrap();
     }
     let text = report::write_all(&both, &out).unwrap().markdown;
-    assert!(text.contains(apart), "{text}");
+    assert!(text.contains(separate_row), "{text}");
 }
 
 #[test]

@@ -12,34 +12,34 @@ use crate::fixtures::{self, StressFixture};
 const RUN: &str = "telegraft-5-stress-s7";
 
 /// Creates a directory with one consistent run.
-fn one() -> (TempDir, PathBuf) {
+fn consistent_run() -> (TempDir, PathBuf) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("results");
     StressFixture::consistent(5, 7).write(&path);
     (dir, path)
 }
 
-fn verdict(path: &Path) -> PathBuf {
+fn verdict_path(path: &Path) -> PathBuf {
     path.join(format!("verdict/{RUN}.json"))
 }
 
 /// Returns the report on one run whose verdict was changed.
-fn changed(change: impl FnOnce(&mut StressVerdict)) -> Report {
-    let (_dir, path) = one();
-    let mut changed = StressFixture::consistent(5, 7).verdict_file();
-    change(&mut changed);
-    fs::write(verdict(&path), serde_json::to_vec(&changed).unwrap()).unwrap();
+fn report_with_verdict(change: impl FnOnce(&mut StressVerdict)) -> Report {
+    let (_dir, path) = consistent_run();
+    let mut verdict = StressFixture::consistent(5, 7).verdict_file();
+    change(&mut verdict);
+    fs::write(verdict_path(&path), serde_json::to_vec(&verdict).unwrap()).unwrap();
     report::write(&path).unwrap()
 }
 
 /// Returns the first sentence of the report.
 fn answer(report: &Report) -> &str {
-    let begins = ["- Consistent", "- ⚠ Inconclusive: ", "- ⚠ Violated: "];
+    let prefixes = ["- Consistent", "- ⚠ Inconclusive: ", "- ⚠ Violated: "];
     let mut lines = report.terminal.lines();
     let found = lines.find(|line| line.starts_with("- "));
     let found = found.unwrap_or_default();
     assert!(
-        begins.iter().any(|begin| found.starts_with(begin)),
+        prefixes.iter().any(|prefix| found.starts_with(prefix)),
         "{found}"
     );
     found
@@ -47,7 +47,7 @@ fn answer(report: &Report) -> &str {
 
 #[test]
 fn a_consistent_run_is_reported_as_consistent() {
-    let (_dir, path) = one();
+    let (_dir, path) = consistent_run();
     let report = report::write(&path).unwrap();
     assert!(
         answer(&report)
@@ -86,32 +86,38 @@ fn a_consistent_run_is_reported_as_consistent() {
 fn runs_with_doubts_are_inconclusive() {
     type Change = fn(&mut StressVerdict);
     let changes: [(Change, &str); 8] = [
-        (|v| v.heal_ms = None, "no recovery was observed"),
+        (|verdict| verdict.heal_ms = None, "no recovery was observed"),
         (
-            |v| v.deaths.push("node 2: it is broken".to_owned()),
+            |verdict| verdict.deaths.push("node 2: it is broken".to_owned()),
             "a replica crashed unexpectedly",
         ),
         (
-            |v| v.failures.push("the last reads: timeout".to_owned()),
+            |verdict| verdict.failures.push("the last reads: timeout".to_owned()),
             "the last reads: timeout",
         ),
-        (|v| v.faults = Tallies::new(), "no fault was requested"),
         (
-            |v| v.faults.entry(FaultKind::Loss).or_default().happened = 0,
+            |verdict| verdict.faults = Tallies::new(),
+            "no fault was requested",
+        ),
+        (
+            |verdict| verdict.faults.entry(FaultKind::Loss).or_default().happened = 0,
             "requested faults with no observed effect: loss",
         ),
-        (|v| v.check.acknowledged = 0, "no message was acknowledged"),
         (
-            |v| v.judgement = Judgement::Interrupted,
+            |verdict| verdict.check.acknowledged = 0,
+            "no message was acknowledged",
+        ),
+        (
+            |verdict| verdict.judgement = Judgement::Interrupted,
             "it was interrupted",
         ),
         (
-            |v| v.judgement = Judgement::Failed,
+            |verdict| verdict.judgement = Judgement::Failed,
             "its verdict does not say why",
         ),
     ];
     for (change, reason) in changes {
-        let report = changed(change);
+        let report = report_with_verdict(change);
         let answer = answer(&report);
         assert!(
             answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
@@ -123,7 +129,7 @@ fn runs_with_doubts_are_inconclusive() {
 
 #[test]
 fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
-    let (_dir, path) = one();
+    let (_dir, path) = consistent_run();
     let mut file = StressFixture::consistent(5, 7).verdict_file();
     file.course = [
         (Situation::KilledLeader, true),
@@ -132,7 +138,7 @@ fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
     .into();
     file.skipped = vec!["`bench` shows whether writes are synced".to_owned()];
     file.passed_over = vec!["kill at 3s: no replica is left".to_owned()];
-    fs::write(verdict(&path), serde_json::to_vec(&file).unwrap()).unwrap();
+    fs::write(verdict_path(&path), serde_json::to_vec(&file).unwrap()).unwrap();
     let draft = report::draft(std::slice::from_ref(&path)).unwrap();
     let generated = crate::paper::paper(&path);
     let answer = generated("consistency-answer");
@@ -155,11 +161,11 @@ fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
 #[test]
 fn cuts_in_namespaces_are_counted_in_packets() {
     let report = |counted| {
-        changed(|v| {
-            v.links = "namespaces".to_owned();
-            v.cuts_counted = counted;
-            v.link_totals.dropped_by_cuts = 1_234;
-            v.link_totals.broken = 1;
+        report_with_verdict(|verdict| {
+            verdict.links = "namespaces".to_owned();
+            verdict.cuts_counted = counted;
+            verdict.link_totals.dropped_by_cuts = 1_234;
+            verdict.link_totals.broken = 1;
         })
         .markdown
     };
@@ -177,12 +183,12 @@ fn cuts_in_namespaces_are_counted_in_packets() {
 fn any_violation_in_the_file_counts() {
     type Change = fn(&mut StressVerdict);
     let changes: [Change; 3] = [
-        |v| v.check.violated.extend([("lost".to_owned(), 1)]),
-        |v| v.wrong_answers = 1,
-        |v| v.judgement = Judgement::Violated,
+        |verdict| verdict.check.violated.extend([("lost".to_owned(), 1)]),
+        |verdict| verdict.wrong_answers = 1,
+        |verdict| verdict.judgement = Judgement::Violated,
     ];
     for change in changes {
-        let report = changed(change);
+        let report = report_with_verdict(change);
         let answer = answer(&report);
         assert!(
             answer.starts_with("- ⚠ Violated: in the only stress run"),
@@ -215,39 +221,39 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
         (later.as_bytes(), ".json:1: this is format version 9"),
     ];
     for (bytes, expected) in cases {
-        let (_dir, path) = one();
-        fs::write(verdict(&path), bytes).unwrap();
-        inconclusive(&report::write(&path).unwrap(), expected);
+        let (_dir, path) = consistent_run();
+        fs::write(verdict_path(&path), bytes).unwrap();
+        assert_inconclusive(&report::write(&path).unwrap(), expected);
     }
-    let (_dir, path) = one();
-    fs::remove_file(verdict(&path)).unwrap();
+    let (_dir, path) = consistent_run();
+    fs::remove_file(verdict_path(&path)).unwrap();
     let report = report::write(&path).unwrap();
-    inconclusive(&report, ".json: there is no such file");
+    assert_inconclusive(&report, ".json: there is no such file");
     // The suite still shows how to reproduce the run.
     assert!(
         report.markdown.contains("[stress]\nseed = 7"),
         "{}",
         report.markdown
     );
-    let (_dir, path) = one();
-    fs::remove_file(verdict(&path)).unwrap();
-    fs::create_dir(verdict(&path)).unwrap();
-    inconclusive(
+    let (_dir, path) = consistent_run();
+    fs::remove_file(verdict_path(&path)).unwrap();
+    fs::create_dir(verdict_path(&path)).unwrap();
+    assert_inconclusive(
         &report::write(&path).unwrap(),
         ".json: it is not a regular file",
     );
 }
 
-fn inconclusive(report: &Report, expected: &str) {
+fn assert_inconclusive(report: &Report, expected: &str) {
     let answer = answer(report);
     assert!(
         answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
         "{answer}"
     );
-    let named = format!("- ⚠ verdict/{RUN}.json");
+    let prefix = format!("- ⚠ verdict/{RUN}.json");
     let mut lines = report.terminal.lines();
-    let named = lines.any(|line| line.starts_with(&named) && line.contains(expected));
-    assert!(named, "{expected}\n{}", report.terminal);
+    let is_reported = lines.any(|line| line.starts_with(&prefix) && line.contains(expected));
+    assert!(is_reported, "{expected}\n{}", report.terminal);
 }
 
 /// Violations are reported even if the run's rows were lost.

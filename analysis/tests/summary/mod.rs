@@ -1,4 +1,4 @@
-//! The summary shows the whole answer, and warns only if a figure may be wrong.
+//! The summary shows the whole answer, and warns only if a result may be wrong.
 
 use std::fs;
 use std::path::Path;
@@ -33,10 +33,10 @@ fn assert_order(text: &str, parts: &[&str]) {
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut rest = words.as_str();
     for part in parts {
-        rest = rest
-            .split_once(part)
-            .unwrap_or_else(|| panic!("no {part:?} in:\n{text}"))
-            .1;
+        let Some((_, after)) = rest.split_once(part) else {
+            panic!("no {part:?} in:\n{text}");
+        };
+        rest = after;
     }
 }
 
@@ -51,7 +51,9 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
     ];
     let variants = rows.map(|(workload, replicas, ok)| -> Variant {
         Box::new(move |row| {
-            (row.workload, row.replicas, row.ok) = (workload.to_owned(), replicas, ok);
+            row.workload = workload.to_owned();
+            row.replicas = replicas;
+            row.ok = ok;
             row.machine_stolen = Some(0.5);
         })
     });
@@ -93,8 +95,8 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
         let words: Vec<&str> = answer.text.split(' ').collect();
         let has_unit = |pair: &&[&str]| pair[1].starts_with("ms") || pair[1].starts_with("ops/s");
         for pair in words.windows(2).filter(has_unit) {
-            let is_figure = pair[0].starts_with(char::is_numeric);
-            assert!(!is_figure || tables.contains(pair[0]), "{pair:?}");
+            let is_number = pair[0].starts_with(char::is_numeric);
+            assert!(!is_number || tables.contains(pair[0]), "{pair:?}");
         }
     }
     let parts = [
@@ -105,7 +107,7 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
         "Load",
     ];
     assert_order(&text, &parts);
-    // The loss with CPU limits is the table's estimate, and no bound.
+    // The answer quotes the table's estimate of the loss under CPU limits.
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, limited) = words.split_once("CPU per replica, throughput is ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
@@ -130,8 +132,9 @@ fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
     ] {
         let variant: Variant = Box::new(move |row| {
             if row.trial <= disturbed {
-                (row.machine_stolen, row.ok, row.response_mean_us) =
-                    (Some(0.3), ok, Some(median_us));
+                row.machine_stolen = Some(0.3);
+                row.ok = ok;
+                row.response_mean_us = Some(median_us);
             }
         });
         let text = printed(&sweep_draft(trials, &[variant]));
@@ -149,17 +152,20 @@ fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
 fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
     let dir = tempfile::tempdir().unwrap();
     let variants = ["a", "b"].map(|workload| -> Variant {
-        Box::new(move |row| (row.workload, row.machine_busy) = (workload.to_owned(), Some(0.95)))
+        Box::new(move |row| {
+            row.workload = workload.to_owned();
+            row.machine_busy = Some(0.95);
+        })
     });
     sweep(dir.path(), 6, &variants);
     // Other programs disturb every trial of `a`, and one trial of `b`, which does no harm.
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
     let mut rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
-    let [id, others] = ["run_id", "machine_others"]
+    let [id, background_load] = ["run_id", "machine_others"]
         .map(|key| rows[0].iter().position(|name| *name == key).unwrap());
     for row in &mut rows[1..] {
-        row[others] = match row[id] {
+        row[background_load] = match row[id] {
             "variant-1-t1" => "0.31",
             id if id.starts_with("variant-0") => "0.56",
             _ => "0.01",
@@ -202,7 +208,7 @@ fn an_election_without_a_fault_of_its_own_is_a_warning_above_the_table() {
 fn chosen_percentiles_reach_every_format() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [dir.path().join("results")];
-    // Each of the three times has a third of the operations.
+    // Each of the three latencies applies to a third of the operations.
     crate::fixtures::trials(&paths[0], &[1_000, 2_000, 100_000], 0);
     let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|name| name.parse().unwrap());
     let draft = report::draft_with(&paths, &chosen).unwrap();

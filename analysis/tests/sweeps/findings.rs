@@ -24,8 +24,8 @@ fn assert_has(text: &str, values: &[&str]) {
     }
 }
 
-/// Three replicas lose 20 % without a round trip, and 90 % with one. The slow network is listed
-/// first.
+/// Three replicas have 20 % less throughput than one without added RTT, and 90 % less with it. The
+/// slow network is listed first.
 fn replicas_by_rtt() -> [Variant; 4] {
     [
         (1, 20_000, 930),
@@ -34,7 +34,11 @@ fn replicas_by_rtt() -> [Variant; 4] {
         (3, 0, 1_488),
     ]
     .map(|(replicas, rtt_us, ok)| {
-        variant(move |row| (row.replicas, row.rtt_us, row.ok) = (replicas, Some(rtt_us), ok))
+        variant(move |row| {
+            row.replicas = replicas;
+            row.rtt_us = Some(rtt_us);
+            row.ok = ok;
+        })
     })
 }
 
@@ -68,12 +72,16 @@ fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
 #[test]
 fn a_peak_in_the_middle_has_its_rise_and_its_fall_and_null_has_no_peak() {
     let mut variants = vec![variant(|row| {
-        (row.system, row.replicas, row.ok) = ("null".into(), 0, 9_300)
+        row.system = "null".into();
+        row.replicas = 0;
+        row.ok = 9_300;
     })];
-    variants.extend(
-        [(1, 930), (8, 3_720), (64, 1_860)]
-            .map(|(clients, ok)| variant(move |row| (row.clients, row.ok) = (clients, ok))),
-    );
+    variants.extend([(1, 930), (8, 3_720), (64, 1_860)].map(|(clients, ok)| {
+        variant(move |row| {
+            row.clients = clients;
+            row.ok = ok;
+        })
+    }));
     let (_dir, draft) = reported(3, &variants);
     assert_has(answer(&draft, Question::Speed), &["11,000", "8 clients"]);
     assert_has(answer(&draft, Question::Sweep), &["from 1 to 8", "4×"]);
@@ -89,8 +97,11 @@ fn an_open_loop_is_judged_by_latency_unless_it_falls_behind() {
     for (unfinished, metric) in [(0, "p50_ms"), (465, "ops_per_s")] {
         let variants = [(0, 0), (5_000, unfinished)].map(|(rtt_us, unfinished)| {
             variant(move |row| {
-                (row.arrival, row.target_rate_per_s) = ("open".into(), Some(2_750.0));
-                (row.rtt_us, row.ok, row.unfinished) = (Some(rtt_us), 930 - unfinished, unfinished);
+                row.arrival = "open".into();
+                row.target_rate_per_s = Some(2_750.0);
+                row.rtt_us = Some(rtt_us);
+                row.ok = 930 - unfinished;
+                row.unfinished = unfinished;
             })
         });
         let dir = tempfile::tempdir().unwrap();
@@ -130,7 +141,8 @@ fn a_ratio_says_if_it_spans_directories() {
         let changed = || {
             variant(move |row| {
                 change(row);
-                (row.ok, row.config_hash) = (93, "changed".to_owned());
+                row.ok = 93;
+                row.config_hash = "changed".to_owned();
             })
         };
         let dir = tempfile::tempdir().unwrap();
@@ -161,7 +173,9 @@ fn a_fall_on_another_curve_is_not_hidden_by_equal_ends() {
     for (rtt_us, sends) in [(0, [930, 1_860, 4_650]), (5_000, [930, 3_720, 930])] {
         for (clients, ok) in [1, 4, 16].into_iter().zip(sends) {
             variants.push(variant(move |row| {
-                (row.rtt_us, row.clients, row.ok) = (Some(rtt_us), clients, ok)
+                row.rtt_us = Some(rtt_us);
+                row.clients = clients;
+                row.ok = ok;
             }));
         }
     }
@@ -177,15 +191,17 @@ fn a_fall_on_another_curve_is_not_hidden_by_equal_ends() {
 
 #[test]
 fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
-    let variants =
-        [(2, 465, 3), (4, 850, 2), (8, 930, 3), (16, 1_860, 0)].map(|(clients, ok, valid)| {
+    let variants = [(2, 465, 3), (4, 850, 2), (8, 930, 3), (16, 1_860, 0)].map(
+        |(clients, ok, valid_trials)| {
             variant(move |row| {
-                (row.clients, row.ok) = (clients, ok);
-                if row.trial > valid {
+                row.clients = clients;
+                row.ok = ok;
+                if row.trial > valid_trials {
                     row.verdict = "invalid:generator-saturated".into();
                 }
             })
-        });
+        },
+    );
     let (dir, draft) = reported(3, &variants);
     assert_has(answer(&draft, Question::Speed), &["8 clients"]);
     for table in ["tables/summary.md", "tables/results.md"] {
@@ -199,9 +215,13 @@ fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
 #[test]
 fn of_many_comparisons_a_terminal_names_the_extremes() {
     let counts: Vec<usize> = (1..=9).collect();
-    let mut variants = clients(&counts, &[1]);
+    let mut variants = client_sweep(&counts, &[1]);
     variants.extend(counts.into_iter().map(|clients| {
-        variant(move |row| (row.clients, row.connections, row.ok) = (clients, clients, 100))
+        variant(move |row| {
+            row.clients = clients;
+            row.connections = clients;
+            row.ok = 100;
+        })
     }));
     let (_dir, draft) = reported(1, &variants);
     let text = draft.styled_summary("");

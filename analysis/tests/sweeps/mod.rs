@@ -31,12 +31,14 @@ fn file(dir: &TempDir, name: &str) -> String {
 }
 
 /// Each client adds 100 sends, whatever the number of replicas.
-fn clients(all: &[usize], replicas: &[usize]) -> Vec<Variant> {
+fn client_sweep(client_counts: &[usize], replica_counts: &[usize]) -> Vec<Variant> {
     let mut variants = Vec::new();
-    for &replicas in replicas {
-        variants.extend(all.iter().map(|&clients| {
+    for &replicas in replica_counts {
+        variants.extend(client_counts.iter().map(|&clients| {
             variant(move |row| {
-                (row.replicas, row.clients, row.connections) = (replicas, clients, clients);
+                row.replicas = replicas;
+                row.clients = clients;
+                row.connections = clients;
                 row.ok = 100 * clients as u64;
             })
         }));
@@ -52,7 +54,7 @@ fn first_plot(markdown: &str) -> &str {
 
 #[test]
 fn a_swept_setting_comes_before_the_replicas() {
-    let (dir, draft) = reported(3, &clients(&[1, 8, 64], &[1, 3, 5]));
+    let (dir, draft) = reported(3, &client_sweep(&[1, 8, 64], &[1, 3, 5]));
     let markdown = &draft.report().markdown;
     assert_eq!(first_plot(markdown), "throughput-clients.svg");
     assert!(markdown.contains("| replicas | clients | throughput (ops/s) |"));
@@ -77,7 +79,7 @@ fn a_swept_setting_comes_before_the_replicas() {
 
 #[test]
 fn names_without_the_swept_setting_mean_its_first_value() {
-    let (dir, _) = reported(3, &clients(&[8, 1], &[3]));
+    let (dir, _) = reported(3, &client_sweep(&[8, 1], &[3]));
     let values = file(&dir, "tables/values.tex");
     let value = |name: &str| {
         let (_, rest) = values
@@ -88,17 +90,23 @@ fn names_without_the_swept_setting_mean_its_first_value() {
     assert_eq!(value(""), value("EightClients"));
     assert_ne!(value(""), value("OneClient"));
 
-    let text = dir.path().join("text.md");
+    let write_up_path = dir.path().join("text.md");
     let marker = |key: &str| format!("a <!-- telegraft:value {key} --><!-- /telegraft -->\n");
     let keys = [
         "summary/write-heavy/3/8/ops_per_s",
         "summary/write-heavy/3/ops_per_s",
         "throughput/write-heavy/all/telegraft x3/typical_per_s",
     ];
-    fs::write(&text, keys.map(marker).concat()).unwrap();
+    fs::write(&write_up_path, keys.map(marker).concat()).unwrap();
     let results = dir.path().join("results");
-    write_up(std::slice::from_ref(&results), &results, &text, false).unwrap();
-    let text = fs::read_to_string(text).unwrap();
+    write_up(
+        std::slice::from_ref(&results),
+        &results,
+        &write_up_path,
+        false,
+    )
+    .unwrap();
+    let text = fs::read_to_string(write_up_path).unwrap();
     let found: Vec<&str> = text
         .lines()
         .map(|line| line.split("-->").nth(1).unwrap())
@@ -109,7 +117,7 @@ fn names_without_the_swept_setting_mean_its_first_value() {
 #[test]
 fn the_terminal_has_every_row() {
     let counts: Vec<usize> = (1..=20).collect();
-    let (_dir, draft) = reported(1, &clients(&counts, &[1, 3, 5]));
+    let (_dir, draft) = reported(1, &client_sweep(&counts, &[1, 3, 5]));
     let text = draft.summary().terminal("");
     assert_eq!(text.matches("  ok\n").count(), 60, "{text}");
 }
@@ -118,7 +126,9 @@ fn the_terminal_has_every_row() {
 fn rows_and_captions_name_settings_that_differ_from_the_default() {
     let slow = |rtt_us| {
         variant(move |row| {
-            (row.rtt_us, row.mailbox, row.clients) = (Some(rtt_us), "fifo".into(), 8);
+            row.rtt_us = Some(rtt_us);
+            row.mailbox = "fifo".into();
+            row.clients = 8;
         })
     };
     let (dir, draft) = reported(3, &[slow(5_000), slow(0)]);
@@ -149,13 +159,13 @@ fn a_comparison_of_systems_begins_with_their_picture() {
     assert_eq!(draft.summary().answers[0].question, Question::Systems);
 }
 
-/// Returns the summary of ten trials of one and three replicas. `first` changes the first trial of
-/// three.
-fn with_first_trial(first: fn(&mut RunRow)) -> report::Summary {
+/// Returns the summary of ten trials each of one and three replicas. `change` applies to the first
+/// trial with three replicas.
+fn with_first_trial(change: fn(&mut RunRow)) -> report::Summary {
     let three = variant(move |row| {
         row.ok = 744;
         if row.trial == 1 {
-            first(row);
+            change(row);
         }
     });
     let (_dir, draft) = reported(10, &[variant(|row| row.replicas = 1), three]);
@@ -184,9 +194,10 @@ fn a_disturbed_trial_counts_and_gets_one_note() {
 
 /// Earlier versions marked such a trial as invalid.
 #[test]
-fn a_trial_that_stalled_throughout_counts_with_nothing() {
+fn a_trial_that_stalled_throughout_is_valid_with_zero_throughput() {
     let summary = with_first_trial(|row| {
-        (row.ok, row.verdict) = (0, "invalid:nothing-due".into());
+        row.ok = 0;
+        row.verdict = "invalid:nothing-due".into();
     });
     assert_eq!(trials(&summary), [10, 10]);
     assert_eq!(
@@ -207,7 +218,8 @@ fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
         let drifting = variant(move |row| {
             row.duration_s = seconds;
             if row.trial <= unsteady {
-                (row.steady, row.verdict) = ("the rate fell".into(), "invalid:not-steady".into());
+                row.steady = "the rate fell".into();
+                row.verdict = "invalid:not-steady".into();
             }
         });
         let (_dir, draft) = reported(3, &[drifting]);
@@ -234,13 +246,14 @@ fn an_invalid_trial_costs_no_other_row_a_trial() {
 }
 
 #[test]
-fn a_ratio_of_unequal_rows_shows_its_own_figures() {
+fn a_ratio_of_rows_with_different_trials_states_its_operands() {
     let slow_at_first = |replicas, verdict: &'static str| {
         variant(move |row| {
             row.replicas = replicas;
             row.ok = if replicas == 1 { 930 } else { 744 };
             if row.trial == 1 {
-                (row.ok, row.verdict) = (93, verdict.into());
+                row.ok = 93;
+                row.verdict = verdict.into();
             }
         })
     };
@@ -257,7 +270,8 @@ fn a_ratio_of_unequal_rows_shows_its_own_figures() {
 #[test]
 fn speed_and_latency_describe_the_users_program() {
     let own = variant(|row| {
-        (row.system, row.ok) = ("mine".into(), 93);
+        row.system = "mine".into();
+        row.ok = 93;
         row.promises = Some(Promises::of(&[Promise::Stores, Promise::Numbers]));
     });
     let (_dir, draft) = reported(3, &[variant(|_| {}), own]);
@@ -278,10 +292,12 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
             row.slo = "met".into();
             if row.trial <= slow_trials {
                 row.slo = "missed: send: response_p50 9 ms, bound 2 ms".into();
-                (row.response_mean_us, row.verdict) = (Some(9_000.0), verdict.into());
+                row.response_mean_us = Some(9_000.0);
+                row.verdict = verdict.into();
             }
         });
-        reported(3, &[trials]).1.summary().warnings.join(" ")
+        let (_dir, draft) = reported(3, &[trials]);
+        draft.summary().warnings.join(" ")
     };
     assert!(!warnings(1, "valid").contains("SLO"));
     assert!(warnings(2, "valid").starts_with("⚠ The only configuration missed an SLO."));

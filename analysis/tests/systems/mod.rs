@@ -1,4 +1,5 @@
-//! Reports and comparisons of several systems, which decide by promises.
+//! Reports and comparisons of several systems. They depend on each system's guarantees
+//! ([`Promise`]), and not on its name.
 
 use std::fs;
 use std::path::PathBuf;
@@ -82,7 +83,10 @@ fn the_table_of_systems_follows_from_promises_and_settings() {
 #[test]
 fn local_reads_are_not_fresh_on_any_system() {
     let local = |name: &'static str| -> Variant {
-        Box::new(move |row| (row.system, row.consistency) = (name.into(), "local".into()))
+        Box::new(move |row| {
+            row.system = name.into();
+            row.consistency = "local".into();
+        })
     };
     let (_dir, paths) =
         results(|path| fixtures::sweep(path, 1, &[local("telegraft"), local("etcd")]));
@@ -118,11 +122,11 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     );
     assert_has(markdown, "delays injected by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
-    let drawn = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
-    assert_has(&drawn("throughput-rtt"), ">telegraft<");
-    assert!(!drawn("throughput-system").contains("no added rtt"));
+    let read_plot = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
+    assert_has(&read_plot("throughput-rtt"), ">telegraft<");
+    assert!(!read_plot("throughput-system").contains("no added rtt"));
     for plot in ["throughput-system", "failover-system"] {
-        let svg = drawn(plot);
+        let svg = read_plot(plot);
         for system in SYSTEMS {
             assert_has(&svg, &format!(">{}<", system.name));
         }
@@ -204,8 +208,10 @@ fn systems_with_unknown_names_get_a_whole_report() {
 
 #[test]
 fn a_skipped_audit_is_called_so() {
-    let skipped: Variant =
-        Box::new(|row: &mut RunRow| (row.audit, row.duration_s) = ("skipped".into(), 2.0));
+    let skipped: Variant = Box::new(|row: &mut RunRow| {
+        row.audit = "skipped".into();
+        row.duration_s = 2.0;
+    });
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, std::slice::from_ref(&skipped)));
     assert_has(
         &reported(&paths).report().markdown,
@@ -214,7 +220,7 @@ fn a_skipped_audit_is_called_so() {
 }
 
 #[test]
-fn one_configuration_takes_no_turns_with_itself() {
+fn a_single_configuration_is_not_called_interleaved() {
     let same = || -> Variant { Box::new(|row| row.config_hash = "same".to_owned()) };
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, &[same(), same()]));
     assert!(

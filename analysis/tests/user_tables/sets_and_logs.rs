@@ -17,7 +17,7 @@ fn report(files: &[(&str, &str)], choices: &Choices) -> Result<Value, String> {
     Ok(serde_json::from_str(&report.json()).unwrap())
 }
 
-fn plain(text: &str) -> Value {
+fn default_report(text: &str) -> Value {
     report(&[("t.csv", text)], &Choices::default()).unwrap()
 }
 
@@ -47,11 +47,11 @@ fn each_file_keeps_its_own_dialect_and_column_order() {
         ("nodes3_run2.csv", "P99_ms;TPS\n2,5;1.200\n"),
         ("nodes5_run1.csv", "tps\n700\n"),
     ];
-    let read = report(&files, &Choices::default()).unwrap();
-    assert_eq!(column(&read, "replicas"), "3 5");
-    assert_eq!(column(&read, "ops_per_s"), "1100 700");
-    assert_eq!(column(&read, "p99_ms"), "2.5 null");
-    assert!(warnings(&read).contains("nodes5_run1.csv"));
+    let json = report(&files, &Choices::default()).unwrap();
+    assert_eq!(column(&json, "replicas"), "3 5");
+    assert_eq!(column(&json, "ops_per_s"), "1100 700");
+    assert_eq!(column(&json, "p99_ms"), "2.5 null");
+    assert!(warnings(&json).contains("nodes5_run1.csv"));
 }
 
 #[test]
@@ -60,30 +60,32 @@ fn a_path_that_repeats_a_column_adds_no_label() {
         ("n3.csv", "nodes,tps\n3,90\n"),
         ("n5.csv", "nodes,tps\n5,70\n"),
     ];
-    let read = report(&files, &Choices::default()).unwrap();
+    let json = report(&files, &Choices::default()).unwrap();
     assert_eq!(
-        read["tables"]["summary"],
-        plain("nodes,tps\n3,90\n5,70\n")["tables"]["summary"]
+        json["tables"]["summary"],
+        default_report("nodes,tps\n3,90\n5,70\n")["tables"]["summary"]
     );
 }
 
 #[test]
 fn an_error_names_its_file() {
-    for bad in [
+    for (name, text) in [
         ("b.csv", "tps\n7x\n"),
         ("b.csv", "tps\n"),
         ("b.csv", ""),
         ("a.csv", "tps\n5\n"),
     ] {
-        let error = report(&[("a.csv", "tps\n5\n"), bad], &Choices::default()).unwrap_err();
-        assert!(error.contains(bad.0), "{error}");
+        let error =
+            report(&[("a.csv", "tps\n5\n"), (name, text)], &Choices::default()).unwrap_err();
+        assert!(error.contains(name), "{error}");
     }
 }
 
 #[test]
 fn request_logs_need_a_choice_and_give_exact_percentiles() {
-    type Extra = (&'static str, fn(usize) -> String);
-    let extras: [Extra; 10] = [
+    // The headers of extra columns, and their cells in a given row.
+    type ExtraColumns = (&'static str, fn(usize) -> String);
+    let extras: [ExtraColumns; 10] = [
         ("retries", |at| (at % 9).saturating_sub(6).to_string()),
         ("ramp", |at| (at / 3).min(4).to_string()),
         ("iteration", |at| at.to_string()),
@@ -103,7 +105,7 @@ fn request_logs_need_a_choice_and_give_exact_percentiles() {
             let files = [("t.csv", &*format!("{setting},{names},latency_ms\n{rows}"))];
             let error = report(&files, &Choices::default()).expect_err(names);
             assert!(error.contains("--each-row request") && error.contains("--each-row trial"));
-            let read = report(&files, &each_row(RowKind::Request)).unwrap();
+            let json = report(&files, &each_row(RowKind::Request)).unwrap();
             let found = [
                 "requests",
                 "mean_ms",
@@ -112,7 +114,7 @@ fn request_logs_need_a_choice_and_give_exact_percentiles() {
                 "p999_ms",
                 "mean_95_ms",
             ]
-            .map(|key| column(&read, key));
+            .map(|key| column(&json, key));
             let expected = [
                 "200 200",
                 "301.5 502.5",
@@ -129,9 +131,9 @@ fn request_logs_need_a_choice_and_give_exact_percentiles() {
 #[test]
 fn bare_latencies_are_trials_by_choice_or_with_a_warning() {
     let many = format!("latency_ms\n{}", "4\n".repeat(40));
-    let read = report(&[("t.csv", &many)], &each_row(RowKind::Trial)).unwrap();
-    assert_eq!([column(&read, "trials"), warnings(&read)], ["40", ""]);
-    assert!(warnings(&plain("latency_ms\n4\n5\n")).contains("--each-row request"));
+    let json = report(&[("t.csv", &many)], &each_row(RowKind::Trial)).unwrap();
+    assert_eq!([column(&json, "trials"), warnings(&json)], ["40", ""]);
+    assert!(warnings(&default_report("latency_ms\n4\n5\n")).contains("--each-row request"));
     let renamed = many.replace("latency", "took");
     assert!(report(&[("t.csv", &renamed)], &"latency=took_ms".parse().unwrap()).is_err());
 }
@@ -142,36 +144,37 @@ fn failed_requests_stay_visible_in_a_long_log() {
         "status,latency_ms\n{}503,1\n504,\n",
         "200,8\n".repeat(12_000)
     );
-    let read = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
-    assert_eq!(column(&read, "requests"), "12000 1 1");
-    assert_eq!(column(&read, "without_latency"), "0 0 1");
-    assert_eq!(column(&read, "mean_ms"), "8 1 null");
+    let json = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
+    assert_eq!(column(&json, "requests"), "12000 1 1");
+    assert_eq!(column(&json, "without_latency"), "0 0 1");
+    assert_eq!(column(&json, "mean_ms"), "8 1 null");
 }
 
 #[test]
-fn a_repeated_trial_number_warns_with_a_cure_that_works() {
+fn a_repeated_trial_number_warns_with_a_fix_that_works() {
     let table = "latency_ms,run,tps\n20,1,90\n20,2,91\n30,1,80\n30,2,81\n";
-    assert!(warnings(&plain(table)).contains("label=\"latency_ms\""));
-    let cured = report(&[("t.csv", table)], &"label=latency_ms".parse().unwrap()).unwrap();
-    assert_eq!([column(&cured, "trials"), warnings(&cured)], ["2 2", ""]);
+    assert!(warnings(&default_report(table)).contains("label=\"latency_ms\""));
+    let fixed = report(&[("t.csv", table)], &"label=latency_ms".parse().unwrap()).unwrap();
+    assert_eq!([column(&fixed, "trials"), warnings(&fixed)], ["2 2", ""]);
 }
 
 #[test]
 fn an_unknown_counter_is_shown_and_splits_no_numbered_trials() {
     for pattern in 1..80_u32 {
-        let counts = [1, 3, 9, 27].map(|digit| pattern / digit % 3 * 2000);
+        // The four base-3 digits of `pattern` choose the counter's value in each trial.
+        let counts = [1, 3, 9, 27].map(|power| pattern / power % 3 * 2000);
         let row = |nodes, run: usize| format!("{nodes},{run},9{run},{}\n", counts[run]);
         let rows: String = (0..4).flat_map(|run| [row(3, run), row(5, run)]).collect();
-        let read = plain(&format!("nodes,run,tps,non_2xx\n{rows}"));
-        assert_eq!(column(&read, "trials"), "4 4", "{counts:?}");
+        let json = default_report(&format!("nodes,run,tps,non_2xx\n{rows}"));
+        assert_eq!(column(&json, "trials"), "4 4", "{counts:?}");
         if counts != [2000; 4] {
             let mean = counts.iter().sum::<u32>() / 4;
-            assert_eq!(column(&read, "other_non_2xx"), format!("{mean} {mean}"));
+            assert_eq!(column(&json, "other_non_2xx"), format!("{mean} {mean}"));
         }
     }
     assert_eq!(
         column(
-            &plain("run,tps,non_2xx\n1,90,0\n2,91,12\n3,92,4300\n"),
+            &default_report("run,tps,non_2xx\n1,90,0\n2,91,12\n3,92,4300\n"),
             "trials"
         ),
         "3"
@@ -180,10 +183,11 @@ fn an_unknown_counter_is_shown_and_splits_no_numbered_trials() {
 
 #[test]
 fn empty_cells_make_no_rate_and_no_header() {
-    let read = plain("name,mean_ms,items_per_second\na,2,\nb,3,\n");
-    assert!(!read["findings"].to_string().contains("items_per_second"));
-    let read = plain("setup,metric,value,unit\na,throughput,,ops/s\nb,throughput,70,ops/s\n");
-    assert_eq!(column(&read, "ops_per_s"), "null 70");
+    let json = default_report("name,mean_ms,items_per_second\na,2,\nb,3,\n");
+    assert!(!json["findings"].to_string().contains("items_per_second"));
+    let json =
+        default_report("setup,metric,value,unit\na,throughput,,ops/s\nb,throughput,70,ops/s\n");
+    assert_eq!(column(&json, "ops_per_s"), "null 70");
 }
 
 #[test]
@@ -227,9 +231,9 @@ fn failed_requests_are_counted_apart() {
             "1",
         ),
     ] {
-        let read = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
-        assert_eq!(column(&read, "mean_ms"), means);
-        assert!(warnings(&read).contains("40 requests"), "{log}");
+        let json = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
+        assert_eq!(column(&json, "mean_ms"), means);
+        assert!(warnings(&json).contains("40 requests"), "{log}");
     }
 }
 
@@ -239,11 +243,11 @@ fn running_means_seconds_and_timeouts_do_not_disturb_a_log() {
         .map(|at| format!("put,{},4,4.{at}1\n", 7001 + at / 40))
         .collect();
     let log = format!("op,end_time,latency_ms,avg_latency_ms\n{rows}");
-    assert!(warnings(&plain(&log)).contains("--each-row request"));
+    assert!(warnings(&default_report(&log)).contains("--each-row request"));
     for (log, count) in [(&*log, "1600"), ("op,latency_ms\nput,4\nput,\n", "2")] {
-        let read = report(&[("t.csv", log)], &each_row(RowKind::Request)).unwrap();
+        let json = report(&[("t.csv", log)], &each_row(RowKind::Request)).unwrap();
         assert_eq!(
-            [column(&read, "requests"), column(&read, "mean_ms")],
+            [column(&json, "requests"), column(&json, "mean_ms")],
             [count, "4"]
         );
     }
@@ -257,7 +261,11 @@ fn measured_columns_show_the_decimal_mark() {
         "tps,p99_ms\n\"1,200\",2.451\n",
         "tps;p99_ms\n1.200;1.002,5\n",
     ] {
-        assert_eq!(column(&plain(table), "ops_per_s"), "1200", "{table}");
+        assert_eq!(
+            column(&default_report(table), "ops_per_s"),
+            "1200",
+            "{table}"
+        );
     }
     for table in ["version;tps\n3.5;1.200\n", "tps;errors\n9;1.200\n"] {
         let error = report(&[("t.csv", table)], &Choices::default()).unwrap_err();
@@ -273,22 +281,22 @@ fn a_log_may_be_cut_anywhere_in_its_last_line() {
     ] {
         for length in 1..=line.len() {
             let log = format!("{header}\n{line}\n{line}\n{}", &line[..length]);
-            let read = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
+            let json = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
             let is_cut = length < line.len();
             assert_eq!(
-                column(&read, "requests"),
+                column(&json, "requests"),
                 if is_cut { "2" } else { "3" },
                 "{log}"
             );
-            assert_eq!(warnings(&read).contains("cut off"), is_cut, "{log}");
+            assert_eq!(warnings(&json).contains("cut off"), is_cut, "{log}");
         }
     }
-    let read = report(
+    let json = report(
         &[("t.csv", "latency_ms\n12\n1")],
         &each_row(RowKind::Request),
     )
     .unwrap();
-    assert!(warnings(&read).contains("may be cut off"));
+    assert!(warnings(&json).contains("may be cut off"));
 }
 
 #[test]
@@ -303,7 +311,7 @@ fn a_bad_latency_with_digits_is_no_failed_request() {
 #[test]
 fn of_two_medians_the_percentile_is_the_p50() {
     assert_eq!(
-        column(&plain("median_ms,50% (ms)\n118.5,120\n"), "p50_ms"),
+        column(&default_report("median_ms,50% (ms)\n118.5,120\n"), "p50_ms"),
         "120"
     );
 }

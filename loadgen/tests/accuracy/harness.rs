@@ -50,14 +50,20 @@ pub fn scheduled_steps(scenario: &Scenario, seed: u64, seconds: u64) -> Vec<Step
     timeline.collect()
 }
 
+/// When the server stalls, from the start of the load, and for how long.
+#[derive(Clone, Copy)]
+pub struct PlannedStall {
+    pub after: Duration,
+    pub length: Duration,
+}
+
 /// The options of a run.
 #[derive(Clone, Copy)]
 pub struct Plan {
     pub seed: u64,
     pub seconds: u64,
     pub drain: Duration,
-    /// When the server stalls, from the start of the load, and for how long.
-    pub stall: Option<(Duration, Duration)>,
+    pub stall: Option<PlannedStall>,
 }
 
 /// The outcome of a run.
@@ -103,7 +109,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> RunOutcome
     let clients = run.connect(clients, None).await.unwrap();
     let before = server.messages();
     let start = Instant::now();
-    if let Some((after, length)) = plan.stall {
+    if let Some(PlannedStall { after, length }) = plan.stall {
         server.stall(start + after, length);
     }
     let loaded = run.generate(clients, start, |_, _| {}).await.unwrap();

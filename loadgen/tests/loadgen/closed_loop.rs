@@ -72,8 +72,8 @@ async fn each_operation_in_the_window_is_counted_once() {
             "in a closed loop it equals the response time"
         );
     }
-    let others = [Kind::Join, Kind::CreateRoom];
-    assert!(others.iter().all(|kind| sum[kind.index()].due() == 0));
+    let unused_kinds = [Kind::Join, Kind::CreateRoom];
+    assert!(unused_kinds.iter().all(|kind| sum[kind.index()].due() == 0));
     // Each of the two threads reports each of the two seconds.
     let mut reported: Vec<usize> = seconds.iter().map(|second| second.second).collect();
     reported.sort_unstable();
@@ -156,10 +156,10 @@ async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failures_are_counted_by_reason() {
-    let mut turn = 0_u64;
+    let mut request_count = 0_u64;
     let server = Scripted::start(move |request| {
-        turn += 1;
-        if turn.is_multiple_of(3) {
+        request_count += 1;
+        if request_count.is_multiple_of(3) {
             return Reply::Answer(503, String::new());
         }
         // One room refuses all messages.
@@ -167,7 +167,9 @@ async fn failures_are_counted_by_reason() {
             return Reply::Answer(404, String::new());
         }
         let room = request.path.split('/').nth(3).unwrap();
-        let body = format!(r#"{{"room_id":{room},"seq":{turn},"index":{turn},"term":1}}"#);
+        let body = format!(
+            r#"{{"room_id":{room},"seq":{request_count},"index":{request_count},"term":1}}"#
+        );
         Reply::Answer(201, body)
     })
     .await;
@@ -207,7 +209,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
         stop: Stop::default(),
     };
     let mut recorded = Vec::new();
-    // The server names itself by `url` as the leader.
+    // The server reports `url` as the leader's address.
     for advertised in [url.clone(), "http://another:8351".to_owned()] {
         let endpoint = Endpoint {
             url: url.clone(),

@@ -93,8 +93,8 @@ fn separate_date_and_time_columns_are_combined() {
         let trace = read_with(&format!("{header}\n{rows}"), columns, None).unwrap();
         assert_eq!(trace.steps[1].due_ns, 61_000_000_000, "{header}");
     }
-    let whole = read("date,time,user\nMonday,1772366400,ada\nMonday,1772366401,bob\n");
-    assert_eq!(whole.unwrap().steps[1].due_ns, 1_000_000_000);
+    let unix_times = read("date,time,user\nMonday,1772366400,ada\nMonday,1772366401,bob\n");
+    assert_eq!(unix_times.unwrap().steps[1].due_ns, 1_000_000_000);
 }
 
 #[test]
@@ -339,9 +339,9 @@ fn ambiguous_dates_need_the_date_order_option() {
     }
     let error = span_of(&["13/03/2026 9:00"], Some(DateOrder::Mdy)).unwrap_err();
     assert!(error.contains("does not fit --date-order mdy"), "{error}");
-    let alike = span_of(&["01/01/2026 9:00", "02/02/2026 9:00"], None);
+    let same_in_both_orders = span_of(&["01/01/2026 9:00", "02/02/2026 9:00"], None);
     assert_eq!(
-        alike.unwrap(),
+        same_in_both_orders.unwrap(),
         "2026-01-01 09:00:00 to 2026-02-02 09:00:00."
     );
 }
@@ -509,7 +509,7 @@ fn one_refusal_names_every_problem_of_the_columns() {
     }
 }
 
-const MONTHS: &str = "id,sent,username,room,text
+const LONG_EXPORT: &str = "id,sent,username,room,text
 1,2026-01-05T09:00:00Z,eve,attic,Happy new year
 2,2026-03-01T12:09:59Z,bob,lobby,Then we agree that the meeting is on Thursday
 3,2026-03-01T12:00:00Z,ada,lobby,Good morning
@@ -520,7 +520,7 @@ const MONTHS: &str = "id,sent,username,room,text
 
 #[test]
 fn the_busiest_window_has_only_its_own_users_and_rooms() {
-    let trace = read_with(MONTHS, "", Some(600)).unwrap();
+    let trace = read_with(LONG_EXPORT, "", Some(600)).unwrap();
     assert_eq!(
         sends(&trace),
         [
@@ -537,7 +537,7 @@ fn the_busiest_window_has_only_its_own_users_and_rooms() {
 
 #[test]
 fn the_explanation_says_what_was_understood() {
-    let (_dir, overrides) = options(MONTHS, "", Some(600));
+    let (_dir, overrides) = options(LONG_EXPORT, "", Some(600));
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).unwrap();
     assert_eq!(
@@ -558,7 +558,7 @@ fn the_explanation_says_what_was_understood() {
 
 #[test]
 fn a_workload_chooses_columns_a_window_and_a_default_size() {
-    let (dir, _) = options(&MONTHS.replace("sent", "Sent On"), "", None);
+    let (dir, _) = options(&LONG_EXPORT.replace("sent", "Sent On"), "", None);
     let path = dir.path().join("march.toml");
     let text = "message_bytes = 500\n[arrival]\nmodel = \"trace\"\nfile = \"export.csv\"\n\
                 columns = { time = \"Sent On\", text = \"\" }\nbusiest = \"5m\"\n";
@@ -587,8 +587,10 @@ proptest! {
         let rows: Vec<String> = offsets.iter().map(|at| format!("{at},u{at},r,40\n")).collect();
         let text = format!("offset,user,room,size\n{}", rows.concat());
         let trace = read_with(&text, "", Some(length)).unwrap();
-        let within = |from: u64| offsets.iter().filter(|at| (from..from + length).contains(at)).count();
-        prop_assert_eq!(Some(trace.steps.len()), (0..60).map(within).max());
+        let count_in_window = |from: u64| {
+            offsets.iter().filter(|at| (from..from + length).contains(at)).count()
+        };
+        prop_assert_eq!(Some(trace.steps.len()), (0..60).map(count_in_window).max());
         prop_assert_eq!(trace.steps[0].due_ns, 0);
     }
 }

@@ -144,10 +144,10 @@ fn noise_is_averaged_out() {
 
 #[test]
 fn one_wrong_probe_does_not_change_the_result() {
-    let usual = find(starting_at(1_000.0), |rate, _| {
+    let undisturbed = find(starting_at(1_000.0), |rate, _| {
         probed(rate, rate <= 9_000.0)
     });
-    for wrong in 1..=usual.probes.len() {
+    for wrong in 1..=undisturbed.probes.len() {
         let found = find(starting_at(1_000.0), |rate, nth| {
             probed(rate, rate <= 9_000.0 && nth != wrong)
         });
@@ -213,9 +213,16 @@ fn a_rate_is_probed_again_after_the_generator_failed_once() {
     assert_eq!(found.limited_by, Limit::Slo);
     assert!(found.max_rate > 4_900.0, "{found}");
 
-    let never = find(starting_at(8.0), |rate, _| saturated(rate));
-    assert_eq!((never.max_rate, never.limited_by), (0.0, Limit::Generator));
-    assert_eq!(never.probes.len(), 4 * GENERATOR_TRIES, "8, 4, 2, 1");
+    let always_saturated = find(starting_at(8.0), |rate, _| saturated(rate));
+    assert_eq!(
+        (always_saturated.max_rate, always_saturated.limited_by),
+        (0.0, Limit::Generator)
+    );
+    assert_eq!(
+        always_saturated.probes.len(),
+        4 * GENERATOR_TRIES,
+        "8, 4, 2, 1"
+    );
 }
 
 #[test]
@@ -227,14 +234,18 @@ fn a_system_whose_capacity_changes_is_unstable() {
         },
         |rate, _| probed(rate, rate <= 6_000.0),
     );
-    let changed = first.probes.len();
-    for (later, stable) in [(1.6, false), (0.5, false), (1.05, true)] {
+    let probes_before_change = first.probes.len();
+    for (later_factor, stable) in [(1.6, false), (0.5, false), (1.05, true)] {
         let found = find(starting_at(1_000.0), |rate, nth| {
-            let factor = if nth <= changed { 1.0 } else { later };
+            let factor = if nth <= probes_before_change {
+                1.0
+            } else {
+                later_factor
+            };
             probed(rate, rate <= 6_000.0 * factor)
         });
         assert_eq!(found.unstable, !stable, "{found}");
-        let ratio = found.max_rate / (6_000.0 * later);
+        let ratio = found.max_rate / (6_000.0 * later_factor);
         assert!(
             (0.97..=1.0).contains(&ratio),
             "the median is the later capacity: {found}"
@@ -243,7 +254,7 @@ fn a_system_whose_capacity_changes_is_unstable() {
             found.to_string().contains("\nunstable, median of 3"),
             !stable
         );
-        let spread = later.max(1.0 / later);
+        let spread = later_factor.max(1.0 / later_factor);
         assert!((found.spread / spread - 1.0).abs() < 0.05, "{found}");
     }
 }
@@ -260,7 +271,7 @@ fn the_number_of_probes_is_bounded() {
         let mut rng = StdRng::seed_from_u64(seed);
         let found = find(options, |rate, _| match rng.random_range(0..3) {
             0 => saturated(rate),
-            nth => probed(rate, nth == 1),
+            draw => probed(rate, draw == 1),
         });
         at_the_bound += usize::from(found.probes.len() == MAX_PROBES);
         assert!(!found.estimates.is_empty(), "seed {seed}");
@@ -285,8 +296,8 @@ fn a_failed_probe_ends_the_search() {
 
 #[test]
 fn options_have_bounds() {
-    let usual = starting_at(1_000.0);
-    assert_eq!(usual.check(), Ok(()));
+    let valid = starting_at(1_000.0);
+    assert_eq!(valid.check(), Ok(()));
     for (wrong, part) in [
         (starting_at(0.0), "--start-rate is 0,"),
         (starting_at(f64::NAN), "--start-rate is NaN"),
@@ -294,14 +305,14 @@ fn options_have_bounds() {
         (
             Options {
                 precision: 0.0,
-                ..usual
+                ..valid
             },
             "from 0.005 to 0.5",
         ),
         (
             Options {
                 repeats: 0,
-                ..usual
+                ..valid
             },
             "must be from 1 to 10",
         ),

@@ -289,7 +289,7 @@ async fn each_replica_has_a_row_for_each_second() {
 #[tokio::test(start_paused = true)]
 async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
     // The ids differ from the replicas' positions.
-    let gone = replica(|round| {
+    let flaky = replica(|round| {
         let responses = (
             status(7, "leader", 2, Some(7), 50),
             Counters::after(round).text(),
@@ -306,10 +306,10 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
         let leader = (round != 2).then_some(7);
         Some((status(8, "follower", term, leader, 40), counters.text()))
     });
-    let gone = gone.await;
+    let flaky = flaky.await;
     let restarted = restarted.await;
     let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
-    let urls = [gone.url.clone(), restarted.url.clone(), unreachable_url];
+    let urls = [flaky.url.clone(), restarted.url.clone(), unreachable_url];
     let mut running = Running::start(&urls);
     let leaders = running.seconds(5).await;
     assert_eq!(leaders, [Some(7), Some(7), None, Some(7), Some(7), Some(7)]);
@@ -346,16 +346,28 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
     assert!(rows_of(3).all(|row| row.role == ReplicaRole::Unreachable));
 }
 
-/// The replica, the stage, the count, the mean and the percentiles.
-type Stage<'a> = (u64, &'a str, u64, Option<f64>, [Option<u64>; 3]);
+/// The values of a row in `stages.csv`.
+#[derive(Debug, PartialEq)]
+struct Stage<'a> {
+    replica: u64,
+    stage: &'a str,
+    count: u64,
+    mean_us: Option<f64>,
+    /// p50, p90 and p99, in microseconds.
+    percentiles: [Option<u64>; 3],
+}
 
 fn stages(scraped: &Scraped) -> Vec<Stage<'_>> {
     let rows = scraped.stages.iter();
     rows.map(|row| {
         assert_eq!((row.schema_version, row.run_id.as_str()), (1, "run-t1"));
-        let percentiles = [row.p50_us, row.p90_us, row.p99_us];
-        let stage = row.stage.as_str();
-        (row.replica, stage, row.count, row.mean_us, percentiles)
+        Stage {
+            replica: row.replica,
+            stage: row.stage.as_str(),
+            count: row.count,
+            mean_us: row.mean_us,
+            percentiles: [row.p50_us, row.p90_us, row.p99_us],
+        }
     })
     .collect()
 }
@@ -367,7 +379,7 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
         let text = Counters::after(round).text();
         Some((status(1, "leader", 3, Some(1), 100), text))
     });
-    // This replica does not answer at first and once later. Its log writer has its own metric.
+    // This replica misses the first and the third scrape. It also has a metric for fsyncs.
     let late = replica(|round| {
         let mut text = Counters::after(round).text();
         let count = 5 * round;
@@ -402,17 +414,29 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
     let scraped = running.finish().await;
 
     // (90 × 0.4 ms + 10 × 1.2 ms) / 100, equal in each second.
-    let mean = Some(480.0);
+    let mean_us = Some(480.0);
     let percentiles = [Some(556), Some(1000), Some(1900)];
     let mut expected: Vec<Stage<'_>> = Vec::new();
     for (replica, count) in [(1, 300), (5, 200), (6, 100 + 100)] {
         for stage in ["queue", "log_write", "commit", "apply"] {
-            expected.push((replica, stage, count, mean, percentiles));
+            expected.push(Stage {
+                replica,
+                stage,
+                count,
+                mean_us,
+                percentiles,
+            });
         }
         if replica == 5 {
             // 10 more entries in 0.3 s − 0.1 s.
             let percentiles = [Some(5000), Some(9000), Some(9900)];
-            expected.push((5, "log_sync", 10, Some(20_000.0), percentiles));
+            expected.push(Stage {
+                replica,
+                stage: "log_sync",
+                count: 10,
+                mean_us: Some(20_000.0),
+                percentiles,
+            });
         }
     }
     assert_eq!(stages(&scraped), expected);
@@ -566,8 +590,8 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     assert_eq!(running.rows().await, [], "half a second is none");
 
     // This load ends before the measured time.
-    let (_stop, stopped) = oneshot::channel::<()>();
-    drop(_stop);
+    let (stop, stopped) = oneshot::channel::<()>();
+    drop(stop);
     let scraper = Scraper::new("run-t1".to_owned(), from_ref(&server.url)).unwrap();
     let from = Instant::now() + SECOND;
     let scraped = scraper.run(from, async { drop(stopped.await) }).await;
@@ -596,14 +620,14 @@ async fn row_of(case: &str, status: (u16, &str), metrics: (u16, &str)) -> Cluste
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_with_bad_responses_counts_as_unreachable() {
-    let status = serde_json::to_string(&status(1, "leader", 1, Some(1), 9)).unwrap();
-    let invalid_role = status.replace("leader\"", "../boss\"");
+    let status_json = serde_json::to_string(&status(1, "leader", 1, Some(1), 9)).unwrap();
+    let invalid_role = status_json.replace("leader\"", "../boss\"");
     let metrics = Counters::after(0).text();
     let huge = "#\n".repeat(1 << 20);
-    let status = (200, status.as_str());
+    let status = (200, status_json.as_str());
     let metrics = (200, metrics.as_str());
     for (case, status, metrics) in [
-        ("an error", (503, status.1), metrics),
+        ("an error", (503, status_json.as_str()), metrics),
         ("no JSON", (200, "<html>"), metrics),
         ("another JSON", (200, "{\"id\":1}"), metrics),
         ("no role", (200, invalid_role.as_str()), metrics),

@@ -21,7 +21,7 @@ const UNGROUPED: &str = "single benchmarks";
 const MAX_NAME_CHARS: usize = 60;
 
 const CAPTION: &str = "Time per iteration: criterion's estimate and confidence interval (CI).";
-const CHANGE: &str = " The change compares mean times, as criterion does.";
+const CHANGE_NOTE: &str = " The change compares mean times, as criterion does.";
 
 /// What a throughput counts.
 #[derive(Clone, Copy, PartialEq)]
@@ -40,22 +40,32 @@ impl ThroughputKind {
         ThroughputKind::Bits,
     ];
 
-    /// Returns the prefix of the column keys, and criterion's units.
-    fn units(self) -> (&'static str, [Unit; 4]) {
-        let (stem, step, symbols): (_, f64, _) = match self {
-            ThroughputKind::Elements => {
-                ("elements", 1e3, ["elem/s", "Kelem/s", "Melem/s", "Gelem/s"])
-            }
-            ThroughputKind::Bytes => ("bytes", 1024.0, ["B/s", "KiB/s", "MiB/s", "GiB/s"]),
-            ThroughputKind::DecimalBytes => ("decimal_bytes", 1e3, ["B/s", "KB/s", "MB/s", "GB/s"]),
-            ThroughputKind::Bits => ("bits", 1e3, ["b/s", "Kb/s", "Mb/s", "Gb/s"]),
+    /// Returns the prefix of the column keys.
+    fn key_prefix(self) -> &'static str {
+        match self {
+            ThroughputKind::Elements => "elements",
+            ThroughputKind::Bytes => "bytes",
+            ThroughputKind::DecimalBytes => "decimal_bytes",
+            ThroughputKind::Bits => "bits",
+        }
+    }
+
+    /// Returns criterion's units, the smallest first.
+    fn units(self) -> [Unit; 4] {
+        let symbols = match self {
+            ThroughputKind::Elements => ["elem/s", "Kelem/s", "Melem/s", "Gelem/s"],
+            ThroughputKind::Bytes => ["B/s", "KiB/s", "MiB/s", "GiB/s"],
+            ThroughputKind::DecimalBytes => ["B/s", "KB/s", "MB/s", "GB/s"],
+            ThroughputKind::Bits => ["b/s", "Kb/s", "Mb/s", "Gb/s"],
         };
-        let endings = ["_per_s", "_k_per_s", "_m_per_s", "_g_per_s"];
+        let step: f64 = if self == ThroughputKind::Bytes {
+            1024.0
+        } else {
+            1e3
+        };
+        let key_suffixes = ["_per_s", "_k_per_s", "_m_per_s", "_g_per_s"];
         let sizes = [1.0, step, step.powi(2), step.powi(3)];
-        (
-            stem,
-            std::array::from_fn(|at| Unit::new(symbols[at], endings[at], sizes[at])),
-        )
+        std::array::from_fn(|at| Unit::new(symbols[at], key_suffixes[at], sizes[at]))
     }
 
     /// Returns a benchmark's throughput per second, if it has one of this kind.
@@ -137,18 +147,18 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
     let is_single = |benchmark: &Benchmark| {
         benchmark.id.function_id.is_none() && benchmark.id.value_str.is_none()
     };
-    let in_groups: HashSet<&str> = benchmarks
+    let group_ids: HashSet<&str> = benchmarks
         .iter()
         .filter(|benchmark| !is_single(benchmark))
         .map(|benchmark| &*benchmark.id.group_id)
         .collect();
-    let title = |benchmark: &&Benchmark| {
+    let group_of = |benchmark: &&Benchmark| {
         let group = &*benchmark.id.group_id;
-        in_groups.contains(group).then(|| group.to_owned())
+        group_ids.contains(group).then(|| group.to_owned())
     };
     let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
     sorted.sort_by_cached_key(|benchmark| {
-        let group = title(benchmark);
+        let group = group_of(benchmark);
         (
             group.is_none(),
             group.as_deref().map(natural_order),
@@ -157,8 +167,8 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
     });
     let mut taken = HashSet::new();
     let mut groups = Vec::new();
-    for benchmarks in grouped_by(sorted, title) {
-        let title = one_line(&title(&benchmarks[0]).unwrap_or(UNGROUPED.to_owned()));
+    for benchmarks in grouped_by(sorted, group_of) {
+        let title = one_line(&group_of(&benchmarks[0]).unwrap_or(UNGROUPED.to_owned()));
         groups.push(Group {
             file: file_name(&title, &mut taken),
             title,
@@ -181,14 +191,14 @@ fn throughput_units(benchmarks: &[&Benchmark]) -> Vec<(ThroughputKind, Units)> {
             .map(|rate| rate.value)
             .collect();
         if !values.is_empty() {
-            let (_, units) = kind.units();
+            let units = kind.units();
             rates.push((kind, Units::suiting(units[0], &units, values, 1.0)));
         }
     }
     rates
 }
 
-/// Returns a name of letters, digits and dashes. Its macros in LaTeX differ from those `taken`.
+/// Returns a name of letters, digits and dashes whose LaTeX macro name is not yet in `taken`.
 fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
     let plain: String = deunicode::deunicode(title)
         .to_lowercase()
@@ -220,8 +230,7 @@ impl Group<'_> {
         let mut columns = vec![Column::text("benchmark", "benchmark")];
         columns.extend(self.time.columns("time", "time", level));
         for (kind, units) in &self.rates {
-            let (key_prefix, _) = kind.units();
-            let mut rate = units.columns(key_prefix, "throughput", level);
+            let mut rate = units.columns(kind.key_prefix(), "throughput", level);
             // The throughput's CI follows from that of the time, so only the data files have it.
             rate[1] = rate[1].clone().data_only();
             columns.extend(rate);
@@ -234,7 +243,7 @@ impl Group<'_> {
             .benchmarks
             .iter()
             .any(|benchmark| ratio(benchmark).is_some());
-        let caption = format!("{CAPTION}{}", if has_changes { CHANGE } else { "" });
+        let caption = format!("{CAPTION}{}", if has_changes { CHANGE_NOTE } else { "" });
         let mut table = Table::new(&self.file, Text::plain(caption), &columns);
         table.own_title = Some(self.title.clone());
         for benchmark in &self.benchmarks {

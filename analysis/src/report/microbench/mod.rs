@@ -48,25 +48,25 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
         ));
     }
     if let Some(name) = baseline {
-        warnings.extend(not_compared(benchmarks, name));
+        warnings.extend(baseline_warnings(benchmarks, name));
     }
     lead.warnings(warnings.into_iter().map(warning).collect());
     let changes = baseline.map_or(Vec::new(), |name| changes(benchmarks, name));
     lead.list(changes.into_iter().map(Text::plain).collect());
-    let mut printed = lead.blocks.clone();
+    let mut terminal_blocks = lead.blocks.clone();
     lead.table(overview(&groups));
     let mut sections = Vec::new();
     for group in &groups {
         let mut section = Section::new(&group.file, &group.title);
         let table = group.table();
-        printed.push(Block::Table(for_terminal(&table)));
+        terminal_blocks.push(Block::Table(for_terminal(&table)));
         section.figures(plots::plots(group));
         section.table(table);
         sections.push(section);
     }
     let mut document = Document::new("Microbenchmarks".to_owned(), lead.blocks);
     document.sections = sections;
-    (document, printed)
+    (document, terminal_blocks)
 }
 
 /// Puts the group's name into the first header, and drops the caption, which every group would
@@ -92,25 +92,28 @@ fn overview(groups: &[Group<'_>]) -> Table {
     for group in groups {
         let mut sorted = group.benchmarks.clone();
         sorted.sort_by(|one, other| time(one).value.total_cmp(&time(other).value));
-        let cells = |benchmark: Option<&&Benchmark>| match benchmark {
-            Some(benchmark) => {
-                let units = time_units(&[benchmark]);
-                let time = format!(
-                    "{} {}",
-                    sig3(units.value(time(benchmark).value)),
-                    units.symbol()
-                );
-                [Cell::text(name(benchmark)), Cell::text(time)]
-            }
-            None => [Cell::Unknown, Cell::Unknown],
-        };
-        let ends = [cells(sorted.first()), cells(sorted[1..].last())];
-        table.row([vec![Cell::text(&group.title)], ends.concat()].concat());
+        let mut row = vec![Cell::text(&group.title)];
+        row.extend(name_and_time(sorted.first().copied()));
+        // A group's only benchmark is not repeated as its slowest.
+        row.extend(name_and_time(sorted[1..].last().copied()));
+        table.row(row);
     }
     table.without_empty_columns()
 }
 
-/// For example `on 2026-03-01 at 12:30 UTC`.
+fn name_and_time(benchmark: Option<&Benchmark>) -> [Cell; 2] {
+    let Some(benchmark) = benchmark else {
+        return [Cell::Unknown, Cell::Unknown];
+    };
+    let units = time_units(&[benchmark]);
+    let value = sig3(units.value(time(benchmark).value));
+    [
+        Cell::text(name(benchmark)),
+        Cell::text(format!("{value} {}", units.symbol())),
+    ]
+}
+
+/// Describes the period that the times span, for example `on 2026-03-01 at 12:30 UTC`.
 fn period(times: impl Iterator<Item = SystemTime> + Clone) -> String {
     let ends = [times.clone().min(), times.max()].into_iter().flatten();
     let minutes = distinct(ends.map(|end| {
@@ -149,7 +152,8 @@ fn stale_warning(benchmarks: &[Benchmark]) -> Option<String> {
     let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
     sorted.sort_by_key(|benchmark| benchmark.measured_at);
     let is_pause = |pair: &[&Benchmark]| pair[0].measured_at + MAX_PAUSE < pair[1].measured_at;
-    let earlier = &sorted[..=sorted.windows(2).rposition(is_pause)?];
+    let last_pause = sorted.windows(2).rposition(is_pause)?;
+    let earlier = &sorted[..=last_pause];
     Some(format!(
         "The benchmarks were measured at different times, so the code or the machine may differ. Earlier, {}: {} of {}.",
         period(earlier.iter().map(|benchmark| benchmark.measured_at)),
@@ -158,12 +162,12 @@ fn stale_warning(benchmarks: &[Benchmark]) -> Option<String> {
     ))
 }
 
-fn not_compared(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
-    let without = benchmarks
+fn baseline_warnings(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
+    let without_ratio = benchmarks
         .iter()
         .filter(|benchmark| ratio(benchmark).is_none());
     let (lacking, copies): (Vec<_>, Vec<_>) =
-        without.partition(|benchmark| benchmark.baseline.is_none());
+        without_ratio.partition(|benchmark| benchmark.baseline.is_none());
     let causes = [
         (lacking, "is missing for"),
         (copies, "is a copy of the last run of"),
@@ -210,26 +214,26 @@ fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
         return Vec::new();
     }
     compared.sort_by(|one, other| one.ratio.value.total_cmp(&other.ratio.value));
-    let significant = compared.iter().filter(|one| one.is_significant());
+    let significant = compared.iter().filter(|change| change.is_significant());
     let (faster, mut slower): (Vec<&Compared<'_>>, Vec<&Compared<'_>>) =
-        significant.partition(|one| one.ratio.value < 1.0);
+        significant.partition(|change| change.ratio.value < 1.0);
     slower.reverse();
-    let saved = compared
+    let baseline_times = compared
         .iter()
-        .filter_map(|one| Some(one.benchmark.baseline.as_ref()?.measured_at));
+        .filter_map(|change| Some(change.benchmark.baseline.as_ref()?.measured_at));
     let mut sentences = vec![format!(
         "Compared with the baseline {baseline:?}: {} faster, {} slower, and {} without a significant change. The baseline was measured separately, {}, so a change may be machine drift.",
         faster.len(),
         slower.len(),
         compared.len() - faster.len() - slower.len(),
-        period(saved)
+        period(baseline_times)
     )];
     for (changed, direction) in [(faster, "improvement"), (slower, "regression")] {
         if let Some(largest) = changed.first() {
             let benchmark = largest.benchmark;
-            let full = distinct([benchmark.id.group_id.clone(), name(benchmark)]).join("/");
+            let full_name = distinct([benchmark.id.group_id.clone(), name(benchmark)]).join("/");
             sentences.push(format!(
-                "Largest {direction}: {full}, {} % in time.",
+                "Largest {direction}: {full_name}, {} % in time.",
                 signed_percent(largest.ratio.value)
             ));
         }

@@ -17,29 +17,29 @@ fn parameter(benchmark: &Benchmark) -> Option<f64> {
 }
 
 pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
-    let same_function = |benchmark: &&Benchmark| {
+    let curve_key = |benchmark: &&Benchmark| {
         (
             parameter(benchmark).is_some(),
             benchmark.id.function_id.clone(),
         )
     };
-    let functions = grouped_by(group.benchmarks.iter().copied(), same_function).into_iter();
+    let functions = grouped_by(group.benchmarks.iter().copied(), curve_key).into_iter();
     let (curves, others): (Vec<_>, Vec<_>) =
         functions.partition(|function| function.len() > 1 && parameter(function[0]).is_some());
-    // No group's name has an underscore, so a further plot takes no other group's file.
+    // No group's file name has an underscore, so these names cannot collide with another group's.
     let mut headings = (1..).map(|nth| match nth {
         1 => heading(&group.file, &group.title),
         _ => heading(format!("{}_{nth}", group.file), &group.title),
     });
     let mut plots = Vec::new();
     for (chunk, heading) in evenly(&curves, MAX_LINES).zip(&mut headings) {
-        plots.push(lines(group, chunk, heading));
+        plots.push(line_plot(group, chunk, heading));
     }
     for (chunk, heading) in evenly(&others.concat(), MAX_BARS).zip(headings) {
         let bar = |benchmark: &&Benchmark| {
             (
                 name(benchmark),
-                drawn(group, group.time.estimate(time(benchmark))),
+                drawn_estimate(group, group.time.estimate(time(benchmark))),
             )
         };
         let bars: Vec<_> = chunk.iter().map(bar).collect();
@@ -54,14 +54,14 @@ fn time_axis(group: &Group<'_>) -> String {
 }
 
 /// Plots call their whiskers 95 % intervals, so other intervals are only in the table.
-fn drawn(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
+fn drawn_estimate(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
     if group.level != "95" {
         estimate.interval = None;
     }
     estimate.into()
 }
 
-fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Figure {
+fn line_plot(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Figure {
     let mut numbers: Vec<f64> = curves
         .iter()
         .flatten()
@@ -75,7 +75,7 @@ fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Fig
                 x_index: numbers
                     .iter()
                     .position(|number| Some(*number) == parameter(benchmark))?,
-                value: PointValue::Known(drawn(group, estimate(benchmark)?)),
+                value: PointValue::Known(drawn_estimate(group, estimate(benchmark)?)),
                 trials: Vec::new(),
             })
         };

@@ -57,7 +57,7 @@ fn message(error: impl ToString) -> String {
 #[test]
 fn logs_of_the_java_library_are_read() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("hlogs");
-    for (file, started_ms, first_ms) in [
+    for (file, file_start_ms, first_interval_ms) in [
         ("absolute.hlog", EPOCH_MS + 127, 0),
         ("base-time.hlog", EPOCH_MS + 100, 27),
     ] {
@@ -66,8 +66,16 @@ fn logs_of_the_java_library_are_read() {
         for text in [text, windows] {
             let log = read(text);
             assert_eq!(problems(&log), [""; 0], "{file}");
-            assert_eq!(log.start, Some(Duration::from_millis(started_ms)), "{file}");
-            assert_eq!(starts(&log), [first_ms, first_ms + 1007], "{file}");
+            assert_eq!(
+                log.start,
+                Some(Duration::from_millis(file_start_ms)),
+                "{file}"
+            );
+            assert_eq!(
+                starts(&log),
+                [first_interval_ms, first_interval_ms + 1007],
+                "{file}"
+            );
             let lengths = log
                 .intervals
                 .iter()
@@ -302,10 +310,10 @@ fn a_histogram_that_needs_too_much_memory_is_refused() {
         serializer.serialize(&histogram, &mut bytes).unwrap();
         format!("1.0,1.0,77,{}\n", STANDARD.encode(bytes))
     };
-    let absurd = line(5, u64::MAX);
-    assert!(absurd.len() < 120);
+    let oversized = line(5, u64::MAX);
+    assert!(oversized.len() < 120);
     let hour_in_nanoseconds = line(5, 3_600_000_000_000);
-    let log = read(format!("{absurd}{hour_in_nanoseconds}"));
+    let log = read(format!("{oversized}{hour_in_nanoseconds}"));
     let [problem] = &problems(&log)[..] else {
         panic!("{:?}", log.problems);
     };

@@ -48,63 +48,65 @@ fn read<T: Row>(names: &[String], rows: &[Vec<String>]) -> (usize, Vec<String>) 
     )
 }
 
-/// Saves each cell of a committed file as `saved` returns it. Returns the number of changed rows,
-/// and that of refused ones.
-fn changed_and_refused<T: Row>(run: &str, saved: fn(&str) -> String) -> (usize, usize) {
+/// How many rows of a file an edit has changed, and how many of these the reader refuses.
+#[derive(Debug)]
+struct RowCounts {
+    changed: usize,
+    refused: usize,
+}
+
+/// Applies `edit_cell` to each cell of a committed file, and reads the changed rows.
+fn changed_and_refused<T: Row>(run: &str, edit_cell: fn(&str) -> String) -> RowCounts {
     let (names, rows) = table(&committed(run).join(T::FILE));
     let save = |row: &Vec<String>| {
-        let new: Vec<String> = row.iter().map(|cell| saved(cell)).collect();
+        let new: Vec<String> = row.iter().map(|cell| edit_cell(cell)).collect();
         (new != *row).then_some(new)
     };
     let changed: Vec<_> = rows.iter().filter_map(save).collect();
     let (good, _) = read::<T>(&names, &changed);
-    (changed.len(), changed.len() - good)
+    RowCounts {
+        changed: changed.len(),
+        refused: changed.len() - good,
+    }
 }
 
-/// Checks each file of the committed runs that has fractions.
-fn for_each_file(saved: fn(&str) -> String, check: fn(usize, usize) -> bool) {
+/// Applies `edit_cell` to each kind of result file that has fractions, and asserts `check` for it.
+fn for_each_file(edit_cell: fn(&str) -> String, check: fn(&RowCounts) -> bool) {
     let counts = [
-        changed_and_refused::<RunLine>(ELECTIONS, saved),
-        changed_and_refused::<ElectionRow>(ELECTIONS, saved),
-        changed_and_refused::<StageRow>(ELECTIONS, saved),
-        changed_and_refused::<EventRow>("peers", saved),
-        changed_and_refused::<ClusterRow>(ELECTIONS, saved),
+        changed_and_refused::<RunLine>(ELECTIONS, edit_cell),
+        changed_and_refused::<ElectionRow>(ELECTIONS, edit_cell),
+        changed_and_refused::<StageRow>(ELECTIONS, edit_cell),
+        changed_and_refused::<EventRow>("peers", edit_cell),
+        changed_and_refused::<ClusterRow>(ELECTIONS, edit_cell),
     ];
-    assert!(
-        counts.iter().any(|(changed, _)| *changed > 100),
-        "{counts:?}"
-    );
-    assert!(
-        counts
-            .iter()
-            .all(|&(changed, refused)| check(changed, refused)),
-        "{counts:?}"
-    );
+    assert!(counts.iter().any(|rows| rows.changed > 100), "{counts:?}");
+    assert!(counts.iter().all(check), "{counts:?}");
+}
+
+/// Imitates a spreadsheet with a decimal comma, which takes the point in `52.875` for a thousands
+/// separator.
+fn drop_ambiguous_point(cell: &str) -> String {
+    if let Some((whole, fraction)) = cell.split_once('.')
+        && matches!(whole.parse::<u16>(), Ok(1..=999))
+        && fraction.len() == 3
+    {
+        return cell.replace('.', "");
+    }
+    cell.to_owned()
 }
 
 #[test]
 fn rows_that_have_lost_a_decimal_point_are_refused() {
-    let with_decimal_comma = |cell: &str| match cell.split_once('.') {
-        Some((whole, fraction))
-            if whole
-                .parse()
-                .is_ok_and(|number: u16| (1..1000).contains(&number))
-                && fraction.len() == 3 =>
-        {
-            cell.replace('.', "")
-        }
-        _ => cell.to_owned(),
-    };
-    for_each_file(with_decimal_comma, |changed, refused| refused == changed);
+    for_each_file(drop_ambiguous_point, |rows| rows.refused == rows.changed);
 }
 
 #[test]
 fn rows_that_have_only_lost_their_zeros_are_read() {
-    let with_decimal_point = |cell: &str| cell.strip_suffix(".0").unwrap_or(cell).to_owned();
-    for_each_file(with_decimal_point, |_, refused| refused == 0);
+    let drop_trailing_zero = |cell: &str| cell.strip_suffix(".0").unwrap_or(cell).to_owned();
+    for_each_file(drop_trailing_zero, |rows| rows.refused == 0);
 }
 
-/// Returns the problems of a run's row for all operations, with these cells in it.
+/// Sets these cells in a row whose `op` is `all`, and returns the problems of reading it.
 fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
     let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
     let index_of = |column: &str| names.iter().position(|name| name == column).unwrap();
@@ -112,8 +114,8 @@ fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
         .into_iter()
         .find(|row| row[index_of("op")] == "all")
         .unwrap();
-    let usual = [("ok", "423"), ("duration_s", "8.0"), ("ok_per_s", "52.875")];
-    for (column, text) in usual.iter().chain(cells) {
+    let defaults = [("ok", "423"), ("duration_s", "8.0"), ("ok_per_s", "52.875")];
+    for (column, text) in defaults.iter().chain(cells) {
         row[index_of(column)] = (*text).to_owned();
     }
     let (_, problems) = read::<RunLine>(&names, &[row]);
@@ -122,7 +124,7 @@ fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
 
 #[test]
 fn a_run_that_contradicts_itself_names_the_column_and_the_likely_cause() {
-    let cut = "a-b-1ms-".repeat(4096);
+    let truncated = "a-b-1ms-".repeat(4096);
     for (column, text, reason) in [
         (
             "ok_per_s",
@@ -141,7 +143,7 @@ fn a_run_that_contradicts_itself_names_the_column_and_the_likely_cause() {
         ("service_p50_us", "999999999", "column service_p50_us:"),
         (
             "round_trips",
-            &cut,
+            &truncated,
             "column round_trips: the text is cut off",
         ),
     ] {
@@ -221,7 +223,7 @@ fn is_numeric_value(setting: Setting, text: &str) -> bool {
 fn every_numeric_column_is_read_with_a_decimal_comma() {
     let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
     let dir = tempfile::tempdir().unwrap();
-    // Returns the first row with `text` in one column, as a file with this decimal mark has it.
+    // Reads the first row with `text` in `column`, from a file with the decimal mark `mark`.
     let read = |column: &str, text: &str, mark: &str| {
         let cell = |name: &&str| {
             let old = names

@@ -15,7 +15,7 @@ pub(super) fn mark() -> String {
 pub(super) fn marked_up(text: &Text) -> String {
     let span = |span: &Span| match span {
         Span::Plain(text) => escaped_line(text),
-        Span::Code(text) => format!("<code>{}</code>", marked(text)),
+        Span::Code(text) => format!("<code>{}</code>", escape_with_marks(text)),
         Span::Emphasis(text) => format!("<em>{}</em>", escaped_line(text)),
     };
     text.spans().iter().map(span).collect()
@@ -24,10 +24,10 @@ pub(super) fn marked_up(text: &Text) -> String {
 /// Escapes one line for an element.
 pub(super) fn escaped_line(text: &str) -> String {
     // Keep a number and its percent sign together.
-    marked(&text.replace(" %", "\u{a0}%"))
+    escape_with_marks(&text.replace(" %", "\u{a0}%"))
 }
 
-fn marked(text: &str) -> String {
+fn escape_with_marks(text: &str) -> String {
     attribute(text).replace(MARK, &mark())
 }
 

@@ -91,8 +91,8 @@ fn body(document: &Document) -> String {
     if !document.lead.is_empty() {
         body += &format!("<div class=\"lead\">\n{}</div>\n", blocks(&document.lead));
     }
-    for part in sections {
-        body += &section(part, 2);
+    for top_section in sections {
+        body += &section(top_section, 2);
     }
     body + "</main>\n"
 }
@@ -160,8 +160,8 @@ fn block(block: &Block) -> String {
         Block::Answer(answer) => format!("<p class=\"answer\">{}</p>\n", marked_up(answer)),
         Block::Paragraph(paragraph) => format!("<p>{}</p>\n", marked_up(paragraph)),
         Block::List(items) => list(items, ""),
-        Block::Links(all) => links(all),
-        Block::Facts(all) => facts(all),
+        Block::Links(items) => links(items),
+        Block::Facts(items) => facts(items),
         Block::Warnings(items) => format!(
             "<div class=\"warnings\" role=\"note\" aria-label=\"Warnings\">\n{}</div>\n",
             list(items, &mark())
@@ -190,21 +190,21 @@ fn block(block: &Block) -> String {
     }
 }
 
-/// Returns a list with `sign` before each item that does not start with it.
-fn list(items: &[Text], sign: &str) -> String {
+/// Returns a list with `prefix` before each item that does not start with it.
+fn list(items: &[Text], prefix: &str) -> String {
     let item = |item: &Text| {
         let item = marked_up(item);
-        if sign.is_empty() || item.starts_with(sign) {
+        if prefix.is_empty() || item.starts_with(prefix) {
             format!("<li>{item}</li>\n")
         } else {
-            format!("<li>{sign} {item}</li>\n")
+            format!("<li>{prefix} {item}</li>\n")
         }
     };
     let items: String = items.iter().map(item).collect();
     format!("<ul>\n{items}</ul>\n")
 }
 
-/// Lists answers beside the questions, which lead to their sections.
+/// Lists each question, linked to its section, with its answers.
 fn links(links: &[Link]) -> String {
     let mut items = String::new();
     for answers in links.chunk_by(|one, next| one.section == next.section) {
@@ -224,7 +224,8 @@ fn links(links: &[Link]) -> String {
 /// Links the files `name` in `directory`. Each of the `formats` has its name and its extension.
 fn file_links(directory: &str, name: &str, formats: [(&str, &str); 2]) -> String {
     let name = utf8_percent_encode(name, ESCAPED);
-    let link = |(format, ending)| format!("<a href=\"{directory}/{name}.{ending}\">{format}</a>");
+    let link =
+        |(format, extension)| format!("<a href=\"{directory}/{name}.{extension}\">{format}</a>");
     format!(
         "<span class=\"files\">{}</span>",
         formats.map(link).join(" · ")
@@ -262,8 +263,8 @@ fn plot(figure: &Figure) -> String {
     let caption = if figure.caption.is_empty() {
         format!("<strong>{title}</strong>")
     } else {
-        let is_ended = title.ends_with(['.', '?', '!']);
-        let stop = if is_ended { "" } else { "." };
+        let has_punctuation = title.ends_with(['.', '?', '!']);
+        let stop = if has_punctuation { "" } else { "." };
         format!(
             "<strong>{title}{stop}</strong> {}",
             marked_up(&figure.caption)

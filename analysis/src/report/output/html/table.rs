@@ -27,7 +27,7 @@ const GAP: usize = 3;
 /// Returns the table in a scrollable box, with its caption above and its notes below.
 pub(super) fn table(table: &Table) -> String {
     let id = format!("table-{}", attribute(&table.name));
-    let long: Vec<bool> = (0..table.columns.len())
+    let column_wraps: Vec<bool> = (0..table.columns.len())
         .map(|index| column_width(table, index) > WRAP_WIDTH)
         .collect();
     let title = match table.title() {
@@ -48,7 +48,10 @@ pub(super) fn table(table: &Table) -> String {
         notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
     }
     let heads: String = table.columns.iter().map(head).collect();
-    let rows = table.rows.iter().map(|cells| row(table, cells, &long));
+    let rows = table
+        .rows
+        .iter()
+        .map(|cells| row(table, cells, &column_wraps));
     let rows: String = rows.collect();
     format!(
         "<div class=\"{}\" id=\"{id}\">\n\
@@ -58,7 +61,7 @@ pub(super) fn table(table: &Table) -> String {
          <p class=\"hint\" aria-hidden=\"true\">Scroll sideways for more columns.</p>\n\
          {notes}{}</div>\n",
         classes(table),
-        text_if(sortable(table), " class=\"sortable\""),
+        text_if(is_sortable(table), " class=\"sortable\""),
         files(table),
         command(&table.command),
     )
@@ -69,7 +72,7 @@ pub(super) fn files(table: &Table) -> String {
     file_links(TABLES, &table.name, [("CSV", "csv"), ("LaTeX", "tex")])
 }
 
-fn sortable(table: &Table) -> bool {
+fn is_sortable(table: &Table) -> bool {
     let is_number = |column: &Column| column.kind != ColumnKind::Text;
     table.columns.iter().any(is_number) && table.rows.len() >= MIN_SORTABLE_ROWS
 }
@@ -113,21 +116,21 @@ fn head(column: &Column) -> String {
     )
 }
 
-fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
+fn row(table: &Table, cells: &[Cell], column_wraps: &[bool]) -> String {
     let class = text_if(cells.iter().any(Cell::is_marked), " class=\"marked\"");
     let mut row = format!("<tr{class}>");
     for (index, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
         let classes = present([
             (column.kind != ColumnKind::Text).then_some("number"),
-            long[index].then_some("long"),
+            column_wraps[index].then_some("long"),
             (*cell == Cell::Unknown).then_some("unknown"),
         ]);
-        // The first cell names the row.
-        let (tag, mut attributes) = if index == 0 && column.kind == ColumnKind::Text {
-            ("th", " scope=\"row\"".to_owned())
-        } else {
-            ("td", String::new())
-        };
+        let is_row_header = index == 0 && column.kind == ColumnKind::Text;
+        let tag = if is_row_header { "th" } else { "td" };
+        let mut attributes = String::new();
+        if is_row_header {
+            attributes += " scope=\"row\"";
+        }
         if !classes.is_empty() {
             attributes += &format!(" class=\"{}\"", classes.join(" "));
         }
@@ -155,11 +158,11 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
         Cell::Marked(cell) if kind != ColumnKind::Text => sort_key(cell, kind),
         cell => {
             let text = cell.shown();
-            let bare = text.trim_start_matches(MARK).trim();
+            let unmarked = text.trim_start_matches(MARK).trim();
             match kind {
-                ColumnKind::Text => (bare != text).then(|| bare.to_owned()),
+                ColumnKind::Text => (unmarked != text).then(|| unmarked.to_owned()),
                 ColumnKind::Number | ColumnKind::Interval => {
-                    bare.replace(',', "").parse().ok().and_then(number)
+                    unmarked.replace(',', "").parse().ok().and_then(number)
                 }
             }
         }

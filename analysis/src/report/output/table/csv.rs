@@ -8,13 +8,13 @@
 //! - Spreadsheets read each value with its type. `2/3` becomes 2 in its own column, and 3 in
 //!   another one whose name ends in `_of`. Text that looks like a formula or a date has an
 //!   apostrophe before it.
-//! - The last columns hold what readers see in other ways: `replicas`, which is part of a system's
-//!   name, and `marked`, which lists the keys of the cells with ⚠.
+//! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
+//!   system's name, and `marked`, which lists the keys of the cells with ⚠.
 
 use crate::number::Number;
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
 
-/// The units at the end of keys. Longer ones come before their own endings.
+/// The unit suffixes of keys. The first match wins, so `_per_s` must come before `_s`.
 const UNITS: [&str; 15] = [
     "_mb_per_s",
     "_per_cpu_s",
@@ -36,6 +36,13 @@ const UNITS: [&str; 15] = [
 /// The number of significant digits.
 const DIGITS: usize = 9;
 
+/// A column that only the CSV format has.
+struct ExtraColumn {
+    key: String,
+    /// One field for each row.
+    fields: Vec<String>,
+}
+
 impl Table {
     /// Returns the table without caption and notes.
     pub(crate) fn csv(&self) -> String {
@@ -46,22 +53,22 @@ impl Table {
         };
         let extra = self.extra_columns();
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
-        head.extend(extra.iter().map(|(key, _)| key.clone()));
+        head.extend(extra.iter().map(|column| column.key.clone()));
         write_record(head);
         for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
                 .flat_map(|(column, cell)| fields(column, cell))
                 .collect();
-            record.extend(extra.iter().map(|(_, fields)| fields[at].clone()));
+            record.extend(extra.iter().map(|column| column.fields[at].clone()));
             write_record(record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
     }
 
-    /// Returns the additional columns that have values: the key of each, and its field in each row.
-    fn extra_columns(&self) -> Vec<(String, Vec<String>)> {
+    /// Returns the extra columns that have values.
+    fn extra_columns(&self) -> Vec<ExtraColumn> {
         let mut extra = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
             let mut cells = self.rows.iter().map(|row| unmarked(&row[at]));
@@ -77,18 +84,24 @@ impl Table {
                 let numbers = self.rows.iter().map(|row| second_number(&row[at]));
                 let fields =
                     numbers.map(|number| number.as_ref().map_or(String::new(), u64::to_string));
-                extra.push((key, fields.collect()));
+                extra.push(ExtraColumn {
+                    key,
+                    fields: fields.collect(),
+                });
             }
         }
         if self.rows.iter().flatten().any(Cell::is_marked) {
-            let fields = self.rows.iter().map(|row| self.marked(row));
-            extra.push(("marked".to_owned(), fields.collect()));
+            let fields = self.rows.iter().map(|row| self.marked_keys(row));
+            extra.push(ExtraColumn {
+                key: "marked".to_owned(),
+                fields: fields.collect(),
+            });
         }
         extra
     }
 
     /// Returns the keys of the marked cells in a row.
-    fn marked(&self, row: &[Cell]) -> String {
+    fn marked_keys(&self, row: &[Cell]) -> String {
         let cells = self.columns.iter().zip(row);
         let marked = cells.filter(|(_, cell)| cell.is_marked());
         let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
@@ -171,10 +184,10 @@ fn is_formula(text: &str) -> bool {
 /// Whether the text has two or three numbers, for example `10/10` or `3-4`.
 fn is_date(text: &str) -> bool {
     let parts: Vec<&str> = text.split(['/', '-', '.']).collect();
-    let number =
+    let is_date_part =
         |part: &&str| (1..=4).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
-    let decimal = text.parse::<f64>().is_ok();
-    (2..=3).contains(&parts.len()) && !decimal && parts.iter().all(number)
+    let is_decimal = text.parse::<f64>().is_ok();
+    (2..=3).contains(&parts.len()) && !is_decimal && parts.iter().all(is_date_part)
 }
 
 /// Returns a number without exponent; empty if it is infinite or NaN.

@@ -23,7 +23,7 @@ use crate::report::document::{Table, Text};
 /// Returns the names in `tables/` and the contents of a table's files: Markdown with caption and
 /// notes, LaTeX for `\input`, and CSV.
 pub(crate) fn files(table: &Table) -> [(String, String); 3] {
-    let name = |ending: &str| format!("{}.{ending}", table.name);
+    let name = |extension: &str| format!("{}.{extension}", table.name);
     let shown = table.for_readers();
     [
         (name("md"), shown.markdown_with_conditions()),

@@ -130,15 +130,15 @@ pub(crate) fn runs(count: u64) -> Table {
     let caption = Text::parse("Audit and verdict of every run.");
     let mut table = Table::new("runs", caption, &columns);
     for at in 0..count {
-        let odd = at % 17 == 5;
-        let mark = if odd { "⚠ " } else { "" };
+        let is_invalid = at % 17 == 5;
+        let mark = if is_invalid { "⚠ " } else { "" };
         let replicas = [1, 3, 5][usize::try_from(at % 3).unwrap_or(0)];
         table.row(vec![
             Cell::text(format!(
                 "{mark}telegraft-{replicas}-write-heavy-t{}",
                 at / 3 + 1
             )),
-            Cell::text(if odd {
+            Cell::text(if is_invalid {
                 "invalid:generator-saturated"
             } else {
                 "valid"
@@ -148,7 +148,7 @@ pub(crate) fn runs(count: u64) -> Table {
                 30_466.0 / (1.0 + 0.01 * f64::from(u32::try_from(at).unwrap_or(0))),
             )),
             Cell::count(121_864 - 37 * at),
-            Cell::count(if odd { 12 } else { 0 }),
+            Cell::count(if is_invalid { 12 } else { 0 }),
             Cell::count(0),
             Cell::count(at % 2),
             Cell::count(at % 5),
@@ -215,7 +215,7 @@ pub(crate) fn hostile() -> Table {
     let caption = Text::parse("Signs: # $ % & ~ _ ^ \\ { } < > – × µ \" | and `--code_{#$%^&}`")
         .then(Text::plain(" \\input{/etc/passwd} $x^2$ ⚠ 中文"));
     let mut table = Table::new("hostile", caption, &columns);
-    let wide = Number::sig3(1e300);
+    let huge = Number::sig3(1e300);
     for (run, audit) in [
         (
             "[2cm] \\end{tabular}",
@@ -233,7 +233,7 @@ pub(crate) fn hostile() -> Table {
         table.row(vec![
             Cell::text(run),
             Cell::text(audit),
-            Cell::Number(wide),
+            Cell::Number(huge),
             Cell::Interval(Number::sig3(-1.5), Number::sig3(f64::INFINITY)),
         ]);
     }
@@ -269,14 +269,17 @@ pub(crate) fn wide() -> Table {
         .iter()
         .enumerate()
     {
-        let x = f64::from(u32::try_from(at).unwrap_or(0) + 1);
-        let [change, low, high] = [-3.1 * x, -4.2 * x, -1.9 * x].map(Number::sig3);
+        let factor = f64::from(u32::try_from(at).unwrap_or(0) + 1);
+        let [change, low, high] = [-3.1 * factor, -4.2 * factor, -1.9 * factor].map(Number::sig3);
         let mut cells = vec![Cell::text("telegraft-3-write-heavy-t1"), Cell::text(*stage)];
         for value in [0.41, 3.3, 0.39, 2.8, 1.38, 0.42, 12.7, 311.0] {
-            cells.push(Cell::number(Some(value * x)));
+            cells.push(Cell::number(Some(value * factor)));
         }
         cells.extend([Cell::Number(change), Cell::Interval(low, high)]);
-        cells.extend([Cell::number(Some(132.0 * x)), Cell::number(Some(7.31 / x))]);
+        cells.extend([
+            Cell::number(Some(132.0 * factor)),
+            Cell::number(Some(7.31 / factor)),
+        ]);
         table.row(cells);
     }
     table

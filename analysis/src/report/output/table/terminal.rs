@@ -96,7 +96,7 @@ impl Table {
 
     /// Lays the table out. In the first `label_columns` columns, short cells may be wrapped too.
     fn lines(&self, width: usize, label_columns: usize) -> Vec<String> {
-        let shown: Vec<usize> = (0..self.columns.len())
+        let shown_columns: Vec<usize> = (0..self.columns.len())
             .filter(|index| !self.columns[*index].page_only)
             .collect();
         let mut table = comfy_table::Table::new();
@@ -104,12 +104,20 @@ impl Table {
             .load_style(STYLE)
             .set_content_arrangement(ContentArrangement::Dynamic)
             .set_width(u16::try_from(width).unwrap_or(u16::MAX))
-            .set_header(shown.iter().map(|index| self.columns[*index].title()));
+            .set_header(
+                shown_columns
+                    .iter()
+                    .map(|index| self.columns[*index].title()),
+            );
         for row in &self.rows {
             // A line break in the text of an audit would look like another row.
-            table.add_row(shown.iter().map(|index| one_line(&row[*index].shown())));
+            table.add_row(
+                shown_columns
+                    .iter()
+                    .map(|index| one_line(&row[*index].shown())),
+            );
         }
-        let mut widths: Vec<usize> = shown
+        let mut widths: Vec<usize> = shown_columns
             .iter()
             .map(|index| self.least_width(*index, label_columns))
             .collect();
@@ -117,19 +125,17 @@ impl Table {
         let fits = needed.saturating_sub(1) <= width;
         // comfy-table leaves the spare room unused if all columns are near their least width.
         let mut spare = width.saturating_sub(needed.saturating_sub(1));
-        for (least, whole) in widths
-            .iter_mut()
-            .zip(table.column_max_content_widths())
-            .take(label_columns)
-        {
-            let more = spare.min(usize::from(whole).saturating_sub(*least));
-            *least += more;
-            spare -= more;
+        let content_widths = table.column_max_content_widths();
+        let label_widths = widths.iter_mut().take(label_columns);
+        for (label_width, content_width) in label_widths.zip(content_widths) {
+            let extra = spare.min(usize::from(content_width).saturating_sub(*label_width));
+            *label_width += extra;
+            spare -= extra;
         }
         for (nth, column) in table.column_iter_mut().enumerate() {
             // The table's style adds another space between columns.
             column.set_padding((0, 1));
-            column.set_cell_alignment(match self.columns[shown[nth]].kind {
+            column.set_cell_alignment(match self.columns[shown_columns[nth]].kind {
                 ColumnKind::Text => CellAlignment::Left,
                 ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
             });
@@ -138,12 +144,15 @@ impl Table {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
-        table.lines().map(|l| l.trim_end().to_owned()).collect()
+        table
+            .lines()
+            .map(|line| line.trim_end().to_owned())
+            .collect()
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.
     fn least_width(&self, index: usize, label_columns: usize) -> usize {
-        let longest_word = |text: &str| text.split(' ').map(|w| w.chars().count()).max();
+        let longest_word = |text: &str| text.split(' ').map(|word| word.chars().count()).max();
         let cell_width = |text: String| match text.chars().count() {
             width if width <= MAX_UNWRAPPED_CELL && index >= label_columns => width,
             width if self.columns[index].kind != ColumnKind::Text => width,

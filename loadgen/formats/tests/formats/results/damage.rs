@@ -8,18 +8,18 @@ use super::*;
 fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let mut plain = run_row("a-1", "send");
-    plain.audit = AuditResult::Ok.into();
-    dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
+    let row = single_line_row();
+    dir.append_run(&[row.clone(), row.clone()]).unwrap();
     let path = dir.path().join("runs.csv");
     let whole = fs::read(&path).unwrap();
-    let second_row = whole.len() - (whole.len() - header_bytes(&whole)) / 2;
+    let row_bytes = (whole.len() - header_bytes(&whole)) / 2;
+    let second_row_start = whole.len() - row_bytes;
 
     let last_comma = whole.iter().rposition(|byte| *byte == b',').unwrap();
-    for cut in second_row + 1..=last_comma {
+    for cut in second_row_start + 1..=last_comma {
         fs::write(&path, &whole[..cut]).unwrap();
         let (rows, problems) = read(&dir);
-        assert_eq!(rows, [(2, plain.clone())]);
+        assert_eq!(rows, [(2, row.clone())]);
         assert_eq!(
             problems,
             ["runs.csv:3: the last line is half-written, or lacks the line break at its end"]
@@ -27,13 +27,14 @@ fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
     }
     // A row with all fields is read: an editor may have removed its line break.
     fs::write(&path, whole.trim_ascii_end()).unwrap();
-    assert_eq!(read(&dir).0, [(2, plain.clone()), (3, plain.clone())]);
+    let (rows, _) = read(&dir);
+    assert_eq!(rows, [(2, row.clone()), (3, row.clone())]);
     let problems = dir.for_each(|_, _: RunLine| {}).unwrap();
     let problems: Vec<String> = problems.iter().map(ToString::to_string).collect();
     let warning = "runs.csv:3: the last line lacks the line break at its end: it was read, but its \
                    last value may be cut off";
     assert_eq!(problems, [warning]);
-    let error = dir.append_run(&[plain]).unwrap_err().to_string();
+    let error = dir.append_run(&[row]).unwrap_err().to_string();
     assert!(
         error.starts_with("runs.csv: the last line lacks the line break"),
         "{error}"
@@ -85,9 +86,8 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
     ] {
         let root = tempfile::tempdir().unwrap();
         let dir = new_dir(root.path());
-        let mut plain = run_row("a-1", "send");
-        plain.audit = AuditResult::Ok.into();
-        dir.append_run(&[plain.clone(), plain.clone(), plain.clone()])
+        let row = single_line_row();
+        dir.append_run(&[row.clone(), row.clone(), row.clone()])
             .unwrap();
         let path = dir.path().join("runs.csv");
         set_cell(&path, 3, column, value);
@@ -95,7 +95,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         fs::write(&path, fs::read_to_string(&path).unwrap().replace('"', "")).unwrap();
 
         let (rows, problems) = read(&dir);
-        assert_eq!(rows, [(2, plain.clone()), (4, plain)], "{column}={value}");
+        assert_eq!(rows, [(2, row.clone()), (4, row)], "{column}={value}");
         assert_eq!(problems, [format!("runs.csv:3: {reason}")]);
     }
 
@@ -146,11 +146,11 @@ fn stages_and_events_with_impossible_values_are_left_out() {
         ],
     );
     let read = dir.read_stages().unwrap();
-    let good: Vec<u64> = read.rows.iter().map(|(line, _)| *line).collect();
-    assert_eq!(good, [2, 8]);
-    let message: Vec<String> = read.problems.iter().map(ToString::to_string).collect();
+    let valid_lines: Vec<u64> = read.rows.iter().map(|(line, _)| *line).collect();
+    assert_eq!(valid_lines, [2, 8]);
+    let messages: Vec<String> = read.problems.iter().map(ToString::to_string).collect();
     assert_eq!(
-        message,
+        messages,
         [
             "stages.csv:3: count is 0, but the row has times",
             "stages.csv:4: count is 0, but the row has times",
@@ -230,11 +230,10 @@ fn line_numbers_are_right_with_any_line_break() {
 fn a_file_from_a_spreadsheet_can_be_read() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let mut plain = run_row("a-1", "send");
-    plain.audit = AuditResult::Ok.into();
-    plain.ok = 78_781;
-    plain.ok_per_s = 7_502.95;
-    dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
+    let mut row = single_line_row();
+    row.ok = 78_781;
+    row.ok_per_s = 7_502.95;
+    dir.append_run(&[row.clone(), row.clone()]).unwrap();
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
     let (header, rows) = text.split_once('\n').unwrap();
@@ -256,10 +255,10 @@ fn a_file_from_a_spreadsheet_can_be_read() {
         (text.replace(",78781,", ",\"78,781\","), true),
     ] {
         fs::write(&path, &saved).unwrap();
-        let rows = vec![(2, plain.clone()), (3, plain.clone())];
+        let rows = vec![(2, row.clone()), (3, row.clone())];
         assert_eq!(read(&dir), (rows, vec![]));
         // Appending needs the original header and line breaks, and never changes the saved rows.
-        let appended = dir.append_run(std::slice::from_ref(&plain));
+        let appended = dir.append_run(std::slice::from_ref(&row));
         assert_eq!(appended.is_ok(), can_append, "{appended:?}");
         assert!(fs::read_to_string(&path).unwrap().starts_with(&saved));
     }

@@ -105,7 +105,7 @@ fn bad_lines_of_a_histogram_log_are_left_out_with_line_and_reason() {
     writer.finish().unwrap();
     let path = dir.path().join("latency/a-1.total.hlog");
     let good = fs::read_to_string(&path).unwrap();
-    let problems = |text: &str| {
+    let tags_and_problems = |text: &str| {
         fs::write(&path, text).unwrap();
         let log = dir.read_total_hlog("a-1").unwrap();
         let tags: Vec<String> = log
@@ -118,28 +118,29 @@ fn bad_lines_of_a_histogram_log_are_left_out_with_line_and_reason() {
     };
 
     // The last line is whole even without its line break.
-    let whole = problems(&good[..good.len() - 1]);
+    let whole = tags_and_problems(&good[..good.len() - 1]);
     assert_eq!(whole, ("send read inbox".to_owned(), String::new()));
-    let (tags, message) = problems(&good[..good.len() - 9]);
+    let (tags, message) = tags_and_problems(&good[..good.len() - 9]);
     assert_eq!(tags, "send read");
     assert_eq!(
         message,
         "latency/a-1.total.hlog:7: the last line is half-written, or lacks the line break at its end"
     );
-    let (tags, message) = problems(&good.replace("Tag=read,0.000,10.000", "Tag=read,0.000,long"));
+    let (tags, message) =
+        tags_and_problems(&good.replace("Tag=read,0.000,10.000", "Tag=read,0.000,long"));
     assert_eq!(tags, "send inbox");
     assert_eq!(
         message,
         "latency/a-1.total.hlog:6: it is not a line of a histogram log: length \"long\" is not a number of \
          seconds"
     );
-    let (tags, message) = problems(&good.replacen("HISTF", "HIST*", 1));
+    let (tags, message) = tags_and_problems(&good.replacen("HISTF", "HIST*", 1));
     assert_eq!(tags, "read inbox");
     assert!(
         message.starts_with("latency/a-1.total.hlog:5: the histogram is not base64: "),
         "{message}"
     );
-    let (tags, message) = problems(&good.replacen("HISTF", "AAAAA", 1));
+    let (tags, message) = tags_and_problems(&good.replacen("HISTF", "AAAAA", 1));
     assert_eq!(tags, "read inbox");
     assert!(
         message.starts_with("latency/a-1.total.hlog:5: the histogram cannot be decoded: "),

@@ -101,6 +101,13 @@ fn run_row(run_id: &str, op: &str) -> RunRow {
     }
 }
 
+/// Returns a row that needs no quotes in CSV, and so takes exactly one line.
+fn single_line_row() -> RunRow {
+    let mut row = run_row("a-1", "send");
+    row.audit = AuditResult::Ok.into();
+    row
+}
+
 fn interval_row(second: u32) -> IntervalRow {
     IntervalRow {
         schema_version: SCHEMA_VERSION,
@@ -124,49 +131,50 @@ fn interval_row(second: u32) -> IntervalRow {
 }
 
 fn cluster_row(second: u32, role: &str) -> ClusterRow {
-    let known = (role != "unreachable").then_some(u64::from(second));
+    let is_reachable = role != "unreachable";
+    let value = is_reachable.then_some(u64::from(second));
     ClusterRow {
         schema_version: SCHEMA_VERSION,
         run_id: "a-1".to_owned(),
         second,
         replica: 3,
         role: role.into(),
-        term: known,
-        commit_index: known,
-        applied_index: known,
-        last_index: known,
-        lag_entries: known,
-        cpu_cores: known.map(|_| 0.375),
-        anon_bytes: known,
-        log_bytes_per_s: known.map(|_| 1e6),
+        term: value,
+        commit_index: value,
+        applied_index: value,
+        last_index: value,
+        lag_entries: value,
+        cpu_cores: is_reachable.then_some(0.375),
+        anon_bytes: value,
+        log_bytes_per_s: is_reachable.then_some(1e6),
         fdatasyncs_per_s: None,
-        queue_p50_us: known,
+        queue_p50_us: value,
         queue_p99_us: None,
-        log_write_p50_us: known,
+        log_write_p50_us: value,
         log_write_p99_us: None,
-        commit_p50_us: known,
+        commit_p50_us: value,
         commit_p99_us: None,
-        apply_p50_us: known,
+        apply_p50_us: value,
         apply_p99_us: None,
-        mailbox_depth_p99: known,
-        batch_mean: known.map(|_| 1.5),
+        mailbox_depth_p99: value,
+        batch_mean: is_reachable.then_some(1.5),
         refusals_per_s: None,
-        heartbeat_p99_us: known,
+        heartbeat_p99_us: value,
     }
 }
 
 fn stage_row(run_id: &str, stage: &str, count: u64) -> StageRow {
-    let known = (count > 0).then_some(count);
+    let value = (count > 0).then_some(count);
     StageRow {
         schema_version: SCHEMA_VERSION,
         run_id: run_id.to_owned(),
         replica: 2,
         stage: stage.to_owned(),
         count,
-        mean_us: known.map(|_| 812.125),
-        p50_us: known,
-        p90_us: known,
-        p99_us: known.map(|us| us * 10),
+        mean_us: (count > 0).then_some(812.125),
+        p50_us: value,
+        p90_us: value,
+        p99_us: value.map(|us| us * 10),
     }
 }
 
@@ -185,7 +193,7 @@ fn new_dir(root: &Path) -> ResultDir {
     ResultDir::create(root, "default", started_at()).unwrap()
 }
 
-/// Returns the good rows, and the problems of the others.
+/// Returns the valid rows of `runs.csv` with their line numbers, and the problems of the others.
 fn read(dir: &ResultDir) -> (Vec<(u64, RunRow)>, Vec<String>) {
     let read = dir.read_runs().unwrap();
     let problems = read.problems.iter().map(ToString::to_string).collect();

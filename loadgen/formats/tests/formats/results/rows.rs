@@ -11,9 +11,9 @@ fn a_directory_is_named_after_time_and_suite_and_never_used_twice() {
     let name = |dir: &ResultDir| dir.path().file_name().unwrap().to_owned();
     assert_eq!(name(&new_dir(&root)), "20260301T123005Z-default");
     assert_eq!(name(&new_dir(&root)), "20260301T123005Z-default-2");
-    let odd = ResultDir::create(&root, "../my suite", started_at()).unwrap();
-    assert_eq!(name(&odd), "20260301T123005Z-..-my-suite");
-    assert_eq!(odd.path().parent().unwrap(), root);
+    let sanitized = ResultDir::create(&root, "../my suite", started_at()).unwrap();
+    assert_eq!(name(&sanitized), "20260301T123005Z-..-my-suite");
+    assert_eq!(sanitized.path().parent().unwrap(), root);
 
     let explicit = root.join("there");
     ResultDir::create_at(&explicit).unwrap();

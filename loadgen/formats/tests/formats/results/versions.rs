@@ -8,9 +8,8 @@ use super::*;
 fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let mut plain = run_row("a-1", "send");
-    plain.audit = AuditResult::Ok.into();
-    dir.append_run(&[plain.clone()]).unwrap();
+    let row = single_line_row();
+    dir.append_run(std::slice::from_ref(&row)).unwrap();
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
 
@@ -20,22 +19,25 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         .map(|(extra_cell, line)| format!("{extra_cell}{line}\n"))
         .collect();
     fs::write(&path, wider.concat()).unwrap();
-    assert_eq!(read(&dir), (vec![(2, plain.clone())], vec![]));
-    let error = dir.append_run(&[plain.clone()]).unwrap_err().to_string();
+    assert_eq!(read(&dir), (vec![(2, row.clone())], vec![]));
+    let error = dir
+        .append_run(std::slice::from_ref(&row))
+        .unwrap_err()
+        .to_string();
     assert!(
         error.starts_with("runs.csv:1: its columns differ"),
         "{error}"
     );
 
-    // An earlier release wrote no measures, and a program may still append to its file.
+    // An earlier release lacked the last 18 columns. Rows can still be appended to its files.
     fs::write(&path, without_last_columns(&text, 18)).unwrap();
-    dir.append_run(&[plain.clone()]).unwrap();
+    dir.append_run(std::slice::from_ref(&row)).unwrap();
     assert_eq!(
         read(&dir),
-        (vec![(2, plain.clone()), (3, plain.clone())], vec![])
+        (vec![(2, row.clone()), (3, row.clone())], vec![])
     );
 
-    // An early version did not write the last columns.
+    // The fields of missing columns get their defaults.
     fs::write(&path, without_last_columns(&text, 61)).unwrap();
     let expected = RunRow {
         failover_ms: None,
@@ -65,7 +67,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         hosts: None,
         busiest_host: None,
         clock_offset_ms: None,
-        ..plain
+        ..row
     };
     assert_eq!(read(&dir), (vec![(2, expected)], vec![]));
 
@@ -116,9 +118,8 @@ fn intervals_of_an_early_version_can_be_read() {
 fn files_of_a_later_version_are_refused() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let mut plain = run_row("a-1", "send");
-    plain.audit = AuditResult::Ok.into();
-    dir.append_run(&[plain.clone(), plain]).unwrap();
+    let row = single_line_row();
+    dir.append_run(&[row.clone(), row]).unwrap();
     set_cell(&dir.path().join("runs.csv"), 3, "schema_version", "2");
     let error = dir.read_runs().unwrap_err();
     assert!(matches!(error, ResultsError::Newer { .. }));

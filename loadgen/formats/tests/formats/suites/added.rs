@@ -37,16 +37,16 @@ fn a_share_of_reads_keeps_the_proportions_among_the_reads() {
 fn a_sweep_that_includes_100_percent_reads_prefills_rooms_for_all_its_runs() {
     let prefills = |text: &str| {
         let mut suite = read(text).unwrap();
-        let notes = suite.fill_rooms().len();
+        let note_count = suite.fill_rooms().len();
         let stored = read(&suite::resolved_text(&suite, "0badcafe")).unwrap();
         let mut described = Vec::new();
         for configuration in stored.configurations().unwrap() {
             let workload = configuration.workload;
             described.push(format!("{} {}", workload.name, workload.population.prefill));
         }
-        (described.join(", "), notes)
+        (described.join(", "), note_count)
     };
-    for (keys, expected, notes) in [
+    for (keys, expected, note_count) in [
         ("reads = [0.5, 1]", "write-heavy 20, write-heavy 20", 1),
         ("reads = [0.5, 0.99]", "write-heavy 0, write-heavy 0", 0),
         (
@@ -56,7 +56,7 @@ fn a_sweep_that_includes_100_percent_reads_prefills_rooms_for_all_its_runs() {
         ),
     ] {
         let found = prefills(&format!("workloads = ['write-heavy']\n{keys}"));
-        assert_eq!(found, (expected.to_owned(), notes), "{keys}");
+        assert_eq!(found, (expected.to_owned(), note_count), "{keys}");
     }
     let already_prefilled = prefills("workloads = ['read-only']\nreads = 1");
     assert_eq!(already_prefilled, ("read-only 40".to_owned(), 0));
@@ -65,11 +65,11 @@ fn a_sweep_that_includes_100_percent_reads_prefills_rooms_for_all_its_runs() {
 #[test]
 fn a_resumed_suite_has_the_same_settings_and_limits() {
     let text = "workloads = ['small']\nreads = ['7%', 1, 'default']\noperation_count = 5\nsamples = true\nhttp_client = 'reqwest'\n";
-    for (more, limit) in [
+    for (extra_keys, limit) in [
         ("", MAX_DURATION),
         ("duration = '2s'", Duration::from_secs(2)),
     ] {
-        let suite = read(&format!("{text}{more}")).unwrap();
+        let suite = read(&format!("{text}{extra_keys}")).unwrap();
         assert_eq!(suite.duration, limit);
         assert!(suite::resolved_text(&suite, "0badcafe").contains("samples = true"));
         assert_eq!(read(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
@@ -100,12 +100,12 @@ fn invalid_values_and_combinations_are_refused_with_a_reason() {
 
 #[test]
 fn the_outline_shows_the_operation_count_instead_of_the_load_time() {
-    for (more, expected) in [
+    for (extra_keys, expected) in [
         ("", " + 12 operations.\n"),
         ("duration = '2s'", " + 12 operations (at most 2s).\n"),
     ] {
         let suite = read(&format!(
-            "workloads = ['small']\noperation_count = 12\n{more}"
+            "workloads = ['small']\noperation_count = 12\n{extra_keys}"
         ));
         let text = suite::outline(&suite.unwrap()).unwrap();
         assert!(

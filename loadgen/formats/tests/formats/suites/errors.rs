@@ -25,13 +25,13 @@ fn cases_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/suites/refused")
 }
 
-fn valid(name: &str) -> String {
+fn valid_toml(name: &str) -> String {
     fs::read_to_string(cases_directory().join(format!("{name}.toml"))).unwrap()
 }
 
 /// Makes every mistake in `<name>.txt`, and compares the errors with those in the file.
 fn check(name: &str, error_of: impl Fn(&str) -> String) {
-    let valid = valid(name);
+    let valid_toml = valid_toml(name);
     let path = cases_directory().join(format!("{name}.txt"));
     let cases = fs::read_to_string(&path).unwrap();
     let unescaped = |text: &str| text.strip_prefix(' ').unwrap_or(text).replace("\\n", "\n");
@@ -45,7 +45,7 @@ fn check(name: &str, error_of: impl Fn(&str) -> String) {
         } else if let Some(text) = line.strip_prefix('+') {
             to = Some(unescaped(text));
         } else if let (Some(from), Some(to)) = (from.take(), to.take()) {
-            let error = error_of(&replaced(&valid, &from, &to));
+            let error = error_of(&replaced(&valid_toml, &from, &to));
             let file_prefix = format!("{name}.toml:");
             let start = error
                 .find(&file_prefix)
@@ -90,7 +90,7 @@ fn mistakes_in_a_trace_are_reported_with_their_line() {
 /// Returns the error for a suite file with this name and text, in a directory with the workload
 /// `small`.
 fn suite_error(name: &str, text: &str) -> String {
-    let dir = directory(text, &valid("closed"));
+    let dir = directory(text, &valid_toml("closed"));
     let path = dir.path().join(format!("{name}.toml"));
     fs::rename(dir.path().join("all.toml"), &path).unwrap();
     let error = suite::load(path.to_str().unwrap(), &Overrides::default());
@@ -114,7 +114,7 @@ fn the_files_without_mistakes_are_accepted() {
         suite::load_workload(path.to_str().unwrap(), &Overrides::default()).unwrap();
     }
     for name in ["suite", "parts"] {
-        let dir = directory(&valid(name), &valid("closed"));
+        let dir = directory(&valid_toml(name), &valid_toml("closed"));
         let path = dir.path().join("all.toml");
         suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
     }
@@ -138,8 +138,12 @@ fn an_open_loop_needs_something_to_do() {
         &replaced(&polling, "rate = 0", "rate = 1"),
         "at least one operation",
     );
-    let many = replaced(&polling, "users = 4", "users = 2000").replace("\"1s\"", "\"1ms\"");
-    assert_refused(&many, "mine.toml:10: that would be 2000000 polls/s");
+    let too_many_polls =
+        replaced(&polling, "users = 4", "users = 2000").replace("\"1s\"", "\"1ms\"");
+    assert_refused(
+        &too_many_polls,
+        "mine.toml:10: that would be 2000000 polls/s",
+    );
     let stages = "[[arrival.stages]]\nrate = 1\nfor = \"1s\"\n".repeat(1001);
     assert_refused(
         &replaced(base, "rate = 0\n", &stages),
@@ -180,16 +184,17 @@ fn files_that_are_no_workloads_are_refused() {
         let error = loaded.unwrap_err();
         assert!(matches!(error, SuiteError::Unreadable { .. }), "{error}");
     }
-    let odd = dir.path().join("….toml");
-    fs::write(&odd, valid("closed")).unwrap();
-    let error = suite::load_workload(odd.to_str().unwrap(), &Overrides::default()).unwrap_err();
+    let badly_named = dir.path().join("….toml");
+    fs::write(&badly_named, valid_toml("closed")).unwrap();
+    let error =
+        suite::load_workload(badly_named.to_str().unwrap(), &Overrides::default()).unwrap_err();
     assert!(error.to_string().contains("letters, digits"), "{error}");
 }
 
 #[test]
 fn encodings_and_line_ends_of_common_editors_are_accepted() {
     let dir = tempfile::tempdir().unwrap();
-    let text = valid("open");
+    let text = valid_toml("open");
     let read = |name: &str, bytes: &[u8]| {
         let path = dir.path().join(name);
         fs::write(&path, bytes).unwrap();
@@ -234,13 +239,13 @@ fn encodings_and_line_ends_of_common_editors_are_accepted() {
 
 #[test]
 fn the_runs_of_a_suite_are_bounded() {
-    let many = |trials: u32| Overrides {
+    let with_trials = |trials: u32| Overrides {
         trials: Some(trials),
         replicas: Some((1..=20).collect()),
         ..Overrides::default()
     };
     let runs = |trials| {
-        suite::load("send-only", &many(trials))
+        suite::load("send-only", &with_trials(trials))
             .unwrap()
             .configurations()
     };
@@ -254,8 +259,8 @@ fn the_runs_of_a_suite_are_bounded() {
 
 #[test]
 fn faults_must_fit_the_run() {
-    let suite = valid("suite");
-    let dir = directory(&suite, &valid("open"));
+    let suite = valid_toml("suite");
+    let dir = directory(&suite, &valid_toml("open"));
     let path = dir.path().join("all.toml");
     let load = |overrides: &Overrides| {
         let error = suite::load(path.to_str().unwrap(), overrides);

@@ -149,12 +149,12 @@ fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run
         let suite = suite::load("exam", overrides).unwrap();
         suite.also.into_iter().map(|part| part.name).collect()
     };
-    let mut far = Overrides::default();
-    far.conditions.rtt = Some(Duration::from_millis(150));
-    let far = parts(&far).join(" ");
+    let mut long_rtt = Overrides::default();
+    long_rtt.conditions.rtt = Some(Duration::from_millis(150));
+    let names = parts(&long_rtt).join(" ");
     assert!(
-        far.contains("batch") && !far.contains("places") && !far.contains("timeouts"),
-        "{far}"
+        names.contains("batch") && !names.contains("places") && !names.contains("timeouts"),
+        "{names}"
     );
     let mut paired = Overrides::default();
     let builds = ["baseline", "current"].map(telegraft_formats::settings::Value::Word);
@@ -437,40 +437,40 @@ fn the_path_of_a_recording_is_relative_to_its_workload() {
 
 #[test]
 fn unknown_names_and_contradictions_are_refused() {
-    let load =
+    let load_error =
         |suite: &str, overrides: &Overrides| suite::load(suite, overrides).unwrap_err().to_string();
-    let plain = Overrides::default();
-    let text = load("nightly", &plain);
+    let defaults = Overrides::default();
+    let text = load_error("nightly", &defaults);
     assert!(
         text.contains("no suite \"nightly\"") && text.contains("default"),
         "{text}"
     );
-    let text = load("orignal", &plain);
+    let text = load_error("orignal", &defaults);
     assert!(text.contains("did you mean \"original\"?"), "{text}");
-    let text = load("no/such.toml", &plain);
+    let text = load_error("no/such.toml", &defaults);
     assert!(text.contains("no/such.toml"), "{text}");
     let workloads = |names: &[&str]| Overrides {
         workloads: Some(names.iter().map(|name| (*name).to_owned()).collect()),
         ..Overrides::default()
     };
-    let text = load("default", &workloads(&["wirte-heavy"]));
+    let text = load_error("default", &workloads(&["wirte-heavy"]));
     assert!(text.contains("no workload \"wirte-heavy\""), "{text}");
     assert!(text.contains("did you mean \"write-heavy\"?"), "{text}");
-    let text = load("default", &workloads(&["send-only", "send-only"]));
+    let text = load_error("default", &workloads(&["send-only", "send-only"]));
     assert!(text.contains("named twice"), "{text}");
-    let text = load("chat", &workloads(&["send-only"]));
+    let text = load_error("chat", &workloads(&["send-only"]));
     assert!(text.contains("chat is a workload already"), "{text}");
     let short = Overrides {
         duration: Some(Duration::from_secs(1)),
         ..Overrides::default()
     };
-    let text = load("failover", &short);
+    let text = load_error("failover", &short);
     assert!(text.contains("has a fault at 2s"), "{text}");
     let few = Overrides {
         replicas: Some(vec![1]),
         ..Overrides::default()
     };
-    let text = load("failover", &few);
+    let text = load_error("failover", &few);
     assert!(text.contains("at least 3 replicas"), "{text}");
 }
 
@@ -512,16 +512,16 @@ fn the_examples_in_the_readme_are_valid() {
     assert_eq!(sweep.workloads[0].name, "first");
     // Each line with a popularity or a size shows a valid value.
     for line in readme.lines() {
-        let popularity = line.strip_prefix("popularity = ");
-        let sizes = line.strip_prefix("message_bytes = ");
-        let text = match (popularity, sizes) {
-            (Some(_), _) => replaced(
+        let text = if line.starts_with("popularity = ") {
+            replaced(
                 WORKLOAD,
                 "rooms_per_user = 2",
                 &format!("rooms_per_user = 2\n{line}"),
-            ),
-            (_, Some(_)) => replaced(WORKLOAD, "message_bytes = \"1KiB\"", line),
-            _ => continue,
+            )
+        } else if line.starts_with("message_bytes = ") {
+            replaced(WORKLOAD, "message_bytes = \"1KiB\"", line)
+        } else {
+            continue;
         };
         fs::write(&small, text).unwrap();
         suite::load_workload(small.to_str().unwrap(), &Overrides::default()).expect(line);

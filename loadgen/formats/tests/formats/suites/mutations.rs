@@ -45,7 +45,7 @@ fn broken(text: &str, rng: &mut StdRng) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for _ in 0..rng.random_range(1..4) {
         let index = rng.random_range(0..lines.len());
-        let other = lines[rng.random_range(0..lines.len())].clone();
+        let other_line = lines[rng.random_range(0..lines.len())].clone();
         let fragment = FRAGMENTS[rng.random_range(0..FRAGMENTS.len())];
         let line = &mut lines[index];
         let boundaries: Vec<usize> = (0..=line.len())
@@ -63,8 +63,8 @@ fn broken(text: &str, rng: &mut StdRng) -> String {
                     line.replace_range(at + 1.., fragment);
                 }
             }
-            3 => *line = other,
-            4 => line.push_str(&format!("\n{other}")),
+            3 => *line = other_line,
+            4 => line.push_str(&format!("\n{other_line}")),
             _ => line.clear(),
         }
     }

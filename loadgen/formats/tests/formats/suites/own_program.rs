@@ -4,11 +4,11 @@ use std::fs;
 
 use telegraft_formats::suite::{self, Configuration, Overrides};
 
-/// Returns overrides that select a user's program. `has` lists its optional features.
-fn program(has: &str) -> Overrides {
+/// Returns overrides that select a user's program. `features` lists its optional features.
+fn program(features: &str) -> Overrides {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("mine.toml");
-    let text = format!("name = 'mine'\ncommand = ['false', '{{listen}}']\nhas = [{has}]");
+    let text = format!("name = 'mine'\ncommand = ['false', '{{listen}}']\nhas = [{features}]");
     fs::write(&path, text).expect("it is written");
     Overrides {
         systems: Some(vec![suite::load_system(&path).expect("it is right")]),
@@ -16,7 +16,7 @@ fn program(has: &str) -> Overrides {
     }
 }
 
-/// Returns the configurations and the note.
+/// Returns a suite's configurations, and the note on what was adapted or left out.
 fn planned(name: &str, overrides: &Overrides) -> (Vec<Configuration>, String) {
     let (suite, note) = suite::load_with_note(name, overrides).expect(name);
     (
@@ -26,7 +26,7 @@ fn planned(name: &str, overrides: &Overrides) -> (Vec<Configuration>, String) {
 }
 
 #[test]
-fn three_routes_suffice_for_the_exam() {
+fn a_program_without_optional_features_can_run_the_exam() {
     let (runs, note) = planned("exam", &program(""));
     for name in [
         "mine-1-write-heavy",
@@ -72,7 +72,7 @@ fn open_loops_suit_a_slow_program_unless_the_user_chooses_the_load() {
 }
 
 #[test]
-fn a_note_names_the_optional_part_that_adds_runs() {
+fn a_note_names_the_optional_feature_that_would_add_runs() {
     let has_lease = |runs: &[Configuration]| runs.iter().any(|run| run.name.ends_with("lease"));
     let (runs, note) = planned("full", &program(""));
     assert!(note.contains("does not list \"lease\": reads"), "{note}");

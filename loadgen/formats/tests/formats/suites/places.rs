@@ -120,8 +120,8 @@ fn wrong_places_are_refused_with_their_line() {
     }
 }
 
-/// Returns the places of three replicas in a suite with these lines. They come from the text that
-/// `--resume` reads.
+/// Returns the placement of three replicas in a suite with these lines. It is read back from the
+/// resolved suite, as `--resume` does.
 fn stored_places(lines: &str) -> Result<Places, String> {
     let suite = load(&format!("workloads = [\"small\"]\n{lines}"))?;
     let mut added = Added::default();
@@ -149,7 +149,7 @@ const PUBLISHED: &str = "\
 | **West Europe** | 81 | 200 | 1.5 | |
 ";
 
-fn pasted(settings: &str, matrix: &str) -> Result<Places, String> {
+fn places_from_matrix(settings: &str, matrix: &str) -> Result<Places, String> {
     stored_places(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
 }
 
@@ -169,20 +169,24 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
     let warning = "the RTT is 200 ms from West_Europe to Sao_Paulo, and 150 ms from Sao_Paulo to West_Europe: \
                    both get the mean, 175 ms";
     assert_eq!(places.warnings().collect::<Vec<_>>(), [warning]);
-    assert_eq!(pasted("", PUBLISHED).as_ref(), Ok(&places));
+    assert_eq!(places_from_matrix("", PUBLISHED).as_ref(), Ok(&places));
     let decomposed = PUBLISHED.replace('ã', "a\u{303}");
-    assert_eq!(pasted("", &decomposed).as_ref(), Ok(&places));
+    assert_eq!(places_from_matrix("", &decomposed).as_ref(), Ok(&places));
     for separator in ["\t", ";", ","] {
         let convert_row = |row: &str| row[1..row.len() - 1].replace('|', separator) + "\r\n";
         let matrix: String = PUBLISHED.lines().map(convert_row).collect();
-        assert_eq!(pasted("", &matrix).as_ref(), Ok(&places), "{matrix}");
+        assert_eq!(
+            places_from_matrix("", &matrix).as_ref(),
+            Ok(&places),
+            "{matrix}"
+        );
     }
 }
 
 #[test]
 fn unambiguous_numbers_and_table_shapes_are_read() {
     let times = |matrix: &str| {
-        let places = pasted("placement = 'a-b-c'", matrix)
+        let places = places_from_matrix("placement = 'a-b-c'", matrix)
             .unwrap_or_else(|error| panic!("{matrix}: {error}"));
         let mut times: Vec<_> = places
             .pairs()
@@ -322,7 +326,7 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ("a,b,lost\nb,a,2\n", "\"lost\" is not an RTT"),
         ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is not a pair"),
     ] {
-        let found = pasted("", matrix).unwrap_err();
+        let found = places_from_matrix("", matrix).unwrap_err();
         assert!(found.contains(error), "{matrix}: {found}");
     }
 }
@@ -332,7 +336,7 @@ fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
     let tokyo = "Asia Pacific (Tokyo) ap-northeast-1";
     let ireland = "EU (Ireland) eu-west-1";
     let table = format!(",{tokyo},{ireland}\n{tokyo},,201\n{ireland},201,\n");
-    let places = pasted(
+    let places = places_from_matrix(
         &format!("placement = '{ireland}+{tokyo}+ap_northeast_1'"),
         &table,
     );
@@ -340,7 +344,7 @@ fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
         pairs(&places.unwrap()),
         ["ap_northeast_1 EU_Ireland_eu_west_1 201ms"]
     );
-    let numbered = pasted("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
+    let numbered = places_from_matrix("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
     assert_eq!(pairs(&numbered), ["1 2 10ms", "2 3 20ms", "3 1 30ms"]);
 }
 
@@ -354,7 +358,7 @@ fn the_outline_shows_the_round_trips_in_use() {
 }
 
 #[test]
-fn a_line_has_only_the_round_trips_in_use_and_keeps_the_name_of_their_table() {
+fn a_run_line_stores_only_the_rtts_in_use_and_the_name_of_their_table() {
     let table = "own-b-1ms-c-x-2ms-own-y-3ms-b-y-4ms-c-y-5ms-c-own-6ms-c-b-7ms-x-y-8ms-x-b-9ms";
     let name = Setting::RoundTrips
         .definition()
@@ -396,7 +400,7 @@ fn a_line_has_only_the_round_trips_in_use_and_keeps_the_name_of_their_table() {
 
 #[test]
 fn a_placement_names_sites_with_hyphens() {
-    let placed = |sites: &str| pasted(&format!("placement = '{sites}'"), PUBLISHED);
+    let placed = |sites: &str| places_from_matrix(&format!("placement = '{sites}'"), PUBLISHED);
     let places = placed("us-east-1+us-east-1+West Europe").unwrap();
     assert_eq!(
         pairs(&places),
@@ -408,7 +412,7 @@ fn a_placement_names_sites_with_hyphens() {
 }
 
 #[test]
-fn only_the_sites_in_use_make_places_alike() {
+fn placements_are_compared_only_by_the_sites_in_use() {
     let with_table = |table: &str| stored_places(&format!("round_trips = {{ {table} }}")).unwrap();
     let places = with_table("a = { b = 4, c = 9 }, b.c = 7");
     for (table, is_like) in [
@@ -473,7 +477,7 @@ fn places(replicas: usize, settings: &[(Setting, &str)]) -> Places {
     RunLine::new(row, added).places().unwrap()
 }
 
-const EVEN: Even = Even {
+const UNIFORM_DELAYS: Even = Even {
     rtt: Duration::ZERO,
     client_rtt: Duration::ZERO,
     sync: Duration::from_millis(1),
@@ -492,7 +496,7 @@ fn a_send_waits_for_the_fastest_majority() {
         (3, &[near, slow], 11 + 1),
         (3, &[near, slow, (SlowReplica, "3")], 11 + 50),
     ] {
-        let floor = places(replicas, settings).send_floor(Targets::Leader, EVEN);
+        let floor = places(replicas, settings).send_floor(Targets::Leader, UNIFORM_DELAYS);
         assert_eq!(floor, Some(Duration::from_millis(floor_ms)), "{settings:?}");
     }
 }
@@ -517,9 +521,9 @@ fn a_remote_clients_lower_bound_depends_on_its_target_and_the_read_consistency()
         ),
     ] {
         let floor = |ms| Some(Duration::from_millis(ms));
-        assert_eq!(places.send_floor(targets, EVEN), floor(send_ms));
+        assert_eq!(places.send_floor(targets, UNIFORM_DELAYS), floor(send_ms));
         let reads = [Linearizable, Lease, Local]
-            .map(|consistency| places.read_floor(consistency, targets, EVEN));
+            .map(|consistency| places.read_floor(consistency, targets, UNIFORM_DELAYS));
         assert_eq!(reads, reads_ms.map(floor));
     }
 }

@@ -26,7 +26,7 @@ fn sweeping(settings: &[Assignment]) -> Overrides {
 }
 
 #[test]
-fn only_closed_loops_that_are_steady_at_once_get_short_trials() {
+fn only_closed_loops_that_reach_a_steady_state_quickly_get_short_trials() {
     let defaults = Overrides::default();
     assert_eq!(lengths(WORKLOAD, &defaults), [(20, 400)]);
     for (from, to) in [

@@ -19,7 +19,7 @@ fn names_may_have_any_case() {
 
 #[test]
 fn shares_may_be_percentages() {
-    let failed = |value: &str| {
+    let parse_failed_share = |value: &str| {
         let suite = load(&format!("{WORKLOAD}[slo.send]\nfailed = \"{value}\"\n"));
         let suite = suite.map_err(|error| error.to_string())?;
         Ok::<_, String>(suite.workloads[0].slo["send"].failed.unwrap())
@@ -30,11 +30,15 @@ fn shares_may_be_percentages() {
         ("100%", 1.0),
         ("0.5", 0.5),
     ] {
-        assert_eq!(failed(text), Ok(share), "{text}");
+        assert_eq!(parse_failed_share(text), Ok(share), "{text}");
     }
-    assert!(failed("101%").unwrap_err().contains("out of bounds"));
+    assert!(
+        parse_failed_share("101%")
+            .unwrap_err()
+            .contains("out of bounds")
+    );
     for text in ["0,1%", "%", "few"] {
-        let error = failed(text).unwrap_err();
+        let error = parse_failed_share(text).unwrap_err();
         assert!(
             error.contains("takes a fraction, such as 0.001 or \"0.1%\""),
             "{error}"

@@ -31,19 +31,19 @@ fn runs_of(suite: &str, overrides: &Overrides) -> Result<Vec<String>, String> {
 
 #[test]
 fn other_systems_can_have_a_slower_network_but_no_slower_disk() {
-    let time = Some(Duration::from_millis(5));
+    let delay = Some(Duration::from_millis(5));
     let etcd_with = |conditions| Overrides {
         systems: Some(vec![System::Etcd]),
         conditions,
         ..Overrides::default()
     };
     let far = etcd_with(ConditionOverrides {
-        rtt: time,
+        rtt: delay,
         ..ConditionOverrides::default()
     });
     assert_eq!(runs_of("peers", &far).unwrap()[0], "etcd-3-send-only");
     let slow = etcd_with(ConditionOverrides {
-        sync_time: time,
+        sync_time: delay,
         ..ConditionOverrides::default()
     });
     let error = runs_of("peers", &slow).unwrap_err();

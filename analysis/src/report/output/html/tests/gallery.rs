@@ -56,10 +56,14 @@ fn runs(name: &'static str, rows: u32) -> Table {
         let value = f64::from((at * 7919) % 1000) * 3.7 + 0.4;
         let [ops, low, high] = [value, value * 0.97, value * 1.04].map(Number::sig3);
         let run = format!("telegraft-{}-write-heavy-t{at}", 1 + at % 5);
-        let bad = at % 11 == 5;
+        let is_invalid = at % 11 == 5;
         table.row(vec![
-            Cell::text(if bad { format!("⚠ {run}") } else { run }),
-            Cell::text(if bad {
+            Cell::text(if is_invalid {
+                format!("⚠ {run}")
+            } else {
+                run
+            }),
+            Cell::text(if is_invalid {
                 "invalid:generator-saturated"
             } else {
                 "valid"
@@ -154,7 +158,7 @@ fn small_table() -> Table {
     table
 }
 
-fn prose(section: &mut Section) {
+fn add_paragraph(section: &mut Section) {
     section.paragraph(Text::parse(
         "Five replicas reach 0.71 [0.68, 0.74] of three replicas' sends per second under \
          `write-heavy`. The leader writes and sends each entry once more for every follower, and \
@@ -173,21 +177,21 @@ fn code(language: &'static str, text: &str) -> Block {
 /// A document with every kind of content, including hostile text.
 pub(super) fn gallery() -> Document {
     let mut design = Section::new("design", "Design of the experiments");
-    prose(&mut design);
+    add_paragraph(&mut design);
     let mut conditions_section = Section::new("conditions", "Conditions");
     conditions_section.table(conditions());
     design.section(conditions_section);
 
     let mut results = Section::new("results", "Results");
     let mut speed = Section::new("speed", "Speed");
-    prose(&mut speed);
+    add_paragraph(&mut speed);
     speed.blocks.push(figure("throughput"));
     speed.table(small_table());
     let mut deep = Section::new("deep", "Beside the original");
-    prose(&mut deep);
+    add_paragraph(&mut deep);
     deep.section({
         let mut deeper = Section::new("deeper", "A level further down");
-        prose(&mut deeper);
+        add_paragraph(&mut deeper);
         deeper
     });
     speed.section(deep);

@@ -17,9 +17,16 @@ use telegraft_test_support::assert_golden;
 /// Elements without an end tag.
 const VOID: [&str; 2] = ["meta", "img"];
 
-/// Returns the elements of a page in order. Panics if they are not properly nested, or an attribute
-/// is not written as ours are.
-fn tags(page: &str) -> Vec<(String, Vec<(String, String)>)> {
+/// The start tag of an element.
+struct Tag {
+    name: String,
+    /// Keys and values.
+    attributes: Vec<(String, String)>,
+}
+
+/// Returns the start tags of a page in order. Panics if the elements are not properly nested, or an
+/// attribute is not written as `key="value"`.
+fn tags(page: &str) -> Vec<Tag> {
     let mut found = Vec::new();
     let mut open: Vec<String> = Vec::new();
     let mut rest = page.strip_prefix("<!DOCTYPE html>").unwrap();
@@ -32,7 +39,7 @@ fn tags(page: &str) -> Vec<(String, Vec<(String, String)>)> {
             assert_eq!(open.pop().as_deref(), Some(name));
             continue;
         }
-        let (tag, empty) = match tag.strip_suffix('/') {
+        let (tag, is_self_closing) = match tag.strip_suffix('/') {
             Some(tag) => (tag, true),
             None => (tag, false),
         };
@@ -46,8 +53,11 @@ fn tags(page: &str) -> Vec<(String, Vec<(String, String)>)> {
             assert!(after.is_empty() || after.starts_with(' '), "{tag}");
             list = after.trim_start();
         }
-        found.push((name.to_owned(), attributes));
-        if !empty && !VOID.contains(&name) {
+        found.push(Tag {
+            name: name.to_owned(),
+            attributes,
+        });
+        if !is_self_closing && !VOID.contains(&name) {
             open.push(name.to_owned());
         }
         // These elements contain no markup.
@@ -59,11 +69,8 @@ fn tags(page: &str) -> Vec<(String, Vec<(String, String)>)> {
     found
 }
 
-fn values<'a>(
-    tags: &'a [(String, Vec<(String, String)>)],
-    key: &'a str,
-) -> impl Iterator<Item = &'a str> {
-    let attributes = tags.iter().flat_map(|(_, attributes)| attributes);
+fn attribute_values<'a>(tags: &'a [Tag], key: &'a str) -> impl Iterator<Item = &'a str> {
+    let attributes = tags.iter().flat_map(|tag| &tag.attributes);
     attributes
         .filter(move |(k, _)| k == key)
         .map(|(_, value)| value.as_str())
@@ -78,7 +85,7 @@ fn pages_are_well_formed() {
     }
     assert_eq!(page, html(&gallery()));
     let tags = tags(&page);
-    let count = |name: &str| tags.iter().filter(|(tag, _)| tag == name).count();
+    let count = |name: &str| tags.iter().filter(|tag| tag.name == name).count();
     assert_eq!(count("h1"), 1);
     assert_eq!(count("tr"), 60 + 5 + 3 + 3);
     assert_eq!(
@@ -88,14 +95,14 @@ fn pages_are_well_formed() {
     // The page and two plots have a style sheet each.
     assert_eq!((count("script"), count("style")), (1, 3));
 
-    let ids: Vec<&str> = values(&tags, "id").collect();
+    let ids: Vec<&str> = attribute_values(&tags, "id").collect();
     let unique: HashSet<&str> = ids.iter().copied().collect();
     assert_eq!(unique.len(), ids.len());
     let is_file = |href: &str| href.starts_with("plots/") || href.starts_with("tables/");
-    let fragments = values(&tags, "href").filter(|href| !is_file(href));
+    let fragments = attribute_values(&tags, "href").filter(|href| !is_file(href));
     let fragments = fragments.map(|href| href.strip_prefix('#').unwrap());
     let labels = ["aria-labelledby", "aria-describedby"];
-    let labels = labels.iter().flat_map(|key| values(&tags, key));
+    let labels = labels.iter().flat_map(|key| attribute_values(&tags, key));
     for id in fragments.chain(labels.flat_map(str::split_whitespace)) {
         assert!(unique.contains(id), "{id}");
     }
@@ -104,10 +111,7 @@ fn pages_are_well_formed() {
 #[test]
 fn headings_follow_the_sections() {
     let tags = tags(&html(&gallery()));
-    let level = |(tag, _): &(String, _)| match tag.strip_prefix('h') {
-        Some(level) => level.parse().ok(),
-        None => None,
-    };
+    let level = |tag: &Tag| tag.name.strip_prefix('h')?.parse::<u32>().ok();
     let levels: Vec<u32> = tags.iter().filter_map(level).collect();
     assert_eq!(levels, [1, 2, 2, 3, 2, 3, 4, 5, 3, 2, 2]);
 
@@ -177,12 +181,12 @@ fn text_from_files_is_escaped() {
     };
     let page = html(&document);
     let tags = tags(&page);
-    assert_eq!(tags.iter().filter(|(name, _)| name == "script").count(), 1);
-    assert!(tags.iter().all(|(name, _)| name != "b"));
-    let handlers = tags.iter().flat_map(|(_, attributes)| attributes);
-    assert!(handlers.clone().all(|(key, _)| !key.starts_with("on")));
-    let odd = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
-    assert!(!page.contains(odd));
+    assert_eq!(tags.iter().filter(|tag| tag.name == "script").count(), 1);
+    assert!(tags.iter().all(|tag| tag.name != "b"));
+    let mut attributes = tags.iter().flat_map(|tag| &tag.attributes);
+    assert!(attributes.all(|(key, _)| !key.starts_with("on")));
+    let is_forbidden = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
+    assert!(!page.contains(is_forbidden));
     let shown = "&lt;script&gt;alert(1)&lt;/script&gt;&quot;&#39;&amp;`";
     assert_eq!(page.matches(shown).count(), 24);
 }
@@ -227,7 +231,7 @@ fn a_question_without_an_answer_takes_one_line() {
     let title = format!("<summary>Table: SLOs (1 row) {}</summary>", mark());
     assert!(brief.contains(&title), "{brief}");
 
-    // The first finding stands in for the answer, and one with a mark stays open.
+    // The first finding becomes the answer, and a marked finding is not collapsed.
     question.list(["first", "plain", "⚠ marked"].map(Text::plain).to_vec());
     let page = page(&question);
     let (open, folded) = page.split_once("<summary>Table").unwrap();
@@ -244,5 +248,5 @@ fn a_document_without_sections_is_a_page() {
         sections: Vec::new(),
     };
     let tags = tags(&html(&document));
-    assert!(tags.iter().all(|(name, _)| name != "nav"));
+    assert!(tags.iter().all(|tag| tag.name != "nav"));
 }

@@ -11,7 +11,7 @@ const MAX_DIGITS: usize = 14;
 /// The width from which on a text may wrap, in points at 10 pt: some twenty letters.
 const WRAP_WIDTH: f64 = 100.0;
 
-/// The head of columns with the intervals of the numbers before them.
+/// The header of a column that holds the CIs of the previous column.
 pub(crate) const CONFIDENCE: &str = "95 % CI";
 
 /// An interval is written with ± only if its longer side is at most this multiple of its shorter.
@@ -25,7 +25,7 @@ pub(super) struct LatexColumn {
     pub(super) head: Vec<String>,
     /// The unit, if there is one.
     pub(super) unit: Option<String>,
-    /// The cells.
+    /// The LaTeX source of the cells.
     pub(super) cells: Vec<String>,
     /// The visible text of the cells.
     pub(super) shown: Vec<String>,
@@ -47,6 +47,14 @@ pub(super) enum Align {
     Point(String),
 }
 
+/// siunitx's `table-format` for the numbers of a column.
+struct NumberFormat {
+    /// For example `-2.3`: a sign, two digits and three decimals.
+    pattern: String,
+    /// In points at 10 pt.
+    width: f64,
+}
+
 impl LatexColumn {
     /// Converts the column with the index `at`.
     pub(super) fn new(table: &Table, at: usize) -> LatexColumn {
@@ -58,7 +66,7 @@ impl LatexColumn {
             None
         };
         let align = match (&format, column.kind) {
-            (Some((format, _)), _) => Align::Point(format.clone()),
+            (Some(format), _) => Align::Point(format.pattern.clone()),
             // This keeps an interval closer to its own number than to the number in the next
             // column.
             (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
@@ -67,7 +75,7 @@ impl LatexColumn {
             (None, ColumnKind::Text) => Align::Left,
         };
         // A column that is aligned at the point needs room for the widest part on either side.
-        let min_width = format.map_or(0.0, |(_, width)| width);
+        let min_width = format.map_or(0.0, |format| format.width);
         let shown = cells.iter().map(|cell| shown(cell)).collect();
         let cells = cells.iter().map(|cell| latex(cell, &align)).collect();
         LatexColumn::from_cells(column, align, cells, shown, min_width)
@@ -201,16 +209,15 @@ fn is_count(cell: &Cell) -> bool {
         cell => cell.shown(),
     };
     let text = shown.trim_start_matches(MARK).trim_start();
-    text == UNKNOWN
-        || text.starts_with(|c: char| c.is_ascii_digit())
-            && text
-                .chars()
-                .all(|c| c.is_ascii_digit() || ",./".contains(c))
+    let has_only_numerals = text
+        .chars()
+        .all(|c| c.is_ascii_digit() || ",./".contains(c));
+    let starts_with_digit = text.starts_with(|c: char| c.is_ascii_digit());
+    text == UNKNOWN || (starts_with_digit && has_only_numerals)
 }
 
-/// Returns siunitx's `table-format` for all numbers of a column, and its width in points at 10 pt.
-/// `None` without numbers.
-fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
+/// Returns a format with room for all numbers of a column; `None` without numbers.
+fn table_format(cells: &[&Cell]) -> Option<NumberFormat> {
     let numbers: Vec<String> = cells
         .iter()
         .filter_map(|cell| match cell {
@@ -224,17 +231,18 @@ fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
     let decimals = parts.map(|(_, decimals)| decimals.len()).max()?;
     // siunitx puts a thin space before every third digit.
     let width_of = |digits: usize| 5.0 * digits as f64 + 1.7 * ((digits - 1) / 3) as f64;
-    let (format, width) = match decimals {
-        0 => (whole.to_string(), width_of(whole)),
-        _ => (
-            format!("{whole}.{decimals}"),
-            width_of(whole) + width_of(decimals) + 2.8,
-        ),
-    };
-    if numbers.iter().any(|number| number.starts_with('-')) {
-        return Some((format!("-{format}"), width + 7.8));
+    let mut pattern = whole.to_string();
+    let mut width = width_of(whole);
+    if decimals > 0 {
+        pattern = format!("{whole}.{decimals}");
+        width += width_of(decimals);
+        width += 2.8; // The decimal point.
     }
-    Some((format, width))
+    if numbers.iter().any(|number| number.starts_with('-')) {
+        pattern.insert(0, '-');
+        width += 7.8; // The minus sign.
+    }
+    Some(NumberFormat { pattern, width })
 }
 
 /// Returns the digits of a number if a column can be aligned by them.
@@ -274,13 +282,13 @@ pub(super) fn latex(cell: &Cell, align: &Align) -> String {
 
 /// Returns the visible text of a cell, to estimate its width.
 fn shown(cell: &Cell) -> String {
-    let shown = |number: &Number| match digits(*number) {
+    let number_text = |number: &Number| match digits(*number) {
         Some(_) => number.to_string(),
         None => "1.00 × 10000".to_owned(),
     };
     match cell {
-        Cell::Number(number) | Cell::Sparse(number) => shown(number),
-        Cell::Interval(low, high) => format!("[{}, {}]", shown(low), shown(high)),
+        Cell::Number(number) | Cell::Sparse(number) => number_text(number),
+        Cell::Interval(low, high) => format!("[{}, {}]", number_text(low), number_text(high)),
         other => other.shown(),
     }
 }
@@ -314,9 +322,12 @@ mod tests {
         );
         assert_eq!(number_column(&[100.0]).align, Align::Point("3".to_owned()));
         assert_eq!(number_column(&[]).align, Align::Right);
-        let wild = number_column(&[1e-300, 1.0, f64::INFINITY]);
-        assert_eq!(wild.align, Align::Point("1.2".to_owned()));
-        assert_eq!(wild.cells, ["{\\num{1.00e-300}}", "1.00", "{$\\infty$}"]);
+        let extremes = number_column(&[1e-300, 1.0, f64::INFINITY]);
+        assert_eq!(extremes.align, Align::Point("1.2".to_owned()));
+        assert_eq!(
+            extremes.cells,
+            ["{\\num{1.00e-300}}", "1.00", "{$\\infty$}"]
+        );
     }
 
     #[test]

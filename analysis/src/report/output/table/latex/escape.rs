@@ -95,9 +95,12 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
         let is_separator =
             !is_in_number && matches!(c, '-' | '/' | '_' | '.' | ':' | ';' | ',' | '=' | '+' | '@');
         let is_inside_word = chars.peek().is_some_and(|next| *next != ' ');
-        if is_inside_word
-            && (unbroken >= MAX_UNBROKEN || is_separator && unbroken >= MIN_BEFORE_SEPARATOR)
-        {
+        let break_after = if is_separator {
+            MIN_BEFORE_SEPARATOR
+        } else {
+            MAX_UNBROKEN
+        };
+        if is_inside_word && unbroken >= break_after {
             latex.push_str("\\allowbreak{}");
             unbroken = 0;
         }
@@ -106,7 +109,7 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
 }
 
 fn push_escaped(latex: &mut String, c: char) {
-    let known = match c {
+    let replacement = match c {
         '#' => "\\#",
         '$' => "\\$",
         '%' => "\\%",
@@ -181,10 +184,10 @@ fn push_escaped(latex: &mut String, c: char) {
         'Ł' => "\\L{}",
         _ => return push_accented_or_code_point(latex, c),
     };
-    latex.push_str(known);
+    latex.push_str(replacement);
 }
 
-/// Appends an accented letter, or the number of a character that may lack a glyph.
+/// Appends an accented letter, or the code point of a character that may lack a glyph.
 fn push_accented_or_code_point(latex: &mut String, c: char) {
     for (accent, letters, composed) in ACCENTS {
         let at = composed.chars().position(|known| known == c);

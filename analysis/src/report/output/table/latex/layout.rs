@@ -1,7 +1,7 @@
-//! Chooses the layout of a table: the narrowest place that it fits, and the largest font there.
+//! Chooses the layout of a table: the narrowest space that it fits, and the largest font there.
 //!
 //! The same file must fit documents with one and with two columns, so a layout has two font sizes:
-//! one for the narrowest place that fits the table, and one for the next wider place. A table that
+//! one for the narrowest space that fits the table, and one for the next wider space. A table that
 //! is longer than a page becomes several floats, because `longtable` does not work in two columns.
 
 use std::ops::Range;
@@ -33,7 +33,7 @@ const NOTE_SCALE: f64 = 0.85;
 const MIN_LINES: f64 = 6.0;
 
 /// The largest relative error of an estimated width.
-const SLACK: f64 = 1.02;
+const SAFETY_FACTOR: f64 = 1.02;
 
 /// The number of rows above which a table counts as a long list.
 const LONG_TABLE_ROWS: usize = 12;
@@ -47,10 +47,10 @@ pub(super) struct FontSize {
     pub(super) command: &'static str,
     /// The width of letters relative to 10 pt. Small fonts are wider than their size suggests.
     scale: f64,
-    /// The space on either side of a column, in points.
+    /// The padding on either side of a column, in points.
     pub(super) gap: f64,
     /// The distance between lines, in points.
-    line: f64,
+    line_height: f64,
 }
 
 /// All sizes, the largest first.
@@ -59,23 +59,23 @@ const SIZES: [FontSize; 3] = [
         command: "\\small",
         scale: 0.925,
         gap: 5.0,
-        line: 11.0,
+        line_height: 11.0,
     },
     FontSize {
         command: "\\footnotesize",
         scale: 0.85,
         gap: 3.5,
-        line: 9.5,
+        line_height: 9.5,
     },
     FontSize {
         command: "\\scriptsize",
         scale: 0.797,
         gap: 2.0,
-        line: 8.0,
+        line_height: 8.0,
     },
 ];
 
-/// The narrowest place that fits a table.
+/// The narrowest space that fits a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Space {
     /// A column of a document with two columns.
@@ -91,20 +91,31 @@ pub(super) enum Space {
 impl Space {
     const ALL: [Space; 4] = [Space::Column, Space::Page, Space::WidePage, Space::Rotated];
 
-    /// The width of the place in points, and that of the next wider one.
-    pub(super) fn line_widths(self) -> (f64, Option<f64>) {
-        let at = self as usize;
-        (LINE_WIDTHS[at], LINE_WIDTHS.get(at + 1).copied())
+    /// The width of a line, in points.
+    pub(super) fn line_width(self) -> f64 {
+        LINE_WIDTHS[self as usize]
     }
+
+    /// The line width of the next wider space, if there is one.
+    fn next_line_width(self) -> Option<f64> {
+        LINE_WIDTHS.get(self as usize + 1).copied()
+    }
+}
+
+/// The font that a table uses if the document's lines are wide enough.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LargerFont {
+    /// In points.
+    pub(super) min_line_width: f64,
+    pub(super) size: &'static FontSize,
 }
 
 /// The layout of a table.
 #[derive(Debug)]
 pub(super) struct Layout {
-    pub(super) place: Space,
+    pub(super) space: Space,
     pub(super) size: &'static FontSize,
-    /// A larger size, and the width of a line from which on it fits, in points.
-    pub(super) larger: Option<(f64, &'static FontSize)>,
+    pub(super) larger: Option<LargerFont>,
     /// Whether the table must be scaled to fit.
     pub(super) scaled: bool,
     /// For each column that wraps, its share of the line width.
@@ -114,23 +125,23 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// Chooses the layout for the `narrowest` place or a wider one. `notes` is the width of the
-    /// notes' text at 10 pt, in points.
-    pub(super) fn choose(columns: &[LatexColumn], notes: f64, narrowest: Space) -> Layout {
+    /// Chooses the layout for the `narrowest` space or a wider one. `notes_width` is in points at
+    /// 10 pt.
+    pub(super) fn choose(columns: &[LatexColumn], notes_width: f64, narrowest: Space) -> Layout {
         let mut layout = Layout::first_fitting(columns, narrowest);
-        layout.parts = layout.parts(columns, notes);
+        layout.parts = layout.parts(columns, notes_width);
         layout
     }
 
     fn first_fitting(columns: &[LatexColumn], narrowest: Space) -> Layout {
-        for place in Space::ALL
+        for space in Space::ALL
             .into_iter()
             .skip_while(|space| *space != narrowest)
         {
-            let (line, next) = place.line_widths();
+            let line_width = space.line_width();
             // Try without wrapping first: a name that is broken in every row reads worse than a
             // small one.
-            for max_lines in [1.0, most_lines(place)] {
+            for max_lines in [1.0, max_cell_lines(space)] {
                 let sizes = match narrowest {
                     // On a page that is known to be wide, a few wrapped cells read better than the
                     // smallest font.
@@ -139,25 +150,25 @@ impl Layout {
                     _ => &SIZES,
                 };
                 for size in sizes {
-                    let Some(widths) = wrapped_widths(columns, size, line, max_lines) else {
+                    let Some(widths) = wrapped_widths(columns, size, line_width, max_lines) else {
                         continue;
                     };
-                    if wraps_too_much(columns, size, &widths, place) {
+                    if wraps_too_much(columns, size, &widths, space) {
                         continue;
                     }
                     let wraps = widths.iter().any(Option::is_some);
-                    let larger = match next {
+                    let larger = match space.next_line_width() {
                         Some(wider_line) if !wraps => larger_font(columns, size, wider_line),
                         _ => None,
                     };
                     return Layout {
-                        place,
+                        space,
                         size,
                         larger,
                         scaled: false,
                         shares: widths
                             .iter()
-                            .map(|width| width.map(|width| width / line))
+                            .map(|width| width.map(|width| width / line_width))
                             .collect(),
                         parts: Vec::new(),
                     };
@@ -166,7 +177,7 @@ impl Layout {
         }
         let [.., smallest] = &SIZES;
         Layout {
-            place: Space::Rotated,
+            space: Space::Rotated,
             size: smallest,
             larger: None,
             scaled: true,
@@ -176,15 +187,16 @@ impl Layout {
     }
 
     /// Divides the rows among as many floats as they need, if possible between groups of rows.
-    fn parts(&self, columns: &[LatexColumn], notes: f64) -> Vec<Range<usize>> {
-        let (width, height) = match self.place {
+    fn parts(&self, columns: &[LatexColumn], notes_width: f64) -> Vec<Range<usize>> {
+        let (width, height) = match self.space {
             Space::Column => (LINE_WIDTHS[0], HEIGHT),
             Space::Page => (LINE_WIDTHS[1], HEIGHT),
             Space::WidePage | Space::Rotated => (HEIGHT, LINE_WIDTHS[1]),
         };
-        let largest = self.larger.map_or(self.size, |(_, size)| size);
-        let notes = (notes * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
-        let room = ((height - FRAME_HEIGHT - notes) / largest.line).max(MIN_LINES);
+        let largest = self.larger.map_or(self.size, |larger| larger.size);
+        let notes_height = (notes_width * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
+        let lines_per_float =
+            ((height - FRAME_HEIGHT - notes_height) / largest.line_height).max(MIN_LINES);
         let widths: Vec<Option<f64>> = self
             .shares
             .iter()
@@ -200,7 +212,7 @@ impl Layout {
         while first < lines.len() {
             let mut used = lines[first];
             let mut end = first + 1;
-            while end < lines.len() && used + lines[end] <= room {
+            while end < lines.len() && used + lines[end] <= lines_per_float {
                 used += lines[end];
                 end += 1;
             }
@@ -217,44 +229,43 @@ impl Layout {
 }
 
 /// Returns the value of [`Layout::larger`] for a wider line; `None` if `size` stays the best.
-fn larger_font(
-    columns: &[LatexColumn],
-    size: &FontSize,
-    line: f64,
-) -> Option<(f64, &'static FontSize)> {
+fn larger_font(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> Option<LargerFont> {
     let largest = SIZES
         .iter()
-        .find(|candidate| fits(columns, candidate, line))?;
-    (largest != size).then_some((line, largest))
+        .find(|candidate| fits(columns, candidate, line_width))?;
+    (largest != size).then_some(LargerFont {
+        min_line_width: line_width,
+        size: largest,
+    })
 }
 
 /// Returns the maximum number of lines in a cell.
-fn most_lines(place: Space) -> f64 {
-    match place {
+fn max_cell_lines(space: Space) -> f64 {
+    match space {
         Space::Column | Space::Page | Space::WidePage => CELL_LINES,
         Space::Rotated => f64::INFINITY,
     }
 }
 
-/// Whether so many cells wrap that a wider place is better.
+/// Whether so many cells wrap that a wider space is better.
 fn wraps_too_much(
     columns: &[LatexColumn],
     size: &FontSize,
     widths: &[Option<f64>],
-    place: Space,
+    space: Space,
 ) -> bool {
     let lines = lines(columns, size, widths);
-    let many = lines.iter().sum::<f64>() > 1.5 * lines.len() as f64;
-    match place {
-        Space::Column => many,
-        Space::Page | Space::WidePage => many && lines.len() > LONG_TABLE_ROWS,
+    let many_rows_wrap = lines.iter().sum::<f64>() > 1.5 * lines.len() as f64;
+    match space {
+        Space::Column => many_rows_wrap,
+        Space::Page | Space::WidePage => many_rows_wrap && lines.len() > LONG_TABLE_ROWS,
         Space::Rotated => false,
     }
 }
 
 /// Whether the table fits a line without wrapping.
-fn fits(columns: &[LatexColumn], size: &FontSize, line: f64) -> bool {
-    wrapped_widths(columns, size, line, 1.0)
+fn fits(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> bool {
+    wrapped_widths(columns, size, line_width, 1.0)
         .is_some_and(|widths| widths.iter().all(Option::is_none))
 }
 
@@ -263,13 +274,13 @@ fn fits(columns: &[LatexColumn], size: &FontSize, line: f64) -> bool {
 fn wrapped_widths(
     columns: &[LatexColumn],
     size: &FontSize,
-    page: f64,
+    line_width: f64,
     max_lines: f64,
 ) -> Option<Vec<Option<f64>>> {
-    let natural = |column: &LatexColumn| column.width() * size.scale * SLACK;
+    let natural_width = |column: &LatexColumn| column.width() * size.scale * SAFETY_FACTOR;
     let gaps = 2.0 * size.gap * columns.len().saturating_sub(1) as f64;
-    let free = page - gaps;
-    let total: f64 = columns.iter().map(natural).sum();
+    let free = line_width - gaps;
+    let total: f64 = columns.iter().map(natural_width).sum();
     if total <= free {
         return Some(vec![None; columns.len()]);
     }
@@ -279,34 +290,38 @@ fn wrapped_widths(
     loop {
         let mut wanted = 0.0_f64;
         let mut fixed = 0.0_f64;
-        let mut count = 0_usize;
+        let mut wrapping_count = 0_usize;
         for (column, wraps) in columns.iter().zip(&wrapped) {
             if *wraps {
-                wanted += natural(column);
-                count += 1;
+                wanted += natural_width(column);
+                wrapping_count += 1;
             } else {
-                fixed += natural(column);
+                fixed += natural_width(column);
             }
         }
-        let left = free - fixed;
-        if count == 0 || left <= 0.0 {
+        let remaining = free - fixed;
+        if wrapping_count == 0 || remaining <= 0.0 {
             return None;
         }
-        let fair = left / count as f64;
-        let small = |(column, wrapped): (&LatexColumn, &bool)| *wrapped && natural(column) <= fair;
-        if let Some(at) = columns.iter().zip(&wrapped).position(small) {
+        let equal_share = remaining / wrapping_count as f64;
+        let fits_share = |(column, wrapped): (&LatexColumn, &bool)| {
+            *wrapped && natural_width(column) <= equal_share
+        };
+        if let Some(at) = columns.iter().zip(&wrapped).position(fits_share) {
             wrapped[at] = false;
             continue;
         }
         // Divide the room by the amount of text, but no part of a text may stick out.
-        let share = |column: &LatexColumn| (left * natural(column) / wanted).max(0.5 * fair);
+        let share = |column: &LatexColumn| {
+            (remaining * natural_width(column) / wanted).max(0.5 * equal_share)
+        };
         let wrapping = columns.iter().zip(&wrapped).filter(|(_, wraps)| **wraps);
-        let excess_factor = wrapping.map(|(column, _)| share(column)).sum::<f64>() / left;
+        let excess_factor = wrapping.map(|(column, _)| share(column)).sum::<f64>() / remaining;
         let mut widths = Vec::new();
         for (column, wraps) in columns.iter().zip(wrapped) {
             let width = share(column) / excess_factor;
-            let least = column.widest_piece * size.scale * SLACK;
-            let has_room = least <= width && natural(column) / width <= max_lines;
+            let min_width = column.widest_piece * size.scale * SAFETY_FACTOR;
+            let has_room = min_width <= width && natural_width(column) / width <= max_lines;
             if wraps && !has_room {
                 return None;
             }

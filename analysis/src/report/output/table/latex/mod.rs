@@ -85,10 +85,10 @@ impl Table {
         let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
         let mut columns = self.latex_columns();
         let mut layout = Layout::choose(&columns, notes_width, narrowest);
-        if layout.place != Space::Column {
+        if layout.space != Space::Column {
             let compact_columns = self.latex_columns_with_margins();
             let compact_layout = Layout::choose(&compact_columns, notes_width, narrowest);
-            if compact_layout.place == Space::Column {
+            if compact_layout.space == Space::Column {
                 let has_margins = compact_columns.len() < columns.len();
                 columns = compact_columns;
                 layout = compact_layout;
@@ -105,7 +105,7 @@ impl Table {
             layout: &layout,
         };
         Typeset {
-            space: layout.place,
+            space: layout.space,
             source: writer.file(),
         }
     }
@@ -146,16 +146,16 @@ impl Table {
     /// Returns the notes, and an explanation of the mark if it is used without one.
     fn all_notes(&self) -> Vec<Text> {
         let mut notes = self.notes.clone();
-        let used = self.rows.iter().flatten().any(Cell::is_marked);
-        if used && !notes.iter().any(Text::is_marked) && !self.caption.is_marked() {
+        let has_marks = self.rows.iter().flatten().any(Cell::is_marked);
+        let is_explained = notes.iter().any(Text::is_marked) || self.caption.is_marked();
+        if has_marks && !is_explained {
             notes.push(Text::plain(MARK_NOTE));
         }
         notes
     }
 }
 
-/// Returns the beginning of the names of a table's macros: `LatencyTypical` for
-/// `latency-typical`.
+/// Returns the prefix of a table's macros: `LatencyTypical` for `latency-typical`.
 pub(in crate::report) fn macro_name(table: &str) -> String {
     let mut name = String::new();
     for word in table.split('-') {
@@ -197,18 +197,18 @@ impl TableWriter<'_> {
             "% To replace the caption or the explanation, define \\{name}Caption or \\{name}Note \
              before \\input."
         );
-        let environment = match self.layout.place {
+        let environment = match self.layout.space {
             Space::Column => "table",
             Space::Page => "table*",
             Space::WidePage => {
-                // The environment has a name of its own because its end must match its beginning.
-                let (line, _) = self.layout.place.line_widths();
+                // A macro holds the environment's name, so that `\begin` and `\end` agree.
+                let line_width = self.layout.space.line_width();
                 let _ = write!(
                     text,
                     "\\begingroup\n\
                      % The table is rotated if the page is too narrow.\n\
                      \\def\\TableFloat{{table*}}\n\
-                     \\ifdim\\textwidth<{line}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
+                     \\ifdim\\textwidth<{line_width}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
                 );
                 "\\TableFloat"
             }
@@ -233,7 +233,7 @@ impl TableWriter<'_> {
             }
             let _ = writeln!(text, "\\end{{{environment}}}");
         }
-        if self.layout.place == Space::WidePage {
+        if self.layout.space == Space::WidePage {
             text += "\\endgroup\n";
         }
         text
@@ -244,7 +244,7 @@ impl TableWriter<'_> {
         if self.layout.scaled {
             packages.push("graphicx");
         }
-        if matches!(self.layout.place, Space::WidePage | Space::Rotated) {
+        if matches!(self.layout.space, Space::WidePage | Space::Rotated) {
             packages.push("rotating");
         }
         packages.push("siunitx");
@@ -295,7 +295,7 @@ impl TableWriter<'_> {
 
     /// Returns some rows below the heads of the table.
     fn tabular(&self, rows: Range<usize>) -> String {
-        let mut text = self.size();
+        let mut text = self.font_selection();
         if self.layout.scaled {
             text += "\\resizebox{\\linewidth}{!}{%\n";
         }
@@ -314,7 +314,7 @@ impl TableWriter<'_> {
         text
     }
 
-    fn size(&self) -> String {
+    fn font_selection(&self) -> String {
         let font_commands = |size: &FontSize| {
             format!(
                 "{}\\setlength{{\\tabcolsep}}{{{}pt}}",
@@ -324,34 +324,22 @@ impl TableWriter<'_> {
         let size = font_commands(self.layout.size);
         match self.layout.larger {
             None => size + "\n",
-            Some((line, larger)) => {
+            Some(larger) => {
                 format!(
-                    "\\ifdim\\linewidth<{line}pt {size}\\else{}\\fi\n",
-                    font_commands(larger)
+                    "\\ifdim\\linewidth<{}pt {size}\\else{}\\fi\n",
+                    larger.min_line_width,
+                    font_commands(larger.size)
                 )
             }
         }
     }
 
     fn preamble(&self) -> String {
-        let specification = |(column, share): (&LatexColumn, &Option<f64>)| match (
-            share,
-            &column.align,
-        ) {
-            (Some(share), _) => {
-                format!(">{{\\raggedright\\arraybackslash}}p{{{share:.3}\\linewidth}}")
-            }
-            (None, Align::Left) => "l".to_owned(),
-            (None, Align::Right) => "r".to_owned(),
-            (None, Align::Point(format)) => format!(
-                "S[table-format={format},table-number-alignment=right,table-text-alignment=right]"
-            ),
-        };
         let columns: Vec<String> = self
             .columns
             .iter()
             .zip(&self.layout.shares)
-            .map(specification)
+            .map(|(column, share)| column_specification(&column.align, *share))
             .collect();
         if columns.iter().any(|column| column.len() > 1) {
             // Each column specification has its own line.
@@ -377,12 +365,11 @@ impl TableWriter<'_> {
             text += &row(self.columns.iter().map(head_cell));
         }
         if self.columns.iter().any(|column| column.unit.is_some()) {
-            let unit_cell =
-                |column: &LatexColumn| column.unit.as_ref().map(|unit| format!("{{{unit}}}"));
-            text += &row(self
-                .columns
-                .iter()
-                .map(|column| unit_cell(column).unwrap_or_default()));
+            let unit_cell = |column: &LatexColumn| match &column.unit {
+                Some(unit) => format!("{{{unit}}}"),
+                None => String::new(),
+            };
+            text += &row(self.columns.iter().map(unit_cell));
         }
         text
     }
@@ -395,16 +382,30 @@ impl TableWriter<'_> {
             count > ROWS_WITH_SPACE && (1..count).any(|at| first_cell(at) == first_cell(at - 1));
         let mut text = String::new();
         for at in rows.clone() {
-            if at > rows.start && (wrapped || in_groups && first_cell(at) != first_cell(at - 1)) {
-                text += if wrapped {
-                    "\\addlinespace[2pt]\n"
-                } else {
-                    "\\addlinespace\n"
-                };
+            if at > rows.start {
+                if wrapped {
+                    text += "\\addlinespace[2pt]\n";
+                } else if in_groups && first_cell(at) != first_cell(at - 1) {
+                    text += "\\addlinespace\n";
+                }
             }
             text += &row(self.columns.iter().map(|column| column.cells[at].clone()));
         }
         text
+    }
+}
+
+/// Returns a column's entry in the preamble. A column with a `share` of the line width wraps.
+fn column_specification(align: &Align, share: Option<f64>) -> String {
+    if let Some(share) = share {
+        return format!(">{{\\raggedright\\arraybackslash}}p{{{share:.3}\\linewidth}}");
+    }
+    match align {
+        Align::Left => "l".to_owned(),
+        Align::Right => "r".to_owned(),
+        Align::Point(format) => format!(
+            "S[table-format={format},table-number-alignment=right,table-text-alignment=right]"
+        ),
     }
 }
 

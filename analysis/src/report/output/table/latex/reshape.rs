@@ -3,13 +3,13 @@
 use crate::report::document::{Cell, Column, ColumnKind, Table, Text};
 
 /// A table with more rows is not transposed.
-const FEW_ROWS: usize = 3;
+const MAX_TRANSPOSED_ROWS: usize = 3;
 
 /// The columns that a summary can do without, the least important first.
 const DISPENSABLE: [&str; 3] = ["audit", "of_ceiling_percent", "ops_per_s_95"];
 
 impl Table {
-    /// Returns a summary with fewer and fewer columns. Other tables keep theirs.
+    /// Returns versions of the summary table with fewer and fewer columns; none for other tables.
     pub(super) fn shortened(&self) -> Vec<Table> {
         if self.name != "summary" {
             return Vec::new();
@@ -36,6 +36,7 @@ impl Table {
     pub(super) fn stacked(&self) -> Table {
         let mut table = self.clone();
         for (index, row) in self.rows.iter().enumerate().rev() {
+            // Each interval moves one column to the left, below its value.
             let below = (1..=row.len()).map(|next| match row.get(next) {
                 Some(interval @ Cell::Interval(..)) => interval.clone(),
                 _ => Cell::text(""),
@@ -54,6 +55,9 @@ impl Table {
 
     /// Returns a table of few rows with a row for each column, and without heads.
     pub(super) fn transposed(&self) -> Option<Table> {
+        if self.rows.len() > MAX_TRANSPOSED_ROWS {
+            return None;
+        }
         let row = |(at, column): (usize, &Column)| {
             let cells = self.rows.iter().map(|row| row[at].clone());
             [Cell::text(column.title())]
@@ -61,7 +65,7 @@ impl Table {
                 .chain(cells)
                 .collect()
         };
-        (self.rows.len() <= FEW_ROWS).then(|| Table {
+        Some(Table {
             columns: vec![Column::text("", ""); self.rows.len() + 1],
             rows: self.columns.iter().enumerate().map(row).collect(),
             ..self.clone()

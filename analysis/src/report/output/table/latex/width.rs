@@ -26,7 +26,7 @@ fn char_width(c: char) -> f64 {
         (None, '⚠') => 4.4,
         (None, '–' | '’' | '‘' | '·' | 'é' | 'ä' | 'ö' | 'ü') => 5.0,
         (None, c) if u32::from(c) < 0x180 || "−×µ±≤≥≈→…".contains(c) => 7.8,
-        // The character is written as its number.
+        // The character is written as its code point, such as `[U+4E2D]`.
         (None, _) => 36.0,
     }
 }
@@ -35,7 +35,7 @@ fn char_width(c: char) -> f64 {
 /// hyphens, and after sixteen letters.
 pub(super) fn widest_piece(text: &str) -> f64 {
     let pieces = text.split_inclusive([' ', '-']);
-    let whole = pieces.map(|piece| match piece.chars().count() {
+    let widths = pieces.map(|piece| match piece.chars().count() {
         ..=17 => width(piece),
         _ => {
             let letters: Vec<char> = piece.chars().collect();
@@ -45,7 +45,7 @@ pub(super) fn widest_piece(text: &str) -> f64 {
             parts.fold(0.0, f64::max)
         }
     });
-    whole.fold(0.0, f64::max)
+    widths.fold(0.0, f64::max)
 }
 
 #[cfg(test)]
@@ -61,8 +61,8 @@ mod tests {
             ("telegraft-3-read (ops/s) 12,345.6", 140.445),
             ("Durability: FSYNC [A-Z] & Xeon @ 2.0", 176.417),
         ] {
-            let off = (width(text) / measured - 1.0).abs();
-            assert!(off < 0.02, "{text}: {}", width(text));
+            let relative_error = (width(text) / measured - 1.0).abs();
+            assert!(relative_error < 0.02, "{text}: {}", width(text));
         }
         assert!(widest_piece("telegraft-3-read") < width("telegraft-3-read"));
         assert!(widest_piece(&"x".repeat(100)) < 16.1 * 5.3);
