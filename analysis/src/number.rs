@@ -51,9 +51,9 @@ impl Number {
     /// Adds decimals until the rounded number differs from `other`. Otherwise a CI that excludes 1
     /// could be printed as if it ended at 1.
     pub(crate) fn apart_from(self, other: f64) -> Self {
-        let more = self.decimals..=self.decimals + MAX_ADDED_DIGITS;
-        let mut longer = more.map(|decimals| Number { decimals, ..self });
-        longer
+        let precisions = self.decimals..=self.decimals + MAX_ADDED_DIGITS;
+        let mut candidates = precisions.map(|decimals| Number { decimals, ..self });
+        candidates
             .find(|number| number.rounded() != other)
             .unwrap_or(self)
     }
@@ -116,7 +116,7 @@ pub(crate) fn all_digits(value: f64) -> String {
     Number::setting(value).to_string()
 }
 
-/// Returns seconds to the millisecond, because a count of operations may end a run at any time.
+/// Rounds seconds to the millisecond. A run with an operation limit has no round duration.
 pub(crate) fn rounded_seconds(seconds: f64) -> String {
     all_digits((seconds * 1e3).round() / 1e3)
 }

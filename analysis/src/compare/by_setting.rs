@@ -55,25 +55,29 @@ fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Ve
 /// becomes a base if no earlier base matches it, in the order of [`Setting::rank`].
 pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
     let mut bases: Vec<usize> = Vec::new();
-    let mut found: Vec<[usize; 2]> = Vec::new();
+    let mut index_pairs: Vec<[usize; 2]> = Vec::new();
     for at in ranked(configurations, setting, data) {
-        let similar =
+        let is_partner =
             |base: &&usize| differ_in(&configurations[**base], &configurations[at], setting);
-        let partners: Vec<usize> = bases.iter().filter(similar).copied().collect();
+        let partners: Vec<usize> = bases.iter().filter(is_partner).copied().collect();
         if partners.is_empty() {
             bases.push(at);
         }
-        found.extend(partners.into_iter().map(|base| [base, at]));
+        index_pairs.extend(partners.into_iter().map(|base| [base, at]));
     }
-    found.sort_by_key(|[base, _]| *base);
+    index_pairs.sort_by_key(|[base, _]| *base);
 
-    let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
-    let to_pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all);
-    let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
-    let rows = found
+    let all_rows = with_settings(
+        configurations
+            .iter()
+            .filter_map(|configuration| configuration.row.as_ref()),
+    );
+    let to_pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all_rows);
+    let unpaired = (0..configurations.len()).filter(|at| !index_pairs.as_flattened().contains(at));
+    let base_rows = index_pairs
         .iter()
         .filter_map(|[base, _]| configurations[*base].row.as_ref());
-    let baselines = distinct(rows.map(|row| {
+    let baselines = distinct(base_rows.map(|row| {
         if setting.is_load() {
             // The value of a load setting names its unit, as in `8 clients`, so the setting's name
             // is left out.
@@ -83,16 +87,20 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
         }
     }));
     Matches {
-        pairs: found.iter().filter_map(to_pair).collect(),
+        pairs: index_pairs.iter().filter_map(to_pair).collect(),
         baselines,
-        gaps: gaps(configurations, &found, setting),
-        unpaired: alone.map(|at| configurations[at].name()).collect(),
+        gaps: gaps(configurations, &index_pairs, setting),
+        unpaired: unpaired.map(|at| configurations[at].name()).collect(),
     }
 }
 
 /// Returns a message for each cluster configuration that lacks a partner of the other build, or of
 /// another system.
-fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting) -> Vec<String> {
+fn gaps(
+    configurations: &[Configuration],
+    index_pairs: &[[usize; 2]],
+    setting: Setting,
+) -> Vec<String> {
     let value = |at: usize| {
         let row = configurations[at].row.as_ref()?;
         if is_null_system(row) || row.is_stress() {
@@ -107,21 +115,21 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
     if !needs_partners {
         return Vec::new();
     }
-    let compared = found
+    let compared = index_pairs
         .iter()
         .filter(|pair| pair.iter().all(|at| value(*at).is_some()));
     let compared: BTreeSet<usize> = compared.flatten().copied().collect();
-    let other = setting.name();
-    let alone = clusters.filter(|at| !compared.contains(at));
-    let names = alone.map(|at| configurations[at].name());
-    let gap = |name| format!("{name}: the other {other} has no runs");
+    let setting_name = setting.name();
+    let unpaired = clusters.filter(|at| !compared.contains(at));
+    let names = unpaired.map(|at| configurations[at].name());
+    let gap = |name| format!("{name}: the other {setting_name} has no runs");
     names.map(gap).collect()
 }
 
 /// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order.
 /// Without it, the first trial shows the order, unless a system could not run.
-fn system_sort_key(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
-    let row = one.row.as_ref()?;
+fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
+    let row = configuration.row.as_ref()?;
     let runs = as_planned(data);
     let first_run = runs
         .iter()
@@ -147,12 +155,12 @@ fn directories(configuration: &Configuration) -> BTreeSet<usize> {
 /// Labels the pair by what changes, for example `telegraft ×1 → ×3` or
 /// `telegraft ×3, none → fsync`.
 fn pair(
-    [base, one]: [&Configuration; 2],
+    [base, other]: [&Configuration; 2],
     setting: Setting,
-    all: &[RowWithSettings<'_>],
+    all_rows: &[RowWithSettings<'_>],
 ) -> Option<Pair> {
     let from = base.row.as_ref()?;
-    let to = one.row.as_ref()?;
+    let to = other.row.as_ref()?;
     let system = match setting {
         Setting::System => arrow(&with_replicas(from), &with_replicas(to)),
         Setting::Replicas => format!("{} → ×{}", with_replicas(from), to.replicas),
@@ -163,15 +171,15 @@ fn pair(
     };
     // Use the more detailed label, because one configuration may be paired with several of another
     // system.
-    let [base_label, other_label] = [from, to].map(|row| distinction(row, all, Some(setting)));
+    let [base_label, other_label] = [from, to].map(|row| distinction(row, all_rows, Some(setting)));
     let is_finer = setting == Setting::System && other_label.len() > base_label.len();
     let distinction = if is_finer { other_label } else { base_label };
     Some(Pair {
         names: Some(names(from, to, setting, &distinction)),
         system: [vec![system], distinction].concat().join(", "),
-        directories_differ: directories(base) != directories(one),
+        directories_differ: directories(base) != directories(other),
         may_be_interleaved: true,
-        ..base.pair_with(one)
+        ..base.pair_with(other)
     })
 }
 
@@ -190,15 +198,15 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String])
         _ => with_replicas(from),
     };
     let value = setting.value(to);
-    let as_given = format!("with {}", setting.value(from));
+    let with_base_value = format!("with {}", setting.value(from));
     let (condition, other) = match setting {
-        Setting::Replicas => (format!("with {}", setting.phrase(to)), as_given),
+        Setting::Replicas => (format!("with {}", setting.phrase(to)), with_base_value),
         Setting::Part | Setting::Build => (
             format!("with {} {value}", setting.definition().label),
-            as_given,
+            with_base_value,
         ),
         Setting::Clients | Setting::Rate | Setting::MessageBytes => {
-            (format!("with {value}"), as_given)
+            (format!("with {value}"), with_base_value)
         }
         _ => (
             english::with(setting, to),

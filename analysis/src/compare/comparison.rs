@@ -140,18 +140,21 @@ impl Comparison {
 
     /// Explains why a side has no valid trial. Returns `None` if both sides have one.
     pub(super) fn why_no_valid_trials(&self) -> Option<String> {
-        let is_empty = |side: &usize| {
+        let lacks_valid_trials = |side: &usize| {
             self.pairs
                 .iter()
                 .all(|pair| pair.sides[*side].iter().all(|trial| trial.is_invalid))
         };
-        let empty: Vec<usize> = (0..2).filter(is_empty).collect();
+        let empty_sides: Vec<usize> = (0..2).filter(lacks_valid_trials).collect();
         let is_on_empty_side = |run: &&Invalid| {
-            self.what.has_one_source() || empty.iter().any(|side| self.letters[*side] == run.side)
+            self.what.has_one_source()
+                || empty_sides
+                    .iter()
+                    .any(|side| self.letters[*side] == run.side)
         };
         let invalid_runs = self.invalid.iter().filter(is_on_empty_side);
         let reasons = distinct(invalid_runs.map(|run| run.why.as_str()));
-        let side_name = match (empty.as_slice(), self.what) {
+        let side_name = match (empty_sides.as_slice(), self.what) {
             ([], _) | (_, Compared::Halves) => return None,
             ([side], Compared::Setting(_)) => self.letters[*side].to_owned(),
             ([side], _) => self.short[*side].clone(),
@@ -216,12 +219,14 @@ impl Comparison {
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let of_side = text_if(!self.what.has_one_source(), format!(" of {letter}"));
+                    let side_suffix = text_if(!self.what.has_one_source(), format!(" of {letter}"));
                     for cause in summarise(data.runs.iter()) {
                         let runs = counted(cause.runs, "run");
                         let advice = cause.worst.advice(cause.arrival).trim_end_matches('.');
-                        self.warnings
-                            .push(format!("in {runs}{of_side}, {:#}. {advice}", cause.worst));
+                        self.warnings.push(format!(
+                            "in {runs}{side_suffix}, {:#}. {advice}",
+                            cause.worst
+                        ));
                     }
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
@@ -242,13 +247,13 @@ impl Comparison {
 
     fn take_problems(&mut self, side: &'static str, data: Data) {
         if !data.situations.is_empty() {
-            let all = counted(data.situations.len(), "situation");
+            let situations = counted(data.situations.len(), "situation");
             let violated = data
                 .situations
                 .iter()
                 .filter(|situation| situation.standing == Standing::Violated);
             self.warnings.push(format!(
-                "not compared (no metrics): {all} of {side} ({} violated); see `telegraft report`",
+                "not compared (no metrics): {situations} of {side} ({} violated); see `telegraft report`",
                 violated.count()
             ));
         }

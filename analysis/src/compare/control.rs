@@ -27,7 +27,7 @@ impl Comparison {
             return None;
         }
         let controls = || rows.iter().filter(|row| row.is_control());
-        let p = |row: &MetricRow| {
+        let p_value = |row: &MetricRow| {
             row.difference
                 .and_then(|difference| difference.p())
                 .unwrap_or(1.0)
@@ -37,13 +37,13 @@ impl Comparison {
         let has_rate = controls().any(|row| row.measure == Statistic::OkPerS && row.is_tested());
         let row = controls()
             .filter(|row| row.differs() && (row.measure == Statistic::OkPerS || !has_rate))
-            .min_by(|one, other| p(one).total_cmp(&p(other)))?;
+            .min_by(|one, other| p_value(one).total_cmp(&p_value(other)))?;
         let ratio = row.ratio()?;
         let Interval { low, high } = ratio.interval?;
-        let farther = if ratio.value < 1.0 { low } else { high };
+        let farther_bound = if ratio.value < 1.0 { low } else { high };
         let speed = match row.measure.better() {
-            Better::Higher => farther,
-            Better::Lower => 1.0 / farther,
+            Better::Higher => farther_bound,
+            Better::Lower => 1.0 / farther_bound,
         };
         Some(MachineChange { row, speed })
     }

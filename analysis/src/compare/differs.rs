@@ -13,7 +13,7 @@ use crate::input::run::Run;
 pub(super) const DIRECTORIES: &str = "some values of the setting come from different directories, \
      measured at different times: machine drift can look like an effect of the setting";
 
-/// The warning if `bench` had itself as its baseline.
+/// The warning if `bench` was given its own binary as the baseline.
 pub(super) const SAME_PROGRAM: &str =
     "the baseline and the current build are the same binary, so the builds cannot differ";
 
@@ -74,20 +74,20 @@ impl BothSides<'_> {
 
     /// Returns the differences that are to be expected: host names and builds.
     pub(super) fn expected_differences(&self) -> Vec<String> {
-        let mut differ = self.differences(&[HOST]);
-        differ.extend(self.differences(&BUILD));
-        differ
+        let mut differences = self.differences(&[HOST]);
+        differences.extend(self.differences(&BUILD));
+        differences
     }
 
     /// Describes each of these properties of the environment that is known on both sides, and
     /// differs.
     fn differences(&self, properties: &[(&str, OfEnvironment)]) -> Vec<String> {
-        let [one, other] = self.letters;
+        let [letter_a, letter_b] = self.letters;
         let mut differences = Vec::new();
         for (name, property) in properties {
             let [a, b] = self.data.map(|data| distinct_values(data, *property));
             if a != b && !a.is_empty() && !b.is_empty() {
-                differences.push(format!("{name} {a} ({one}), {b} ({other})"));
+                differences.push(format!("{name} {a} ({letter_a}), {b} ({letter_b})"));
             }
         }
         differences
@@ -95,12 +95,12 @@ impl BothSides<'_> {
 
     /// Warns if the machines differ, or if their disks have different fsync latencies.
     fn machine_warnings(&self) -> Vec<String> {
-        let [one, other] = self.letters;
+        let [letter_a, letter_b] = self.letters;
         let mut warnings = Vec::new();
         let machines = self.differences(&MACHINE);
         if !machines.is_empty() {
             warnings.push(format!(
-                "{one} and {other} ran on different machines, which may explain a difference: {}",
+                "{letter_a} and {letter_b} ran on different machines, which may explain a difference: {}",
                 machines.join("; ")
             ));
         }
@@ -113,8 +113,8 @@ impl BothSides<'_> {
             && a.max(b) / a.min(b) > SYNC_FACTOR
         {
             warnings.push(format!(
-                "disk latency also changed: before the runs, an fdatasync took {} ms ({one}) and {} ms \
-                 ({other})",
+                "disk latency also changed: before the runs, an fdatasync took {} ms ({letter_a}) and {} ms \
+                 ({letter_b})",
                 crate::number::sig3(a / 1000.0),
                 crate::number::sig3(b / 1000.0)
             ));
@@ -127,14 +127,14 @@ impl BothSides<'_> {
         let [a, b] = self.data;
         let in_a: HashSet<RunKey<'_>> = keys(a).collect();
         let count = keys(b).filter(|key| in_a.contains(key)).count();
-        let [one, other] = self.letters;
-        let are = match count {
+        let [letter_a, letter_b] = self.letters;
+        let runs_are = match count {
             0 => return None,
             1 => "run is",
             _ => "runs are",
         };
         Some(format!(
-            "{count} {are} on both sides ({one} and {other}), and cannot differ there"
+            "{count} {runs_are} on both sides ({letter_a} and {letter_b}), and cannot differ there"
         ))
     }
 
@@ -152,10 +152,10 @@ impl BothSides<'_> {
         if is_interleaved && a_from != a_to {
             return None;
         }
-        let [one, other] = self.letters;
+        let [letter_a, letter_b] = self.letters;
         let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
         Some(format!(
-            "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: machine \
+            "{letter_a} was measured from {a_from} to {a_to}, {letter_b} from {b_from} to {b_to}: machine \
              drift can look like a change in the program"
         ))
     }
@@ -169,23 +169,23 @@ fn distinct_values(data: &Data, property: OfEnvironment) -> String {
 
 /// Returns the facts that may invalidate the numbers of one side.
 pub(super) fn side_warnings(data: &Data, letter: &str) -> Vec<String> {
-    let without = data
+    let without_environment = data
         .sources
         .iter()
         .filter(|source| source.environment.is_none());
-    let mut warnings: Vec<String> = without
+    let mut warnings: Vec<String> = without_environment
         .map(|source| format!("the machine of {} ({letter}) is unknown", source.name))
         .collect();
     let first = data.runs.first().map(|run| run.machine_and_build);
     let mut runs = data.runs.iter();
     if runs.any(|run| Some(run.machine_and_build) != first) {
-        let known = data
+        let all_known = data
             .sources
             .iter()
             .all(|source| source.environment.is_some());
-        let are = if known { "are" } else { "may be" };
+        let verb = if all_known { "are" } else { "may be" };
         warnings.push(format!(
-            "the directories of {letter} {are} from different machines or builds, but are pooled"
+            "the directories of {letter} {verb} from different machines or builds, but are pooled"
         ));
     }
     warnings

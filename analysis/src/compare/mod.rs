@@ -90,14 +90,15 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             comparison.systems_differ = both.systems_differ();
             comparison.warnings = both.warnings();
             comparison.differs = both.expected_differences();
-            let (matches, unpaired) = pairs::matches(&configurations_a, &configurations_b);
-            let lettered = matches
+            let matching = pairs::matches(&configurations_a, &configurations_b);
+            let lettered = matching
+                .pairs
                 .iter()
                 .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
             comparison.warnings.extend(pairs::match_warnings(lettered));
             (
-                matches.iter().map(|[a, b]| a.pair_with(b)).collect(),
-                unpaired,
+                matching.pairs.iter().map(|[a, b]| a.pair_with(b)).collect(),
+                matching.unmatched,
             )
         }
         (Side::OtherTool(one), Side::OtherTool(other)) if one.has_same_tool(other) => {
@@ -139,17 +140,17 @@ pub fn by(
     let mut comparison = Comparison::new(Compared::Setting(setting), sides, noise);
     let configurations =
         pairs::configurations_by_machine_and_build(&data, setting == Setting::Part);
-    let found = by_setting::pairs(&configurations, setting, &data);
-    comparison.baseline = found.baselines.join(" or ");
-    if found.pairs.iter().any(|pair| pair.directories_differ) {
+    let matches = by_setting::pairs(&configurations, setting, &data);
+    comparison.baseline = matches.baselines.join(" or ");
+    if matches.pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
-    let delay_warning = found
+    let delay_warning = matches
         .pairs
         .iter()
         .find_map(|pair| pair.delay_warning.clone());
     comparison.warnings.extend(delay_warning);
-    comparison.gaps.extend(found.gaps);
+    comparison.gaps.extend(matches.gaps);
     let mut versions = data.runs.iter().filter_map(Run::baseline_version);
     if let Some(first) = versions.next()
         && let Some(other) = versions.find(|version| *version != first)
@@ -163,8 +164,8 @@ pub fn by(
     if setting == Setting::Build && versions.any(|version| version.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
     }
-    comparison.take_pairs(found.pairs);
-    comparison.take_unpaired(A_AND_B[0], found.unpaired);
+    comparison.take_pairs(matches.pairs);
+    comparison.take_unpaired(A_AND_B[0], matches.unpaired);
     comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }
@@ -178,11 +179,10 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let data = Data::read(directories)?;
     let sides = ["odd trials", "even trials"].map(str::to_owned);
     let mut comparison = Comparison::new(Compared::Halves, sides, noise);
-    let (pairs, unpaired) =
-        pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
+    let halves = pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
 
-    comparison.take_pairs(pairs);
-    comparison.take_unpaired(A_AND_B[0], unpaired);
+    comparison.take_pairs(halves.pairs);
+    comparison.take_unpaired(A_AND_B[0], halves.unpaired);
     comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }

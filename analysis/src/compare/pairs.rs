@@ -9,6 +9,7 @@ use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
 
 use super::trial::{self, Trial};
+use crate::groups::differences::changed;
 use crate::groups::group::as_planned;
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
@@ -84,7 +85,7 @@ pub(super) enum Selection {
     Valid,
     /// All trials, including the invalid ones.
     All,
-    /// The valid trials that did not stall and are not an [`OUTLIER_FACTOR`].
+    /// The valid trials that did not stall and are not outliers; see [`OUTLIER_FACTOR`].
     WithoutStalls,
 }
 
@@ -103,7 +104,7 @@ fn slowest_percentile(trial: &Trial) -> f64 {
         .readings
         .iter()
         .filter(|reading| reading.measure.is_percentile())
-        .filter_map(|reading| reading.value.own())
+        .filter_map(|reading| reading.value.known_or_infinite())
         .fold(0.0, f64::max)
 }
 
@@ -127,14 +128,14 @@ impl Pair {
     /// faster one would stall sooner. It is at least twice the longest wait of the median trial, so
     /// that a small change of that wait causes no stalls.
     pub(super) fn stall_us(&self) -> u64 {
-        let usual_us = self
+        let median_wait_us = self
             .sides
             .iter()
             .filter_map(|side| median_longest_wait_us(side))
             .min()
             .unwrap_or(0);
         let waits = self.sides.iter().flatten().filter_map(|trial| trial.waits);
-        Waits::stall_us(waits).max(usual_us.saturating_mul(2))
+        Waits::stall_us(waits).max(median_wait_us.saturating_mul(2))
     }
 
     pub(super) fn trials(&self, selection: Selection) -> [Vec<Trial>; 2] {
@@ -198,24 +199,28 @@ impl Configuration {
         row.is_some_and(|row| is_null_system(row))
     }
 
-    fn delay_by(&self) -> Option<&str> {
+    fn delay_mechanism(&self) -> Option<&str> {
         delay_by(self.row.as_ref()?)
     }
 
     /// Warns if the delays of two configurations come from different mechanisms.
     pub(super) fn delay_warning(&self, other: &Configuration) -> Option<String> {
-        let one = self.delay_by()?;
-        let other = other.delay_by()?;
-        (one != other).then(|| {
-            format!("network delay was injected by {one} on one side and by {other} on the other, which may explain a difference")
-        })
+        let own_mechanism = self.delay_mechanism()?;
+        let other_mechanism = other.delay_mechanism()?;
+        if own_mechanism == other_mechanism {
+            return None;
+        }
+        Some(format!(
+            "network delay was injected by {own_mechanism} on one side and by {other_mechanism} \
+             on the other, which may explain a difference"
+        ))
     }
 
     /// Whether two directories measured the same configuration: equal hash, workload, system,
     /// replicas and mechanism of delays.
     pub(super) fn is_same(&self, other: &Configuration) -> bool {
         other.hash() == self.hash()
-            && other.delay_by() == self.delay_by()
+            && other.delay_mechanism() == self.delay_mechanism()
             && other.workload == self.workload
             && other.row.as_deref().map(with_replicas) == self.row.as_deref().map(with_replicas)
     }
@@ -291,16 +296,18 @@ impl Configuration {
             Aspect::Connections | Aspect::Of(Setting::Clients) => differing_connections,
             _ => false,
         };
-        (&a.workload, with_replicas(a)) == (&b.workload, with_replicas(b))
-            && (self.trial_length() != other.trial_length()
-                || delays_differ(a, b)
-                || equivalent_matrix
-                || self.edited_lines(other).is_some()
-                || differing_connections)
-            && settings(a)
-                .into_iter()
-                .zip(settings(b))
-                .all(|(own, (aspect, value))| is_excused(aspect) || own == (aspect, value))
+        if a.workload != b.workload || with_replicas(a) != with_replicas(b) {
+            return false;
+        }
+        let method_differs = self.trial_length() != other.trial_length()
+            || delays_differ(a, b)
+            || equivalent_matrix
+            || self.edited_lines(other).is_some()
+            || differing_connections;
+        if !method_differs {
+            return false;
+        }
+        changed(&settings(a), &settings(b)).all(|(aspect, _, _)| is_excused(aspect))
     }
 
     /// Returns the index of the same configuration in `others`. Failing that, returns one that
@@ -316,10 +323,14 @@ impl Configuration {
         }
         let similar =
             |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_method(b);
-        let mut found = (0..others.len()).filter(|at| similar(self, others[*at]));
-        let at = found.next()?;
+        let mut candidates = (0..others.len()).filter(|at| similar(self, others[*at]));
+        let at = candidates.next()?;
+        if candidates.next().is_some() {
+            return None;
+        }
         let rivals = own_side.iter().filter(|own| similar(own, others[at]));
-        (found.next().is_none() && rivals.count() == 1).then_some(at)
+        let is_unique_on_own_side = rivals.count() == 1;
+        is_unique_on_own_side.then_some(at)
     }
 }
 
@@ -336,20 +347,20 @@ pub(super) fn match_warnings<'a>(
     matches: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    for [(a, one), (b, other)] in matches {
+    for [(letter_a, one), (letter_b, other)] in matches {
         if one.is_same(other) {
             continue;
         }
         if let Some([lines_a, lines_b]) = one.edited_lines(other) {
             warnings.push(format!(
-                "the system files differ: {lines_a} ({a}), {lines_b} ({b}); an edited workload file would go unnoticed"
+                "the system files differ: {lines_a} ({letter_a}), {lines_b} ({letter_b}); an edited workload file would go unnoticed"
             ));
         }
         let [length_a, length_b] = [one, other].map(|side| side.trial_length().unwrap_or_default());
         if length_a != length_b {
             warnings.push(format!(
                 "trials of different lengths are compared, which may explain a difference: {length_a} \
-                 ({a}), {length_b} ({b}); an edited workload file would go unnoticed"
+                 ({letter_a}), {length_b} ({letter_b}); an edited workload file would go unnoticed"
             ));
         }
         warnings.extend(one.delay_warning(other));
@@ -362,7 +373,7 @@ pub(super) fn match_warnings<'a>(
         if let Some([size_a, size_b]) = one.differing_connections(other) {
             warnings.push(format!(
                 "open loops with different connection pool sizes are compared, which may explain a \
-                 difference: {size_a} ({a}), {size_b} ({b}); an edited workload file would go unnoticed"
+                 difference: {size_a} ({letter_a}), {size_b} ({letter_b}); an edited workload file would go unnoticed"
             ));
         }
     }
@@ -422,33 +433,39 @@ fn grouped(
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations
         .iter()
-        .filter_map(|one| one.row.clone())
+        .filter_map(|configuration| configuration.row.clone())
         .collect();
-    let all = with_settings(&rows);
+    let all_rows = with_settings(&rows);
     let origins: Vec<usize> = configurations
         .iter()
-        .map(|one| one.machine_and_build)
+        .map(|configuration| configuration.machine_and_build)
         .collect();
-    for one in &mut configurations {
-        if let Some(row) = &one.row {
-            one.system = [vec![with_replicas(row)], distinction(row, &all, None)]
+    for configuration in &mut configurations {
+        if let Some(row) = &configuration.row {
+            configuration.system = [vec![with_replicas(row)], distinction(row, &all_rows, None)]
                 .concat()
                 .join(", ");
-            let elsewhere = |(other, origin): (&RunLine, &usize)| {
-                other.config_hash == row.config_hash && *origin != one.machine_and_build
-            };
-            if rows.iter().zip(&origins).any(elsewhere) {
-                one.system += &format!(", in {}", data.sources[one.machine_and_build].name);
+            let is_also_measured_elsewhere = (0..rows.len()).any(|at| {
+                rows[at].config_hash == row.config_hash
+                    && origins[at] != configuration.machine_and_build
+            });
+            if is_also_measured_elsewhere {
+                configuration.system += &format!(
+                    ", in {}",
+                    data.sources[configuration.machine_and_build].name
+                );
             }
         }
     }
     let workloads: Vec<String> = configurations
         .iter()
-        .map(|one| one.workload.clone())
+        .map(|configuration| configuration.workload.clone())
         .collect();
-    configurations.sort_by_key(|one| {
-        let workload = workloads.iter().position(|name| *name == one.workload);
-        let row = one.row.as_ref();
+    configurations.sort_by_key(|configuration| {
+        let workload = workloads
+            .iter()
+            .position(|name| *name == configuration.workload);
+        let row = configuration.row.as_ref();
         let system = row.map(|row| (is_null_system(row), row.system.clone(), row.replicas));
         (workload, system)
     });
@@ -479,17 +496,20 @@ pub(super) fn with_settings<'a>(
 /// `configuration HASH`.
 pub(super) fn distinction(
     row: &RunLine,
-    all: &[RowWithSettings<'_>],
+    all_rows: &[RowWithSettings<'_>],
     except: Option<Setting>,
 ) -> Vec<String> {
-    let others = all.iter().filter(|(other, _)| {
+    let others = all_rows.iter().filter(|(other, _)| {
         (&other.workload, &other.system, other.replicas)
             == (&row.workload, &row.system, row.replicas)
     });
     let others: Vec<&RowWithSettings<'_>> = others.collect();
     let mut parts = Vec::new();
     for (at, (name, value)) in settings(row).into_iter().enumerate() {
-        let differs = |(_, other): &&RowWithSettings<'_>| other[at].1 != value;
+        let differs = |(_, other_settings): &&RowWithSettings<'_>| {
+            let (_, other_value) = &other_settings[at];
+            *other_value != value
+        };
         let is_compared = except.map(Aspect::Of) == Some(name);
         if !name.is_implied(row) && !is_compared && others.iter().any(differs) {
             parts.push(format!("{name} {value}"));
@@ -503,12 +523,15 @@ pub(super) fn distinction(
     parts
 }
 
-/// Returns the [matching configurations](Configuration::find_match) of two sides, and the names of
-/// those on one side only.
-pub(super) fn matches<'a>(
-    a: &'a [Configuration],
-    b: &'a [Configuration],
-) -> (Vec<[&'a Configuration; 2]>, [Vec<String>; 2]) {
+/// The result of matching the configurations of two sides.
+pub(super) struct SideMatching<'a> {
+    pub(super) pairs: Vec<[&'a Configuration; 2]>,
+    /// For each side, the names of the configurations that the other side lacks.
+    pub(super) unmatched: [Vec<String>; 2],
+}
+
+/// Finds the [matching configurations](Configuration::find_match) of two sides.
+pub(super) fn matches<'a>(a: &'a [Configuration], b: &'a [Configuration]) -> SideMatching<'a> {
     let candidates: Vec<&Configuration> = b.iter().collect();
     let mut matched = Vec::new();
     for one in a {
@@ -520,7 +543,10 @@ pub(super) fn matches<'a>(
         unmatched_names(a, b, &matched),
         unmatched_names(b, a, &matched),
     ];
-    (matched, unmatched)
+    SideMatching {
+        pairs: matched,
+        unmatched,
+    }
 }
 
 /// Names the configurations of `side` that are not in `matched`.
@@ -529,22 +555,24 @@ fn unmatched_names(
     other_side: &[Configuration],
     matched: &[[&Configuration; 2]],
 ) -> Vec<String> {
-    let is_matched = |one: &Configuration| {
+    let is_matched = |configuration: &Configuration| {
         matched
             .iter()
             .flatten()
-            .any(|other| std::ptr::eq(*other, one))
+            .any(|other| std::ptr::eq(*other, configuration))
     };
     side.iter()
-        .filter(|one| !is_matched(one))
-        .map(|one| one.name() + &difference_from_similar(one, other_side))
+        .filter(|configuration| !is_matched(configuration))
+        .map(|configuration| {
+            configuration.name() + &difference_from_similar(configuration, other_side)
+        })
         .collect()
 }
 
 /// Describes how a configuration differs from the first one on the other side with the same
 /// workload, system and replicas. Returns an empty text if there is none.
-fn difference_from_similar(one: &Configuration, other_side: &[Configuration]) -> String {
-    let Some(row) = &one.row else {
+fn difference_from_similar(configuration: &Configuration, other_side: &[Configuration]) -> String {
+    let Some(row) = &configuration.row else {
         return String::new();
     };
     let mut similar = other_side.iter().filter_map(|other| other.row.as_ref());
@@ -554,28 +582,30 @@ fn difference_from_similar(one: &Configuration, other_side: &[Configuration]) ->
         return String::new();
     };
     let named_settings = |row: &RunLine| {
-        let all = settings(row).into_iter();
-        let mut all: Vec<_> = all.map(|(aspect, value)| (aspect.name(), value)).collect();
-        all.push(("duration (s)", all_digits(row.duration_s)));
+        let named = settings(row).into_iter();
+        let mut named: Vec<_> = named
+            .map(|(aspect, value)| (aspect.name(), value))
+            .collect();
+        named.push(("duration (s)", all_digits(row.duration_s)));
         let preheat_s = row.measures.value(Measurement::PreheatS);
-        all.push(("preheat (s)", all_digits(preheat_s.unwrap_or(0.0))));
-        all
+        named.push(("preheat (s)", all_digits(preheat_s.unwrap_or(0.0))));
+        named
     };
-    let mut differ: Vec<String> = named_settings(row)
+    let mut differences: Vec<String> = named_settings(row)
         .into_iter()
         .zip(named_settings(other))
         .filter(|(one, other)| one != other)
         .map(|((name, one), (_, other))| format!("{name} {one}, not {other}"))
         .collect();
-    if differ.is_empty() {
+    if differences.is_empty() {
         // The settings in `runs.csv` are equal, so something else differs, such as the workload
         // file.
-        differ.push(format!(
+        differences.push(format!(
             "configuration {}, not {}",
             row.config_hash, other.config_hash
         ));
     }
-    format!(" ({})", differ.join("; "))
+    format!(" ({})", differences.join("; "))
 }
 
 /// Pairs each configuration of one side with each of the other. Used if the sides come from
@@ -600,26 +630,32 @@ pub(super) fn arrow(from: &str, to: &str) -> String {
     }
 }
 
+/// The configurations, split into odd and even trials.
+pub(super) struct Halves {
+    pub(super) pairs: Vec<Pair>,
+    /// The names of the configurations that have no valid trial in one half.
+    pub(super) unpaired: Vec<String>,
+}
+
 /// Splits the trials of each configuration into odd and even ones. Their differences show how much
-/// equal configurations differ by chance. Also returns the names of configurations that lack one
-/// half.
-pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String>) {
+/// equal configurations differ by chance.
+pub(super) fn halves(configurations: &[Configuration]) -> Halves {
     let mut pairs = Vec::new();
-    let mut alone = Vec::new();
-    for one in configurations {
-        let trials = one.trials.iter().cloned();
+    let mut unpaired = Vec::new();
+    for configuration in configurations {
+        let trials = configuration.trials.iter().cloned();
         let (odd, even): (Vec<Trial>, Vec<Trial>) =
             trials.partition(|trial| trial.number() % 2 == 1);
         let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_invalid);
         if all_invalid(&odd) || all_invalid(&even) {
-            alone.push(one.name());
+            unpaired.push(configuration.name());
         } else {
             pairs.push(Pair {
                 sides: [odd, even],
                 directories_differ: false,
-                ..one.pair_with(one)
+                ..configuration.pair_with(configuration)
             });
         }
     }
-    (pairs, alone)
+    Halves { pairs, unpaired }
 }

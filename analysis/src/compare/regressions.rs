@@ -31,30 +31,35 @@ impl Comparison {
         let (rows, stalls) = self.compare(Selection::Valid, true);
         self.rows = rows;
         self.stalls = stalls;
-        let mut found = self.check(&self.rows, &self.stalls, limit);
-        found.not_judged.splice(..0, self.why_no_valid_trials());
-        found.not_judged.extend(self.missing_configurations());
-        found.not_judged.extend(self.gaps.iter().cloned());
-        found.not_judged.extend(self.failures());
-        if found.judgement() == Judgement::Passed && !self.invalid.is_empty() {
+        let mut regressions = self.check(&self.rows, &self.stalls, limit);
+        regressions
+            .not_judged
+            .splice(..0, self.why_no_valid_trials());
+        regressions.not_judged.extend(self.missing_configurations());
+        regressions.not_judged.extend(self.gaps.iter().cloned());
+        regressions.not_judged.extend(self.failures());
+        if regressions.judgement() == Judgement::Passed && !self.invalid.is_empty() {
             let (rows, stalls) = self.compare(Selection::All, true);
-            let with_all = self.check(&rows, &stalls, limit);
-            let lines = with_all.found.iter().chain(&with_all.not_judged);
+            let with_invalid_runs = self.check(&rows, &stalls, limit);
+            let lines = with_invalid_runs
+                .found
+                .iter()
+                .chain(&with_invalid_runs.not_judged);
             let marked = lines.map(|line| format!("including invalid runs, {line}"));
-            found.not_judged.extend(marked);
+            regressions.not_judged.extend(marked);
         }
-        if found.judgement() == Judgement::Passed {
-            found.not_judged = self.unproven_losses(limit);
+        if regressions.judgement() == Judgement::Passed {
+            regressions.not_judged = self.unproven_losses(limit);
         }
         // The rows of a configuration often have the same reason.
-        found.not_judged = distinct(found.not_judged);
-        self.regressions.insert(found)
+        regressions.not_judged = distinct(regressions.not_judged);
+        self.regressions.insert(regressions)
     }
 
     /// Judges each row as it was measured, and again as if the machine had kept its speed. A row
     /// regresses if both say so, and passes if neither does.
     fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
-        let mut found = Regressions::new(limit);
+        let mut regressions = Regressions::new(limit);
         let machine = self.machine_change(rows);
         let speed = machine.map_or(1.0, |machine| machine.speed);
         let mut ambiguous = 0;
@@ -64,16 +69,16 @@ impl Comparison {
             }
             let is_worse = row.differs() && is_loss(row, limit, 1.0);
             if !row.is_tested() && self.must_be_judged(row) {
-                found.not_judged.push(self.why_not_judged(row));
+                regressions.not_judged.push(self.why_not_judged(row));
             } else if !row.is_tested() {
-                found.without_baseline += 1;
+                regressions.without_baseline += 1;
             } else if machine.is_some() && is_worse != is_loss(row, limit, speed) {
                 ambiguous += 1;
             } else {
-                found.judged += 1;
+                regressions.judged += 1;
                 if is_worse {
-                    found.found.push(described(row));
-                    found.rows.push(at);
+                    regressions.found.push(described(row));
+                    regressions.rows.push(at);
                 }
             }
         }
@@ -83,9 +88,9 @@ impl Comparison {
             if is_worse && speed < 1.0 {
                 ambiguous += 1;
             } else if is_worse {
-                found.judged += 1;
-                found.found.push(self.stalls_described(stalls));
-                found.stalls.push(at);
+                regressions.judged += 1;
+                regressions.found.push(self.stalls_described(stalls));
+                regressions.stalls.push(at);
             }
         }
         if let Some(machine) = machine
@@ -95,9 +100,9 @@ impl Comparison {
             let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
             let line = format!("{change}, which may {effect} a regression in {rows}");
-            found.not_judged.insert(0, line);
+            regressions.not_judged.insert(0, line);
         }
-        found
+        regressions
     }
 
     /// Returns the losses that the intervals do not prove, but that must not pass: very large ones,
@@ -123,16 +128,16 @@ impl Comparison {
     /// Returns messages for the second side's failed runs and unreadable rows. If both sides come
     /// from the same directories, all runs and rows are checked.
     fn failures(&self) -> Vec<String> {
-        let is_new = |side: &str| self.what.has_one_source() || side == self.letters[1];
+        let is_checked_side = |side: &str| self.what.has_one_source() || side == self.letters[1];
         let failed = self.invalid.iter();
-        let failed = failed.filter(|one| one.has_failed && is_new(one.side));
-        let unread = self.problems.iter().filter(|(side, problem)| {
+        let failed = failed.filter(|invalid| invalid.has_failed && is_checked_side(invalid.side));
+        let unreadable = self.problems.iter().filter(|(side, problem)| {
             let loses_run = problem.reason != Reason::HalfWrittenLine;
-            is_new(side) && problem.file.ends_with(RunRow::FILE) && loses_run
+            is_checked_side(side) && problem.file.ends_with(RunRow::FILE) && loses_run
         });
-        let failed = failed.map(|one| format!("{} failed: {}", one.run, one.why));
+        let failed = failed.map(|invalid| format!("{} failed: {}", invalid.run, invalid.why));
         failed
-            .chain(unread.map(|(_, problem)| problem.to_string()))
+            .chain(unreadable.map(|(_, problem)| problem.to_string()))
             .collect()
     }
 
@@ -153,14 +158,14 @@ impl Comparison {
         match row.untestable {
             None => {
                 let [trials_a, trials_b] = row.sides.each_ref().map(Sample::count);
-                let needs = if trials_a.min(trials_b) < MIN_TRIALS {
+                let requirement = if trials_a.min(trials_b) < MIN_TRIALS {
                     "each needs"
                 } else {
                     "they must share"
                 };
                 let trials_a = pluralize(trials_a, "valid trial");
                 format!(
-                    "{configuration}: {trials_a} in {a} and {trials_b} in {b}; {needs} {MIN_TRIALS}"
+                    "{configuration}: {trials_a} in {a} and {trials_b} in {b}; {requirement} {MIN_TRIALS}"
                 )
             }
             Some(Untestable::Missing(_)) => {
@@ -195,11 +200,11 @@ impl Comparison {
             return Vec::new();
         }
         let [a, b] = self.letters;
-        let alone = self.unpaired.iter().filter(|one| one.side == a);
-        let mut lines: Vec<String> = alone
-            .map(|one| match self.what {
-                Compared::Halves => format!("{}: too few valid trials", one.configuration),
-                _ => format!("{}: not in {b}", one.configuration),
+        let only_in_first = self.unpaired.iter().filter(|unpaired| unpaired.side == a);
+        let mut lines: Vec<String> = only_in_first
+            .map(|unpaired| match self.what {
+                Compared::Halves => format!("{}: too few valid trials", unpaired.configuration),
+                _ => format!("{}: not in {b}", unpaired.configuration),
             })
             .collect();
         for row in self.trend.iter().flat_map(|trend| &trend.rows) {

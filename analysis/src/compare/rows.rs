@@ -127,8 +127,8 @@ fn pair_rows(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Me
             pair.may_be_interleaved,
         );
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
-        let found = difference(sides.each_ref(), &shared, noise);
-        let lacks_ratio = found.is_none() && shared.count() > 0;
+        let difference = difference(sides.each_ref(), &shared, noise);
+        let lacks_ratio = difference.is_none() && shared.count() > 0;
         let is_total = is_total(op, &keys);
         let is_main = match measure {
             Statistic::OkPerS | Statistic::Arrived => true,
@@ -145,7 +145,7 @@ fn pair_rows(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Me
             system: pair.system.clone(),
             op: op.to_owned(),
             measure,
-            difference: found,
+            difference,
             untestable: untestable(&sides).or(lacks_ratio.then_some(Untestable::NoGeometricMean)),
             sides,
         }
@@ -161,10 +161,16 @@ pub(super) fn in_ratio_order(
 ) -> [Vec<(Turn, TrialValue)>; 2] {
     [1, 0].map(|side| {
         // Trials from different directories are never paired, so give each side its own directory.
-        let turn = |own| if may_be_interleaved { own } else { (side, 0) };
+        let turn = |original_turn| {
+            if may_be_interleaved {
+                original_turn
+            } else {
+                (side, 0)
+            }
+        };
         let values = sides[side].iter();
         values
-            .map(|(own, value)| (turn(*own), value.clone()))
+            .map(|(original_turn, value)| (turn(*original_turn), value.clone()))
             .collect()
     })
 }
@@ -235,15 +241,17 @@ impl MetricRow {
     /// `4.82 → 3.88 in 9 paired trials`.
     pub(super) fn ratio_operands(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
-        let found = self
+        let difference = self
             .difference
             .filter(|difference| (difference.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
-        let [b, a] = found
+        let [b, a] = difference
             .figures
             .map(|value| sig3(self.measure.in_shown_unit(value)));
-        Some(match found.ratio.trials {
-            count if found.is_geometric_mean => format!("{a} → {b} (geomean of {count} trials)"),
-            _ => format!("{a} → {b} in {}", found.trials()),
+        Some(match difference.ratio.trials {
+            count if difference.is_geometric_mean => {
+                format!("{a} → {b} (geomean of {count} trials)")
+            }
+            _ => format!("{a} → {b} in {}", difference.trials()),
         })
     }
 
@@ -266,9 +274,9 @@ impl MetricRow {
                 let beyond = self.sides.iter().zip(letters);
                 let beyond = beyond.filter(|(sample, _)| sample.beyond_timeout > 0);
                 let describe = |(sample, letter): (&Sample, &str)| {
-                    let some = sample.beyond_timeout;
-                    let all = sample.count();
-                    format!(">timeout in {some} of {all} trials of {letter}")
+                    let timed_out = sample.beyond_timeout;
+                    let total = sample.count();
+                    format!(">timeout in {timed_out} of {total} trials of {letter}")
                 };
                 beyond.map(describe).collect::<Vec<String>>().join(", ")
             }

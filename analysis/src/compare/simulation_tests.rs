@@ -21,21 +21,30 @@ const SEED: u64 = 20_260_302;
 fn real_configurations() -> Vec<Configuration> {
     let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
     let runs = ["exam", "peers"].map(|name| results.join(name));
-    let mut all = pairs::configurations(&Data::read(&runs).unwrap());
-    for one in &mut all {
-        one.trials
+    let mut configurations = pairs::configurations(&Data::read(&runs).unwrap());
+    for configuration in &mut configurations {
+        configuration
+            .trials
             .retain(|trial| !trial.is_invalid && trial.readings.len() == 9);
         // Ratios use the trials' own percentiles. Adding up their histograms would only take time.
-        let readings = one.trials.iter_mut().flat_map(|trial| &mut trial.readings);
+        let readings = configuration
+            .trials
+            .iter_mut()
+            .flat_map(|trial| &mut trial.readings);
         for reading in readings.filter(|reading| reading.measure.is_percentile()) {
             reading.value = TrialValue::Known(reading.value.known().unwrap());
         }
     }
     // A comparison with a baseline leaves out the configurations with a CPU limit.
-    let has_cpu_limit =
-        |one: &Configuration| one.row.as_ref().is_some_and(|row| row.cpus().is_some());
-    all.retain(|one| one.trials.len() >= 8 && !has_cpu_limit(one));
-    all
+    let has_cpu_limit = |configuration: &Configuration| {
+        configuration
+            .row
+            .as_ref()
+            .is_some_and(|row| row.cpus().is_some())
+    };
+    configurations
+        .retain(|configuration| configuration.trials.len() >= 8 && !has_cpu_limit(configuration));
+    configurations
 }
 
 fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
@@ -73,20 +82,20 @@ type Change = fn(&mut Trial, &mut Random);
 /// number of `trials`. Each round has two different trials of one real configuration. Returns the
 /// judgement and the number of rounds.
 fn simulate_check(
-    one: &Configuration,
+    configuration: &Configuration,
     change: Change,
     trials: Option<u32>,
     random: &mut Random,
 ) -> (Judgement, usize) {
     let mut sides = [Vec::new(), Vec::new()];
-    let count = one.trials.len();
+    let count = configuration.trials.len();
     for round in 1..=trials.unwrap_or(200) {
         let first = random.below(count);
         let second = (first + 1 + random.below(count - 1)) % count;
         for (side, at) in sides.iter_mut().zip([first, second]) {
             side.push(Trial {
                 turn: (0, round),
-                ..one.trials[at].clone()
+                ..configuration.trials[at].clone()
             });
         }
         change(sides[1].last_mut().unwrap(), random);
@@ -100,7 +109,7 @@ fn simulate_check(
     comparison.pairs = vec![Pair {
         sides,
         may_be_interleaved: true,
-        ..one.pair_with(one)
+        ..configuration.pair_with(configuration)
     }];
     (comparison.find_regressions(0.05).judgement(), rounds)
 }
@@ -113,17 +122,21 @@ fn resample(trials: &[Trial], random: &mut Random) -> Vec<Trial> {
 
 /// Whether `compare` names a difference between two runs that have the default suite's 20 trials of
 /// each configuration.
-fn names_a_difference(all: &[Configuration], random: &mut Random) -> bool {
-    let mut pair = |one: &Configuration| Pair {
-        sides: [resample(&one.trials, random), resample(&one.trials, random)],
-        ..one.pair_with(one)
+fn names_a_difference(configurations: &[Configuration], random: &mut Random) -> bool {
+    let mut pair = |configuration: &Configuration| Pair {
+        sides: [
+            resample(&configuration.trials, random),
+            resample(&configuration.trials, random),
+        ],
+        ..configuration.pair_with(configuration)
     };
-    let is_in_default_suite = |one: &&Configuration| {
-        one.workload.ends_with("-heavy") && !one.system.contains(", websocket")
+    let is_in_default_suite = |configuration: &&Configuration| {
+        configuration.workload.ends_with("-heavy") && !configuration.system.contains(", websocket")
     };
     let mut comparison = Comparison::new(Compared::Sides, Default::default(), NOISE);
     comparison.take_pairs(
-        all.iter()
+        configurations
+            .iter()
             .filter(is_in_default_suite)
             .map(&mut pair)
             .collect(),
@@ -134,13 +147,16 @@ fn names_a_difference(all: &[Configuration], random: &mut Random) -> bool {
     warns || !undecided.iter().any(|start| sentence.starts_with(start))
 }
 
-/// `slack` is the number of percentage points by which few draws may miss the bounds.
+/// Checks power and false alarm rate. `slack` loosens the bounds by this many percentage points,
+/// for small numbers of draws.
 fn simulate(draws: usize, slack: f64) {
-    let all = real_configurations();
+    let configurations = real_configurations();
     let mut random = Random(SEED);
-    let under_test: Vec<_> = all
+    let under_test: Vec<_> = configurations
         .iter()
-        .filter(|one| one.pair_with(one).subject == Subject::UnderTest)
+        .filter(|configuration| {
+            configuration.pair_with(configuration).subject == Subject::UnderTest
+        })
         .collect();
     let percent = |count: usize| 100.0 * count as f64 / draws as f64;
     let changes: [(&str, Change); 4] = [
@@ -163,14 +179,16 @@ fn simulate(draws: usize, slack: f64) {
     ];
     for (nth, (name, change)) in changes.into_iter().enumerate() {
         let should_pass = nth == 0;
-        let mut wrong = BTreeMap::new();
+        let mut misjudged = BTreeMap::new();
         let mut judgements = Vec::new();
         let mut total_rounds = 0;
         for _ in 0..draws {
-            let one = under_test[random.below(under_test.len())];
-            let (judgement, rounds) = simulate_check(one, change, None, &mut random);
+            let configuration = under_test[random.below(under_test.len())];
+            let (judgement, rounds) = simulate_check(configuration, change, None, &mut random);
             if (judgement == Judgement::Passed) != should_pass {
-                *wrong.entry((&one.workload, &one.system)).or_insert(0) += 1;
+                *misjudged
+                    .entry((&configuration.workload, &configuration.system))
+                    .or_insert(0) += 1;
             }
             judgements.push(judgement);
             total_rounds += rounds;
@@ -186,23 +204,24 @@ fn simulate(draws: usize, slack: f64) {
         let passed = share(Judgement::Passed);
         let regressed = share(Judgement::Regressed);
         let rounds = total_rounds / draws;
-        let found = format!(
-            "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average. Wrong: {wrong:?}"
+        let summary = format!(
+            "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average. Wrong: {misjudged:?}"
         );
-        eprintln!("{found}");
+        eprintln!("{summary}");
         let is_right = if should_pass {
             passed >= 95.0 - slack
         } else {
             regressed >= 90.0 - slack
         };
-        assert!(is_right, "{found}");
+        assert!(is_right, "{summary}");
     }
     for trials in [3, 5] {
         let mut passed = |change: Change| {
             let mut count = 0;
             for _ in 0..draws {
-                let one = under_test[random.below(under_test.len())];
-                let (judgement, _) = simulate_check(one, change, Some(trials), &mut random);
+                let configuration = under_test[random.below(under_test.len())];
+                let (judgement, _) =
+                    simulate_check(configuration, change, Some(trials), &mut random);
                 if judgement == Judgement::Passed {
                     count += 1;
                 }
@@ -211,21 +230,24 @@ fn simulate(draws: usize, slack: f64) {
         };
         let equal = passed(|_, _| {});
         let halved = passed(|trial, _| scale(trial, Statistic::OkPerS, 0.5));
-        let found = format!(
+        let summary = format!(
             "seed {SEED}, {trials} trials: {equal} % of equal builds pass, and {halved} % with half the rate"
         );
-        eprintln!("{found}");
-        assert!(halved <= 1.0 + slack, "{found}");
+        eprintln!("{summary}");
+        assert!(halved <= 1.0 + slack, "{summary}");
     }
     let mut false_alarms = 0;
     for _ in 0..draws {
-        if names_a_difference(&all, &mut random) {
+        if names_a_difference(&configurations, &mut random) {
             false_alarms += 1;
         }
     }
-    let named = percent(false_alarms);
-    eprintln!("seed {SEED}: {named} % of equal default runs differ");
-    assert!(named <= 10.0 + slack, "seed {SEED}: {named} %");
+    let false_alarm_percent = percent(false_alarms);
+    eprintln!("seed {SEED}: {false_alarm_percent} % of equal default runs differ");
+    assert!(
+        false_alarm_percent <= 10.0 + slack,
+        "seed {SEED}: {false_alarm_percent} %"
+    );
 }
 
 #[test]

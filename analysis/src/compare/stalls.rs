@@ -18,8 +18,8 @@ pub(super) struct Stalls {
     pub(super) pair: usize,
     /// For each side, the number of compared trials that stalled, and of all compared trials.
     pub(super) sides: [[usize; 2]; 2],
-    /// The test. It takes logarithms, so a stalled trial enters as 1/e and any other as 1.
-    /// [`Stalls::rise`] converts back.
+    /// The significance test. It compares mean logarithms, so a stalled trial enters as 1/e
+    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::rise`] converts back to shares.
     pub(super) difference: Difference,
 }
 

@@ -65,25 +65,29 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
         let short = short.as_ref().map(|names| names[at].clone());
         measured.push(MeasuredSide::read(paths, short)?);
     }
-    let times_known = measured.iter().all(|one| one.started.is_some());
+    let times_known = measured
+        .iter()
+        .all(|measured_side| measured_side.started.is_some());
     if times_known {
-        measured.sort_by_key(|one| one.started);
+        measured.sort_by_key(|measured_side| measured_side.started);
     }
 
     let last = measured.len() - 1;
-    let ends = [&measured[0], &measured[last]].map(|one| one.name.clone());
+    let ends = [&measured[0], &measured[last]].map(|measured_side| measured_side.name.clone());
     let mut comparison = Comparison::new(Compared::Trend, ends, noise);
     comparison.letters = [LETTERS[0], LETTERS[last]];
-    comparison.has_other_tool = measured.iter().any(|one| one.side.is_other_tool());
-    let time = if times_known {
+    comparison.has_other_tool = measured
+        .iter()
+        .any(|measured_side| measured_side.side.is_other_tool());
+    let time_warning = if times_known {
         differs::ONE_AFTER_THE_OTHER
     } else {
         differs::NO_TIMES
     };
-    comparison.warnings.push(time.to_owned());
+    comparison.warnings.push(time_warning.to_owned());
     compare(&mut comparison, &measured);
     warn(&mut comparison, &measured);
-    let sides = measured.into_iter().map(|one| one.side);
+    let sides = measured.into_iter().map(|measured_side| measured_side.side);
     comparison.take_notes(LETTERS.into_iter().zip(sides));
     Ok(comparison)
 }
@@ -133,18 +137,18 @@ fn drop_measurements(data: &mut Data) {
 /// Fills in the rows of the comparison and its trend.
 fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let last = measured.len() - 1;
-    let (several, alone): (Vec<_>, Vec<_>) = series(measured)
+    let (on_several_sides, on_one_side): (Vec<_>, Vec<_>) = series(measured)
         .into_iter()
-        .partition(|one| one.count() > 1);
-    for one in alone {
-        for (side, configuration) in one.members() {
+        .partition(|history| history.count() > 1);
+    for history in on_one_side {
+        for (side, configuration) in history.members() {
             comparison.take_unpaired(LETTERS[side], vec![configuration.name()]);
         }
     }
 
     let mut neighbours = Vec::new();
-    for one in &several {
-        let members: Vec<_> = one
+    for history in &on_several_sides {
+        let members: Vec<_> = history
             .members()
             .map(|(side, member)| (LETTERS[side], member))
             .collect();
@@ -156,8 +160,8 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
 
     let mut pairs = Vec::new();
     let mut pair_indexes = Vec::new();
-    for one in &several {
-        if let Some(pair) = one.first_and_last() {
+    for history in &on_several_sides {
+        if let Some(pair) = history.first_and_last() {
             pair_indexes.push(Some(pairs.len()));
             pairs.push(pair);
         } else {
@@ -166,43 +170,43 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     }
     comparison.take_pairs(pairs);
 
-    let mut found = Vec::new();
-    for (one, pair) in several.iter().zip(pair_indexes) {
-        found.extend(one.rows(comparison, pair));
+    let mut trend_rows = Vec::new();
+    for (history, pair) in on_several_sides.iter().zip(pair_indexes) {
+        trend_rows.extend(history.rows(comparison, pair));
     }
-    find_steps(comparison, &mut found);
+    find_steps(comparison, &mut trend_rows);
     let short = |at: usize| {
         let name = measured[at].short.clone();
         name.unwrap_or_else(|| LETTERS[at].to_owned())
     };
     comparison.name_sides([short(0), short(last)]);
-    let side = |(at, one): (usize, &MeasuredSide)| TrendSide {
+    let side = |(at, measured_side): (usize, &MeasuredSide)| TrendSide {
         letter: LETTERS[at],
-        name: one.name.clone(),
+        name: measured_side.name.clone(),
         short: short(at),
-        started: one.started,
-        revision: one.revision(),
+        started: measured_side.started,
+        revision: measured_side.revision(),
     };
     comparison.trend = Some(Trend {
         sides: measured.iter().enumerate().map(side).collect(),
-        rows: found,
+        rows: trend_rows,
     });
 }
 
 /// Finds the steps of all rows. If a row changed from the first side to the last, there must be a
 /// step, so its tests are corrected only for the number of places where it can be. In all other
 /// rows, the tests are corrected for the number of these rows, too.
-fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
+fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
     let changed = |row: &TrendRow| row.change.is_some_and(|at| comparison.rows[at].differs());
-    let others = found.iter().filter(|row| !changed(row)).count();
-    for row in found {
+    let unchanged_rows = trend_rows.iter().filter(|row| !changed(row)).count();
+    for row in trend_rows {
         let mut known: Vec<(usize, &Sample)> = row.values.iter().enumerate().collect();
         known.retain(|(_, sample)| sample.estimate.is_some());
         let positions = known.len().saturating_sub(1);
         let tests = if changed(row) {
             positions * TESTS_PER_POSITION
         } else {
-            positions * TESTS_PER_POSITION * others
+            positions * TESTS_PER_POSITION * unchanged_rows
         };
         let test = |before: &[(usize, &Sample)], after: &[(usize, &Sample)]| {
             let [before, after] = [before, after].map(|sides| {
@@ -233,20 +237,20 @@ const TESTS_PER_POSITION: usize = 2;
 /// Returns the indexes of the sides that begin a new part, in ascending order.
 fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> Vec<usize> {
     let tested = (1..sides.len()).flat_map(|at| {
-        let all = test(&sides[..at], &sides[at..]);
+        let pooled = test(&sides[..at], &sides[at..]);
         let neighbours = test(&sides[at - 1..at], &sides[at..=at]);
-        let found = [all, neighbours].into_iter().flatten();
-        found.filter_map(move |tested| Some((at, tested.p()?)))
+        let differences = [pooled, neighbours].into_iter().flatten();
+        differences.filter_map(move |tested| Some((at, tested.p()?)))
     });
     let clearest = tested.min_by(|(_, a), (_, b)| a.total_cmp(b));
     let Some((at, _)) = clearest else {
         return Vec::new();
     };
-    let mut found = splits(&sides[..at], test);
-    found.push(at);
+    let mut starts = splits(&sides[..at], test);
+    starts.push(at);
     let later = splits(&sides[at..], test);
-    found.extend(later.into_iter().map(|later| at + later));
-    found
+    starts.extend(later.into_iter().map(|later| at + later));
+    starts
 }
 
 /// Adds warnings about each side, and about differences between neighbouring sides that may
@@ -284,20 +288,22 @@ struct ConfigurationOverTime<'a>(Vec<Option<&'a Configuration>>);
 
 /// Returns all configurations, in order of their first appearance.
 fn series(measured: &[MeasuredSide]) -> Vec<ConfigurationOverTime<'_>> {
-    let mut found: Vec<ConfigurationOverTime<'_>> = Vec::new();
-    for (side, one) in measured.iter().enumerate() {
-        let latest = found.iter().filter_map(|series| series.members().last());
+    let mut histories: Vec<ConfigurationOverTime<'_>> = Vec::new();
+    for (side, measured_side) in measured.iter().enumerate() {
+        let latest = histories
+            .iter()
+            .filter_map(|series| series.members().last());
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
-        for configuration in &one.configurations {
-            let matched = configuration.find_match(&one.configurations, &latest);
+        for configuration in &measured_side.configurations {
+            let matched = configuration.find_match(&measured_side.configurations, &latest);
             let at = matched.unwrap_or_else(|| {
-                found.push(ConfigurationOverTime(vec![None; measured.len()]));
-                found.len() - 1
+                histories.push(ConfigurationOverTime(vec![None; measured.len()]));
+                histories.len() - 1
             });
-            found[at].0[side] = Some(configuration);
+            histories[at].0[side] = Some(configuration);
         }
     }
-    found
+    histories
 }
 
 impl<'a> ConfigurationOverTime<'a> {
@@ -319,8 +325,8 @@ impl<'a> ConfigurationOverTime<'a> {
         // Take the trials from the whole series: if any side lacks histograms, the first and last
         // must not use theirs.
         let valid = self.trials();
-        let side = |at: usize, own: &Configuration| -> Vec<Trial> {
-            let invalid = own.trials.iter().filter(|trial| trial.is_invalid);
+        let side = |at: usize, configuration: &Configuration| -> Vec<Trial> {
+            let invalid = configuration.trials.iter().filter(|trial| trial.is_invalid);
             valid[at].iter().chain(invalid).cloned().collect()
         };
         Some(Pair {
@@ -345,7 +351,7 @@ impl<'a> ConfigurationOverTime<'a> {
     /// Returns the rows of the configuration, without steps. `pair` is the index of its first and
     /// last side in the comparison's rows.
     fn rows(&self, comparison: &Comparison, pair: Option<usize>) -> Vec<TrendRow> {
-        let (_, any) = self.members().next().expect("a series has a member");
+        let (_, configuration) = self.members().next().expect("a series has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
         let row = |(op, measure): &(&str, Statistic)| {
@@ -356,8 +362,8 @@ impl<'a> ConfigurationOverTime<'a> {
                 .iter()
                 .map(|trials| Sample::from_trials(trials, op, *measure));
             TrendRow {
-                workload: any.workload.clone(),
-                system: any.system.clone(),
+                workload: configuration.workload.clone(),
+                system: configuration.system.clone(),
                 op: (*op).to_owned(),
                 measure: *measure,
                 is_total: rows::is_total(op, &keys),

@@ -127,8 +127,8 @@ impl Statistic {
             (Statistic::Arrived, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
-            // The rate of one kind follows from the share of reads, so more reads would look like
-            // slower sends.
+            // If the read ratio is varied, it determines each operation's rate, so more reads
+            // would look like slower sends.
             (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
             _ => self.metric().trial_value(run, op),
         }
@@ -138,12 +138,12 @@ impl Statistic {
 /// Returns the measurements of a run.
 pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
-    // In a sweep of reads, even a single kind is compared with all kinds of the other side.
+    // A sweep of the read ratio compares totals, even where a run has only one kind of operation.
     if operations.len() > 1 || Setting::Reads.is_unusual(run.config()) {
         operations.push(ALL);
     }
-    let all = run.rows.iter().map(|row| &row.op);
-    operations.extend(all.filter(|op| is_apart(op.as_str())));
+    let recorded_ops = run.rows.iter().map(|row| &row.op);
+    operations.extend(recorded_ops.filter(|op| is_apart(op.as_str())));
     let mut readings = Vec::new();
     for op in operations {
         for &measure in Statistic::VARIANTS {
@@ -176,8 +176,8 @@ pub(super) fn unify_percentiles(sides: &mut [Vec<Trial>]) {
     }
     for trial in sides.iter_mut().flatten() {
         trial.readings.retain_mut(|reading| match &reading.value {
-            TrialValue::Histogram(_, Some(own)) => {
-                reading.value = TrialValue::clone(own);
+            TrialValue::Histogram(_, Some(percentile)) => {
+                reading.value = TrialValue::clone(percentile);
                 true
             }
             // No operation was due, so the trial has no percentile.

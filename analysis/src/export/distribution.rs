@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 use hdrhistogram::Histogram;
 use telegraft_formats::results::latency_histogram;
 
-/// The number of steps in each half of the remaining distance to 100 %, as in the Java library's
-/// shorter method.
+/// The number of steps in each half of the remaining distance to 100 %. This is the Java library's
+/// default.
 const STEPS: f64 = 5.0;
 
 /// The number of values in each bucket.
@@ -68,20 +68,20 @@ impl Distribution {
         }
     }
 
-    fn add_to_bucket(&mut self, highest: u64, middle: u64, more: u64) {
+    fn add_to_bucket(&mut self, highest: u64, middle: u64, added_count: u64) {
         let empty = Bucket { middle, count: 0 };
         let bucket = self.buckets.entry(highest).or_insert(empty);
-        bucket.count = bucket.count.saturating_add(more);
-        self.count = self.count.saturating_add(more);
+        bucket.count = bucket.count.saturating_add(added_count);
+        self.count = self.count.saturating_add(added_count);
     }
 
     /// Adds the values of another distribution.
-    pub(super) fn merge(&mut self, more: &Distribution) {
-        for (highest, bucket) in &more.buckets {
+    pub(super) fn merge(&mut self, other: &Distribution) {
+        for (highest, bucket) in &other.buckets {
             self.add_to_bucket(*highest, bucket.middle, bucket.count);
         }
-        self.precision.digits = self.precision.digits.max(more.precision.digits);
-        self.precision.buckets = self.precision.buckets.max(more.precision.buckets);
+        self.precision.digits = self.precision.digits.max(other.precision.digits);
+        self.precision.buckets = self.precision.buckets.max(other.precision.buckets);
     }
 
     pub(super) fn count(&self) -> u64 {

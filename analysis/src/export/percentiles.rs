@@ -141,8 +141,8 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
 pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisError> {
     let mut tags: BTreeMap<String, Distribution> = BTreeMap::new();
     let log = Hlog::for_each(path, |interval| {
-        let one = Distribution::from_histogram(&interval.histogram);
-        tags.entry(interval.tag).or_default().merge(&one);
+        let distribution = Distribution::from_histogram(&interval.histogram);
+        tags.entry(interval.tag).or_default().merge(&distribution);
     })?;
     let problems: Vec<String> = log.problems.iter().map(ToString::to_string).collect();
     if tags.is_empty() {
@@ -152,12 +152,12 @@ pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisE
             reason: reason.map_or(String::new(), |reason| format!(" ({reason})")),
         });
     }
-    let tag = |(tag, all): (String, Distribution)| LogTag {
+    let tag = |(tag, distribution): (String, Distribution)| LogTag {
         tag,
-        count: all.count(),
-        min: all.min(),
-        max: all.max(),
-        text: all.text(1.0, 0),
+        count: distribution.count(),
+        min: distribution.min(),
+        max: distribution.max(),
+        text: distribution.text(1.0, 0),
     };
     Ok(LogDistributions {
         tags: tags.into_iter().map(tag).collect(),

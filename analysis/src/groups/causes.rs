@@ -17,23 +17,23 @@ pub(crate) struct Occurrence {
 
 /// Returns one occurrence for each cause of these runs.
 pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurrence> {
-    let mut found: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
+    let mut disturbances: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
         // A saturated generator makes its run invalid, and invalid runs are reported separately.
         let causes = run.causes().into_iter();
         let causes = causes.filter(|cause| !matches!(cause, Cause::Generator(_)));
-        found.extend(causes.map(|cause| (cause, run.config().arrival.known())));
+        disturbances.extend(causes.map(|cause| (cause, run.config().arrival.known())));
     }
-    found.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
-    let describe = |alike: &[(Cause, Option<ArrivalModel>)]| {
-        let (worst, arrival) = alike[alike.len() - 1];
+    disturbances.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
+    let describe = |same_cause: &[(Cause, Option<ArrivalModel>)]| {
+        let (worst, arrival) = same_cause[same_cause.len() - 1];
         Occurrence {
             worst,
-            runs: alike.len(),
+            runs: same_cause.len(),
             arrival: arrival.unwrap_or(ArrivalModel::Closed),
         }
     };
-    found
+    disturbances
         .chunk_by(|(cause, _), (next, _)| cause.is_like(*next))
         .map(describe)
         .collect()
@@ -49,17 +49,18 @@ pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<Str
         .iter()
         .filter(|line| counting_rule_matters(line))
         .count();
-    (count > 0 && !current.is_empty()).then(|| {
-        format!(
-            "throughput is computed in two ways, which may explain a difference: an earlier version measured {}, and counted \
-             operations by start time instead of completion time",
-            counted(count, "run")
-        )
-    })
+    if count == 0 || current.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "throughput is computed in two ways, which may explain a difference: an earlier version \
+         measured {}, and counted operations by start time instead of completion time",
+        counted(count, "run")
+    ))
 }
 
-/// The two rules differ in the operations at the edges of a trial: those of one response time, or
-/// an open loop's backlog.
+/// Whether counting by start time and by completion time can differ by more than the noise. They
+/// differ in the operations in flight at a trial's edges, and in an open loop's backlog.
 fn counting_rule_matters(line: &RunLine) -> bool {
     let exceeds_noise = |us: f64| us / 1e6 > NOISE * line.duration_s;
     if line.arrival == ArrivalModel::Closed {

@@ -16,8 +16,8 @@ pub(crate) enum Policy {
     /// Both sides get their delays from the same mechanism, and `null` is no system to compare
     /// with.
     Report,
-    /// `compare --by` only warns of different mechanisms, and takes `null` too. It may fail a
-    /// build, so the durations must agree.
+    /// `compare --by` only warns of different delay mechanisms, and accepts `null`. Its result can
+    /// fail a CI job, so the trial durations must agree.
     Compare,
 }
 
@@ -30,20 +30,21 @@ pub(crate) fn differ_only_in(
 ) -> bool {
     let is_free = |setting| free.contains(&Aspect::Of(setting));
     let systems_differ = a.system != b.system;
-    if (&a.workload, &a.arrival) != (&b.workload, &b.arrival)
-        || systems_differ && !is_free(Setting::System)
-    {
+    if a.workload != b.workload || a.arrival != b.arrival {
+        return false;
+    }
+    if systems_differ && !is_free(Setting::System) {
         return false;
     }
     // `null` has neither peers nor a disk.
-    let with_null = is_null_system(a) != is_null_system(b);
+    let only_one_is_null = is_null_system(a) != is_null_system(b);
     let is_implied = |aspect, one: &str, other: &str| match aspect {
         Aspect::Connections if is_free(Setting::Clients) || is_free(Setting::Transport) => true,
         Aspect::Of(Setting::Consistency) if systems_differ && asked_for_same_reads(a, b) => true,
-        Aspect::Of(setting) if setting.definition().topic == Topic::Conditions => with_null,
+        Aspect::Of(setting) if setting.definition().topic == Topic::Conditions => only_one_is_null,
         _ => systems_differ && (one == NOTHING || other == NOTHING),
     };
-    let replicas_agree = a.replicas == b.replicas || with_null || is_free(Setting::Replicas);
+    let replicas_agree = a.replicas == b.replicas || only_one_is_null || is_free(Setting::Replicas);
     let settings_agree = replicas_agree
         && changed(settings_a, settings_b)
             .all(|(aspect, one, other)| free.contains(&aspect) || is_implied(aspect, one, other));
@@ -55,7 +56,7 @@ pub(crate) fn differ_only_in(
             // A system without the setting `ids` deduplicates sends, if it can.
             let same_ids =
                 !systems_differ || Setting::Ids.is_unusual(a) == Setting::Ids.is_unusual(b);
-            !with_null && !delays_differ(a, b) && same_ids
+            !only_one_is_null && !delays_differ(a, b) && same_ids
         }
         Policy::Compare => planned_duration(a) == planned_duration(b),
     }
@@ -119,7 +120,7 @@ pub(crate) fn share_curve(
     }
 }
 
-/// Whether two systems are compared by these two of `all` groups. Groups from different directories
+/// Whether the report compares two systems through these groups. Groups from different directories
 /// are compared only if neither was interleaved with the other's system, because the machine may
 /// have changed in between.
 pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {

@@ -49,7 +49,7 @@ pub(crate) fn lost_quorum(run: &Run) -> bool {
             Some(EventKind::Start | EventKind::Resume | EventKind::Mend) => {
                 down.remove(&row.replica);
             }
-            // `replace` names the new replica, whose seat is empty until it votes.
+            // A `replace` event names the new replica, which counts as down until it is a voter.
             Some(EventKind::Vote) => {
                 let is_replacement = down.remove(&row.replica);
                 voters += usize::from(!is_replacement);

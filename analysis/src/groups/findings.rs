@@ -1,8 +1,8 @@
 //! What an experiment shows, as values: its peaks, its saturation points, and the largest effect of
 //! each setting.
 //!
-//! The largest of many noisy ratios is no finding. So a setting must first pass one test over all
-//! its comparisons. Otherwise the confidence intervals are widened to hold together.
+//! The largest of many noisy ratios may be due to chance. So unless a global test over all of a
+//! setting's comparisons is significant, its confidence intervals get a Bonferroni correction.
 
 use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
@@ -24,7 +24,9 @@ pub(crate) struct Peak<'g> {
 
 /// Returns the peak of each system and workload. `null` and stress runs have none.
 pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
-    let clusters = (groups.iter()).filter(|group| !group.is_null_system() && !group.is_stress());
+    let clusters = groups
+        .iter()
+        .filter(|group| !group.is_null_system() && !group.is_stress());
     let sets = grouped_by(clusters, |group| {
         (&group.config().workload, &group.config().system)
     });
@@ -57,14 +59,14 @@ impl Saturation {
         // Skip rates without a measured throughput, such as those that saturated the generator.
         let mut measured = curve.to_vec();
         measured.retain(|group| achieved_per_s(group).is_some());
-        let sustained = measured
+        let sustained_count = measured
             .iter()
             .take_while(|group| !group.is_overloaded())
             .count();
         let offered = |at: usize| measured.get(at)?.config().target_rate_per_s;
         Saturation {
-            sustained_per_s: sustained.checked_sub(1).and_then(offered),
-            overloaded_per_s: offered(sustained),
+            sustained_per_s: sustained_count.checked_sub(1).and_then(offered),
+            overloaded_per_s: offered(sustained_count),
             peak_per_s: curve
                 .iter()
                 .copied()
@@ -76,8 +78,8 @@ impl Saturation {
 
 /// Returns the throughput as `table` shows it, which includes the runs with errors.
 fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
-    let wider = group.counting_for(Metric::AchievedPerS);
-    wider.as_ref().unwrap_or(group).ok_per_s(ALL)
+    let with_error_runs = group.counting_for(Metric::AchievedPerS);
+    with_error_runs.as_ref().unwrap_or(group).ok_per_s(ALL)
 }
 
 /// Returns the metrics that show a setting's effect on a curve, each with its points. Under
@@ -135,7 +137,7 @@ impl<'g> Step<'g> {
         Some(step)
     }
 
-    /// Returns the factor, 1 or more, between its ratio and another.
+    /// Returns the factor, 1 or more, by which the step's ratio differs from `ratio`.
     fn distance(&self, ratio: f64) -> f64 {
         (self.difference.ratio.value / ratio).ln().abs().exp()
     }
@@ -147,9 +149,10 @@ pub(crate) struct Effect<'g> {
     pub(crate) setting: Setting,
     /// The largest change on any curve. A significant one goes before a larger one that is not.
     pub(crate) largest: Step<'g>,
-    /// Of the steps between the same two values on other curves, the one that differs most from it.
+    /// The step between the same two values, on another curve, that differs most from `largest`.
     pub(crate) smallest: Step<'g>,
-    /// Whether these two differ significantly, so that the effect depends on another setting.
+    /// Whether `largest` and `smallest` differ significantly, so that the effect depends on another
+    /// setting.
     pub(crate) is_dependent: bool,
 }
 
@@ -161,11 +164,11 @@ pub(crate) fn effects<'g>(
     tail: Percentile,
 ) -> Vec<Effect<'g>> {
     let leading = curves.iter().map(|curve| curve[0].leading_metric());
-    let usual = [Metric::AchievedPerS, Metric::P50, Metric::Response(tail)];
+    let standard_metrics = [Metric::AchievedPerS, Metric::P50, Metric::Response(tail)];
     let mut by_metric = Vec::new();
     let mut p_values = Vec::new();
     let mut tests = 0;
-    for metric in distinct(leading.chain(usual)) {
+    for metric in distinct(leading.chain(standard_metrics)) {
         let curves = curves.iter().map(|curve| points(curve, metric));
         let curves: Vec<_> = curves.filter(|curve| curve.len() > 1).collect();
         let mut steps = Vec::new();
@@ -221,10 +224,12 @@ fn candidates<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
     let extremes = [sorted[0], sorted[sorted.len() - 1]];
     let mut steps = Vec::new();
     for (at, from) in curve.iter().enumerate() {
-        let later = curve[at + 1..].iter();
-        let wanted = later
-            .filter(|to| **to == curve[at + 1] || extremes.contains(from) || extremes.contains(to));
-        steps.extend(wanted.filter_map(|to| Step::new(from, to, metric)));
+        for to in &curve[at + 1..] {
+            let is_neighbour = *to == curve[at + 1];
+            if is_neighbour || extremes.contains(from) || extremes.contains(to) {
+                steps.extend(Step::new(from, to, metric));
+            }
+        }
     }
     steps
 }
@@ -275,15 +280,16 @@ fn effect<'g>(
     let mut others = parallel.clone();
     others.retain(|other| other.from != from);
     let smallest = farthest(&others, largest.difference.ratio.value).unwrap_or(largest);
-    let gap = largest.difference.mean.divided_by(smallest.difference.mean);
+    let ratio_of_ratios = largest.difference.mean.divided_by(smallest.difference.mean);
     let gap_tests = pair_count(parallel.len()).max(1);
-    let gap = Change::classify(gap.estimate(gap_tests as f64), NOISE);
+    let interaction = Change::classify(ratio_of_ratios.estimate(gap_tests as f64), NOISE);
 
     Some(Effect {
         setting,
         largest,
         smallest,
-        is_dependent: largest.difference.is_significant() && matches!(gap, Change::Significant(_)),
+        is_dependent: largest.difference.is_significant()
+            && matches!(interaction, Change::Significant(_)),
     })
 }
 

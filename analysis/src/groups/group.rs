@@ -19,8 +19,8 @@ use crate::input::system::{delay_label, is_null_system, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
 
-/// An open loop that completes less of its offered load has fallen behind, also if its results
-/// predate the column `overloaded`.
+/// An open loop has fallen behind if it completes less than this fraction of its offered load. This
+/// also covers results that predate the column `overloaded`.
 const MIN_SERVED: f64 = 0.9;
 
 /// The runs of one configuration.
@@ -31,7 +31,7 @@ pub(crate) struct Group<'a> {
     /// The valid trials, from which the group's results are computed.
     pub(crate) valid_runs: Vec<&'a Run>,
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
-    /// ⚠ It is a part of the [id](super::id) of its rows.
+    /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
     /// The aspects in that label.
     pub(crate) labelled: Vec<Aspect>,
@@ -136,8 +136,8 @@ impl<'a> Group<'a> {
         self.runs.iter().any(|run| run.has_faults())
     }
 
-    /// Returns the metric that sums up the group. The rate of an open loop is given, so it has its
-    /// median.
+    /// Returns the metric that sums up the group: throughput for a closed loop, and median latency
+    /// for an open loop, whose rate is fixed.
     pub(crate) fn main_metric(&self) -> Metric {
         if self.is_open() {
             Metric::P50
@@ -146,7 +146,7 @@ impl<'a> Group<'a> {
         }
     }
 
-    /// Whether its runs end with elections. Their load is then only a prelude.
+    /// Whether the runs measure elections, which follow the load.
     pub(crate) fn has_elections(&self) -> bool {
         self.runs.iter().any(|run| !run.elections.is_empty())
     }
@@ -190,7 +190,7 @@ impl<'a> Group<'a> {
 
     /// The value of [`Group::throughput`].
     pub(crate) fn ok_per_s(&self, op: &Op) -> Option<f64> {
-        self.throughput(op).map(|found| found.value)
+        self.throughput(op).map(|estimate| estimate.value)
     }
 
     /// Returns a metric over all trials.
@@ -199,18 +199,19 @@ impl<'a> Group<'a> {
         let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
             let trials = self.per_trial(|run| metric.trial_value(run, op));
             let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
-            // Without histograms, plots and tables must show the same trial.
+            // Without histograms, use the median trial's percentile, as `Pooled::at` does, so that
+            // plots and tables agree.
             if let PooledValue::Known(estimate) = &mut pooled
                 && let Metric::Response(percentile) = metric
-                && let Some(rows) = self
+                && let Some(without_histograms) = self
                     .latencies(op, "")
                     .filter(|pooled| !pooled.rows.is_empty())
-                && let LatencyUs::Known(us) = rows.at(percentile)
+                && let LatencyUs::Known(us) = without_histograms.at(percentile)
             {
                 estimate.value = us as f64;
-                if let Some(ends) = &mut estimate.interval {
-                    ends.low = ends.low.min(us as f64);
-                    ends.high = ends.high.max(us as f64);
+                if let Some(interval) = &mut estimate.interval {
+                    interval.low = interval.low.min(us as f64);
+                    interval.high = interval.high.max(us as f64);
                 }
             }
             Rc::new(pooled)
@@ -234,14 +235,18 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
         .iter()
         .filter_map(|run| run.responses(op, suffix))
         .collect();
-    // A trial in which nothing succeeded needs no histogram, and must not stand for the others.
+    // A trial without successes has an empty histogram. If only such trials have one, use the
+    // rows of all trials instead.
     let has_no_latency = trials.iter().all(|trial| trial.latencies.count() == 0);
-    if trials.is_empty() || has_no_latency && trials.len() < runs.len() {
+    if trials.is_empty() || (has_no_latency && trials.len() < runs.len()) {
         let rows: Vec<_> = runs
             .iter()
             .filter_map(|run| Some(RunRow::clone(run.row(op)?)))
             .collect();
-        return (suffix.is_empty() && !rows.is_empty()).then(|| Pooled {
+        if !suffix.is_empty() || rows.is_empty() {
+            return None;
+        }
+        return Some(Pooled {
             latencies: Latencies::default(),
             missed: sum(rows.iter().map(missed)),
             left_out: runs.len(),
@@ -289,11 +294,11 @@ impl Pooled {
         if self.rows.is_empty() {
             return self.latencies.percentile(percentile, self.missed);
         }
-        let mut all = ascending(self.rows.iter().map(|row| recorded(row, percentile)));
+        let mut by_trial = ascending(self.rows.iter().map(|row| recorded(row, percentile)));
         if percentile < Percentile::per_mille(1000) {
-            all.truncate(all.len() / 2 + 1);
+            by_trial.truncate(by_trial.len() / 2 + 1);
         }
-        all.pop().unwrap_or_default()
+        by_trial.pop().unwrap_or_default()
     }
 }
 
@@ -330,12 +335,12 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
 /// and each added setting if any of their values differ, and the directory if their pools differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
-    let similar = grouped_by(0..groups.len(), |at| {
+    let similar_sets = grouped_by(0..groups.len(), |at| {
         let row = groups[*at].config();
         (&row.workload, &row.system, row.replicas)
     });
-    for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
-        let all: Vec<Settings> = similar
+    for similar in similar_sets.into_iter().filter(|similar| similar.len() > 1) {
+        let all_settings: Vec<Settings> = similar
             .iter()
             .map(|at| groups[*at].settings.clone())
             .collect();
@@ -343,13 +348,16 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
         let pools_differ = similar.iter().any(|at| pool(*at) != pool(similar[0]));
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
-            for (column, (aspect, value)) in all[nth].iter().enumerate() {
-                let differs = |other: &Settings| other[column].1 != *value;
+            for (column, (aspect, value)) in all_settings[nth].iter().enumerate() {
+                let differs = |other: &Settings| {
+                    let (_, other_value) = &other[column];
+                    other_value != value
+                };
                 let is_named =
                     if aspect.is(|setting| setting == Setting::Rate || setting.is_added()) {
-                        all.iter().any(differs)
+                        all_settings.iter().any(differs)
                     } else {
-                        differs(&all[0]) && !aspect.is_implied(groups[*at].config())
+                        differs(&all_settings[0]) && !aspect.is_implied(groups[*at].config())
                     };
                 if is_named {
                     label += &format!(", {}", aspect.label(value));

@@ -37,12 +37,14 @@ impl Key {
 
     /// The name in CSV and JSON: `rtt_ms`.
     pub(crate) fn column_key(self) -> &'static str {
-        self.setting().map_or("workload", |key| key.names().key)
+        self.setting()
+            .map_or("workload", |setting| setting.names().key)
     }
 
     /// The name of a column or an axis, with the unit.
     pub(crate) fn head(self) -> &'static str {
-        self.setting().map_or("workload", |key| key.names().head)
+        self.setting()
+            .map_or("workload", |setting| setting.names().head)
     }
 
     pub(crate) fn setting(self) -> Option<Setting> {
@@ -75,7 +77,7 @@ impl Key {
             let is_number = matches!(self.value(group), Some(SettingValue::Number(_)));
             (
                 !is_number,
-                self.setting().map(|key| key.rank(group.config())),
+                self.setting().map(|setting| setting.rank(group.config())),
             )
         };
         let order = position(one).partial_cmp(&position(other));

@@ -68,10 +68,10 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
             _ => {}
         }
     }
-    let all_done = run.total(|row| row.unfinished) == 0
+    let served_all_load = run.total(|row| row.unfinished) == 0
         && row.verdict == RunVerdict::Valid
         && !(run.is_long() && run.is_unsteady());
-    if row.arrival != CLOSED && all_done && !is_behind {
+    if row.arrival != CLOSED && served_all_load && !is_behind {
         return Some(Limit::Nothing);
     }
     let network = network_fraction(run);
@@ -174,12 +174,12 @@ fn network_fraction(run: &Run) -> f64 {
         return 0.0;
     };
     let has_peers = row.replicas > 1;
-    let peers = if has_peers {
+    let peer_rtt_us = if has_peers {
         row.rtt_us.unwrap_or(0)
     } else {
         0
     };
-    let added_us = peers + row.client_rtt_us.unwrap_or(0);
+    let added_us = peer_rtt_us + row.client_rtt_us.unwrap_or(0);
     let trips_us = added_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
     row.response_mean_us
         .map_or(0.0, |mean_us| trips_us / mean_us.max(1.0))

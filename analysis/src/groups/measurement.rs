@@ -18,9 +18,10 @@ pub(crate) struct Measurement {
 }
 
 impl<'a> Group<'a> {
-    /// Returns the group that `table` and `plot` take a metric from, if it has invalid runs too.
+    /// Returns a copy of the group that also counts the invalid runs in which `metric` is still
+    /// meaningful, as `table` and `plot` do. Returns `None` if there are no such runs.
     pub(crate) fn counting_for(&self, metric: Metric) -> Option<Group<'a>> {
-        let counts: fn(&Run) -> bool = match metric {
+        let is_usable: fn(&Run) -> bool = match metric {
             // Without these runs, an overload would hide its own errors.
             Metric::OkPerS | Metric::AchievedPerS | Metric::ErrorRate => {
                 Run::is_valid_but_for_errors
@@ -30,13 +31,13 @@ impl<'a> Group<'a> {
             _ => return None,
         };
         let mut counted = self.runs.clone();
-        counted.retain(|run| run.valid() || counts(run));
+        counted.retain(|run| run.valid() || is_usable(run));
         if counted.len() == self.valid_runs.len() {
             return None;
         }
-        let mut wider = Group::new(self.runs.clone());
-        wider.valid_runs = counted;
-        Some(wider)
+        let mut extended = Group::new(self.runs.clone());
+        extended.valid_runs = counted;
+        Some(extended)
     }
 
     pub(crate) fn measure(&self, op: &Op, metric: Metric) -> Measurement {
@@ -59,8 +60,12 @@ impl<'a> Group<'a> {
             }),
             unknown => unknown,
         };
-        let has_few_samples = matches!(metric, Metric::Response(at)
-            if self.latencies(op, "").is_some_and(|pooled| pooled.has_few_samples(at)));
+        let has_few_samples = match metric {
+            Metric::Response(percentile) => self
+                .latencies(op, "")
+                .is_some_and(|pooled| pooled.has_few_samples(percentile)),
+            _ => false,
+        };
         Measurement {
             pooled,
             is_lower_bound,

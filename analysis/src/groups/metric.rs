@@ -70,15 +70,15 @@ impl TrialValue {
     pub(crate) fn known(&self) -> Option<f64> {
         match self {
             TrialValue::Known(value) | TrialValue::Rate(value, _) => Some(*value),
-            TrialValue::Histogram(_, own) => own.as_ref()?.known(),
+            TrialValue::Histogram(_, percentile) => percentile.as_ref()?.known(),
             TrialValue::BeyondTimeout => None,
         }
     }
 
     /// Like [`TrialValue::known`], but a percentile beyond the timeout is infinite.
-    pub(crate) fn own(&self) -> Option<f64> {
+    pub(crate) fn known_or_infinite(&self) -> Option<f64> {
         match self {
-            TrialValue::Histogram(_, own) => own.as_ref()?.own(),
+            TrialValue::Histogram(_, percentile) => percentile.as_ref()?.known_or_infinite(),
             TrialValue::BeyondTimeout => Some(f64::INFINITY),
             known => known.known(),
         }
@@ -89,8 +89,8 @@ impl TrialValue {
         responses: Arc<Responses>,
         percentile: impl Into<Percentile>,
     ) -> TrialValue {
-        let own = TrialValue::from_latency(responses.at(percentile)).map(Box::new);
-        TrialValue::Histogram(responses, own)
+        let trial_percentile = TrialValue::from_latency(responses.at(percentile)).map(Box::new);
+        TrialValue::Histogram(responses, trial_percentile)
     }
 
     fn from_latency(latency: LatencyUs) -> Option<TrialValue> {
@@ -195,6 +195,7 @@ impl Metric {
         head
     }
 
+    /// Returns [`Metric::name`], [`Metric::key`] and [`Metric::head`], in this order.
     fn names(self) -> [String; 3] {
         let names = match self {
             Metric::Response(at) => return [at.name(), at.key() + "_ms", at.name() + " latency"],
@@ -272,18 +273,23 @@ impl Metric {
         let pooled = self
             .percentile()
             .and_then(|at| TrialValue::from_latency(Responses::together(histograms).at(at)));
-        let of_trials = sample(trials);
+        let trial_sample = sample(trials);
         match pooled {
             Some(TrialValue::Known(0.0)) => PooledValue::Zero,
             Some(TrialValue::Known(value)) => PooledValue::Known(Estimate {
                 value,
-                interval: of_trials.and_then(|sample| sample.mean().interval_of_pooled(value)),
+                interval: trial_sample.and_then(|sample| sample.mean().interval_of_pooled(value)),
                 trials: trials.len(),
             }),
             Some(_) => PooledValue::BeyondTimeout,
             None if trials.contains(&&TrialValue::BeyondTimeout) => PooledValue::BeyondTimeout,
-            None if trials.iter().all(|trial| trial.own().is_none()) => PooledValue::Missing,
-            None => of_trials.map_or(PooledValue::Zero, |sample| {
+            None if trials
+                .iter()
+                .all(|trial| trial.known_or_infinite().is_none()) =>
+            {
+                PooledValue::Missing
+            }
+            None => trial_sample.map_or(PooledValue::Zero, |sample| {
                 PooledValue::Known(sample.estimate())
             }),
         }
@@ -328,7 +334,10 @@ pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
     match trials.iter().map(rate).collect::<Option<Vec<_>>>() {
         Some(rates) => Sample::rate(&rates),
         None => {
-            let values: Vec<f64> = trials.iter().filter_map(|trial| trial.own()).collect();
+            let values: Vec<f64> = trials
+                .iter()
+                .filter_map(|trial| trial.known_or_infinite())
+                .collect();
             Sample::geometric_mean(&values)
         }
     }
@@ -364,11 +373,11 @@ mod tests {
         for edge in doublings {
             for us in [edge - 1, edge, edge + edge / 3] {
                 let width = histogram.highest_equivalent(us) - histogram.lowest_equivalent(us) + 1;
-                for of_bucket in [
+                for bucket_edge in [
                     histogram.lowest_equivalent(us),
                     histogram.highest_equivalent(us),
                 ] {
-                    let step = Metric::P99.step(of_bucket as f64);
+                    let step = Metric::P99.step(bucket_edge as f64);
                     assert!((step - width as f64).abs() < 1e-9, "{us}: {step} {width}");
                 }
             }

@@ -1,4 +1,4 @@
-//! Decides whether two configurations differ. The report and `compare --by` both ask here.
+//! Decides whether two configurations differ, for both the report and `compare --by`.
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
@@ -19,31 +19,32 @@ use crate::stats::{self, Estimate, Interval, LogMean, NOISE, Verdict};
 const ROUNDING: f64 = 1e-9;
 
 /// Ratios that differ by a smaller fraction are equal in the digits that tables show.
-const INVISIBLE: f64 = 5e-4;
+const DISPLAY_PRECISION: f64 = 5e-4;
 
-/// Compares a metric of `op` in the group `of` with the same in the group `to`.
+/// Divides a metric of `op` in the group `numerator` by the same in the group `denominator`.
 ///
 /// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials,
 /// or if a figure is 0, unknown or beyond the timeout.
 pub(crate) fn difference(
-    of: &Group<'_>,
-    to: &Group<'_>,
+    numerator: &Group<'_>,
+    denominator: &Group<'_>,
     op: &Op,
     metric: Metric,
 ) -> Option<Difference> {
     let quotient_of_rows =
-        of.pooled(op, metric).known()?.value / to.pooled(op, metric).known()?.value;
-    let sides = [of, to]
+        numerator.pooled(op, metric).known()?.value / denominator.pooled(op, metric).known()?.value;
+    let sides = [numerator, denominator]
         .map(|group| group.per_trial(|run| Some((run.turn(), metric.trial_value(run, op)?))));
     let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
-        spans_directories: !share_directory(&of.valid_runs, &to.valid_runs),
+        spans_directories: !share_directory(&numerator.valid_runs, &denominator.valid_runs),
         ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
     })
 }
 
 pub(crate) fn share_directory(one: &[&Run], other: &[&Run]) -> bool {
-    (one.iter()).any(|a| other.iter().any(|b| a.source == b.source))
+    one.iter()
+        .any(|a| other.iter().any(|b| a.source == b.source))
 }
 
 /// Returns the groups with only the valid trials that all of them have. Returns `None` if there is
@@ -75,12 +76,12 @@ fn has_valid_trial(group: &Group<'_>, turn: Turn) -> bool {
 fn usable_trials(side: &[(Turn, TrialValue)]) -> Vec<&(Turn, TrialValue)> {
     let timeouts = side
         .iter()
-        .filter(|(_, value)| value.own() == Some(f64::INFINITY))
+        .filter(|(_, value)| value.known_or_infinite() == Some(f64::INFINITY))
         .count();
     let keeps_timeouts = timeouts * 5 > side.len();
     let is_kept = |value: f64| value.is_finite() || keeps_timeouts;
     side.iter()
-        .filter(|(_, value)| value.own().is_some_and(is_kept))
+        .filter(|(_, value)| value.known_or_infinite().is_some_and(is_kept))
         .collect()
 }
 
@@ -95,7 +96,7 @@ fn directories(turns: &BTreeSet<Turn>) -> BTreeSet<usize> {
 /// The trials that two rows both have, by directory and trial number.
 pub(crate) struct SharedTrials<'a> {
     pub(crate) sides: [Vec<&'a TrialValue>; 2],
-    /// Whether trials with the same index ran side by side.
+    /// Whether the trials at each index ran in the same round, and so form a pair.
     pub(crate) is_paired: bool,
 }
 
@@ -148,7 +149,7 @@ impl<'a> SharedTrials<'a> {
             is_geometric_mean: self.count() > 1
                 && !matches!(self.sides[0][0], TrialValue::Rate(..)),
             has_own_figures: quotient_of_rows
-                .is_some_and(|quotient| (a / b / quotient - 1.0).abs() > INVISIBLE),
+                .is_some_and(|quotient| (a / b / quotient - 1.0).abs() > DISPLAY_PRECISION),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
             metric,
         })
@@ -172,7 +173,8 @@ pub(crate) struct Difference {
     pub(crate) spans_directories: bool,
     /// Whether `figures` are geometric means over trials, and not pooled values.
     pub(crate) is_geometric_mean: bool,
-    /// Whether the ratio is not the quotient of its rows. Its figures must then be shown with it.
+    /// Whether the ratio differs from the quotient of the two table rows. `figures` must then be
+    /// shown with it.
     pub(crate) has_own_figures: bool,
     /// The largest change that does not matter, or that the resolution of the values may cause.
     pub(crate) noise: f64,
@@ -304,29 +306,30 @@ mod tests {
         (1..).zip(states.chars()).map(trial).collect()
     }
 
-    fn throughput(of: &[Run], to: &[Run]) -> Difference {
-        let [of, to] = [of, to].map(|runs| Group::new(runs.iter().collect()));
-        difference(&of, &to, ALL, Metric::OkPerS).unwrap()
+    fn throughput(numerator: &[Run], denominator: &[Run]) -> Difference {
+        let [numerator, denominator] =
+            [numerator, denominator].map(|runs| Group::new(runs.iter().collect()));
+        difference(&numerator, &denominator, ALL, Metric::OkPerS).unwrap()
     }
 
     #[test]
     fn a_ratio_has_the_trials_that_both_rows_have() {
-        let found = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
-        assert!(found.is_significant() && found.has_own_figures);
+        let result = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
+        assert!(result.is_significant() && result.has_own_figures);
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
-        assert!((found.figures[1] - expected).abs() < 1e-9, "{found:?}");
-        assert!((found.ratio.value - 0.8).abs() < 1e-9, "{found:?}");
-        assert_eq!(found.trials(), "3 paired trials");
+        assert!((result.figures[1] - expected).abs() < 1e-9, "{result:?}");
+        assert!((result.ratio.value - 0.8).abs() < 1e-9, "{result:?}");
+        assert_eq!(result.trials(), "3 paired trials");
         assert!(!throughput(&trials(0, ".x..", 0.8), &trials(0, ".x..", 1.0)).has_own_figures);
     }
 
     #[test]
     fn rows_without_a_shared_trial_have_no_ratio() {
         let runs = [trials(0, ".x", 1.0), trials(0, "x.", 1.0)];
-        let [of, to] = runs
+        let [numerator, denominator] = runs
             .each_ref()
             .map(|runs| Group::new(runs.iter().collect()));
-        assert!(difference(&of, &to, ALL, Metric::OkPerS).is_none());
+        assert!(difference(&numerator, &denominator, ALL, Metric::OkPerS).is_none());
     }
 
     #[test]

@@ -117,12 +117,12 @@ impl<'a> Capacity<'a> {
             .workloads
             .iter()
             .flat_map(|workload| &workload.slo);
-        let described = grouped_by(slos, |(_, slo)| goals(slo))
-            .into_iter()
-            .map(|same| {
-                let operations = listed(same.iter().map(|(op, _)| op), "and");
-                format!("{} for {operations}", listed(goals(same[0].1), "and"))
-            });
-        described.collect::<Vec<_>>().join("; ")
+        let mut described = Vec::new();
+        for with_same_goals in grouped_by(slos, |(_, slo)| goals(slo)) {
+            let (_, slo) = with_same_goals[0];
+            let operations = listed(with_same_goals.iter().map(|(op, _)| op), "and");
+            described.push(format!("{} for {operations}", listed(goals(slo), "and")));
+        }
+        described.join("; ")
     }
 }

@@ -38,14 +38,14 @@ impl Waits {
                 .max()
         };
         // The row has no maximum if an operation got no response, so also read the histogram.
-        let answered = run
+        let histogram_max_us = run
             .latencies_of(ALL, "")
             .and_then(|latencies| known_us(latencies.at(1000, 0)));
-        let longest_us = longest(|row| row.response_max_us).max(answered);
-        let stood_still = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
+        let longest_us = longest(|row| row.response_max_us).max(histogram_max_us);
+        let had_no_response = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {
             median_us: longest(|row| row.response_p50_us),
-            longest_us: (!stood_still).then(|| longest_us.unwrap_or(0)),
+            longest_us: (!had_no_response).then(|| longest_us.unwrap_or(0)),
         })
     }
 
@@ -58,6 +58,7 @@ impl Waits {
         STALL_US.max(best_us.saturating_mul(STALL_MEDIANS))
     }
 
+    /// Whether the longest wait is at least `stall_us`, or no response came at all.
     pub(crate) fn reach(self, stall_us: u64) -> bool {
         self.longest_us.is_none_or(|us| us >= stall_us)
     }

@@ -54,6 +54,6 @@ impl Run {
             .events
             .iter()
             .any(|event| event.event == EventKind::Ready);
-        has_ready || gap.is_some() && !self.is_stress()
+        has_ready || (gap.is_some() && !self.is_stress())
     }
 }

@@ -55,8 +55,8 @@ impl ActorSample {
 impl Actor {
     fn add(&mut self, sample: ActorSample) {
         self.depth = max_known(self.depth, sample.depth);
-        add(&mut self.batch, sample.batch);
-        add(&mut self.refusals, sample.refusals);
+        add_second(&mut self.batch, sample.batch);
+        add_second(&mut self.refusals, sample.refusals);
         self.heartbeat_ms = max_known(self.heartbeat_ms, sample.heartbeat_ms);
     }
 }
@@ -66,10 +66,10 @@ fn max_known(one: Option<f64>, other: Option<f64>) -> Option<f64> {
 }
 
 /// Adds the value of one second to a rate, if the value is known.
-fn add(rate: &mut Option<Rate>, more: Option<f64>) {
-    if let Some(more) = more {
+fn add_second(rate: &mut Option<Rate>, value: Option<f64>) {
+    if let Some(value) = value {
         let rate = rate.get_or_insert_default();
-        rate.sum += more;
+        rate.sum += value;
         rate.seconds += 1;
     }
 }
@@ -106,7 +106,7 @@ pub(crate) struct Usage {
 
 impl Usage {
     fn add(&mut self, row: &SampleColumns) {
-        add(&mut self.cpu_cores, row.cpu_cores);
+        add_second(&mut self.cpu_cores, row.cpu_cores);
         self.peak_bytes = self.peak_bytes.max(row.anon_bytes);
     }
 }
@@ -231,15 +231,16 @@ impl RunRows {
         rows.sort_by_key(|row| (row.state.second, row.replica));
         let mut duplicates = Vec::new();
         rows.dedup_by(|later, first| {
-            let same = (later.state.second, later.replica) == (first.state.second, first.replica);
-            if same {
+            let is_duplicate =
+                (later.state.second, later.replica) == (first.state.second, first.replica);
+            if is_duplicate {
                 duplicates.push(Duplicate {
                     line: later.line,
                     second: later.state.second,
                     replica: later.replica,
                 });
             }
-            same
+            is_duplicate
         });
         let mut cluster = Cluster::default();
         let mut seconds: BTreeMap<u64, Vec<ReplicaSecond>> = BTreeMap::new();
@@ -257,12 +258,13 @@ impl RunRows {
             let leader = leader.max_by_key(|row| row.state.term);
             if let Some(leader) = leader {
                 let leader_and_term = (leader.replica, leader.state.term);
-                cluster.leader_changes +=
-                    u64::from(last_leader.is_some_and(|last| last != leader_and_term));
+                if last_leader.is_some_and(|last| last != leader_and_term) {
+                    cluster.leader_changes += 1;
+                }
                 last_leader = Some(leader_and_term);
                 cluster.actor.add(leader.actor);
-                add(&mut cluster.actor.syncs, leader.fdatasyncs);
-                add(&mut cluster.leader_cores, leader.cpu_cores);
+                add_second(&mut cluster.actor.syncs, leader.fdatasyncs);
+                add_second(&mut cluster.leader_cores, leader.cpu_cores);
             }
             let committed = leader.and_then(|leader| leader.state.commit_index);
             for row in second {
@@ -309,9 +311,9 @@ impl ReplicaTotals {
         self.seconds += u64::from(row.state.role != Some(ReplicaRole::Unreachable));
         self.leader_seconds += u64::from(row.state.leads());
         // Each row covers one second, so its rate is also the number in that second.
-        add(&mut self.log_bytes, row.log_bytes);
-        add(&mut self.fdatasyncs, row.fdatasyncs);
-        add(&mut self.raft_messages, row.raft_messages);
+        add_second(&mut self.log_bytes, row.log_bytes);
+        add_second(&mut self.fdatasyncs, row.fdatasyncs);
+        add_second(&mut self.raft_messages, row.raft_messages);
         self.in_any_role.add(row);
         match row.state.role {
             Some(ReplicaRole::Leader) => self.as_leader.add(row),
@@ -369,34 +371,37 @@ mod tests {
             };
             rows.add(line, &ClusterLine::new(row, None));
         }
-        let found = rows.finish();
+        let finished = rows.finish();
         assert!(rows.is_empty());
         assert_eq!(
-            found.duplicates,
+            finished.duplicates,
             [Duplicate {
                 line: 11,
                 second: 1,
                 replica: 1
             }]
         );
-        assert_eq!(found.cluster.leader_changes, 1);
-        let one = &found.cluster.replicas[&1];
-        assert_eq!((one.seconds, one.leader_seconds), (3, 3));
+        assert_eq!(finished.cluster.leader_changes, 1);
+        let replica_1 = &finished.cluster.replicas[&1];
+        assert_eq!((replica_1.seconds, replica_1.leader_seconds), (3, 3));
         let rate = Rate {
             sum: 20.0,
             seconds: 2,
         };
-        assert_eq!((one.log_bytes, one.fdatasyncs), (Some(rate), None));
-        assert!((rate.per_s() - 10.0).abs() < 1e-9);
-        let two = &found.cluster.replicas[&2];
-        assert_eq!((two.seconds, two.leader_seconds), (4, 2));
-        let median_and_max = |median, max| Some(OverSeconds { median, max });
-        assert_eq!(two.lag_entries, median_and_max(1, 3));
-        assert_eq!(two.stale_entries, median_and_max(20, 50));
         assert_eq!(
-            found.cluster.replicas[&3].stale_entries,
+            (replica_1.log_bytes, replica_1.fdatasyncs),
+            (Some(rate), None)
+        );
+        assert!((rate.per_s() - 10.0).abs() < 1e-9);
+        let replica_2 = &finished.cluster.replicas[&2];
+        assert_eq!((replica_2.seconds, replica_2.leader_seconds), (4, 2));
+        let median_and_max = |median, max| Some(OverSeconds { median, max });
+        assert_eq!(replica_2.lag_entries, median_and_max(1, 3));
+        assert_eq!(replica_2.stale_entries, median_and_max(20, 50));
+        assert_eq!(
+            finished.cluster.replicas[&3].stale_entries,
             median_and_max(40, 40)
         );
-        assert_eq!(found.seconds[&2].len(), 4);
+        assert_eq!(finished.seconds[&2].len(), 4);
     }
 }

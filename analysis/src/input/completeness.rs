@@ -109,15 +109,15 @@ mod tests {
         );
         run.lacking = vec!["read".into(), "all".into()];
         assert!(!run.valid());
-        let wrong = "its rows \"read\", \"all\" are missing";
-        assert_eq!(run.verdict(), format!("incomplete: {wrong}"));
+        let missing_text = "its rows \"read\", \"all\" are missing";
+        assert_eq!(run.verdict(), format!("incomplete: {missing_text}"));
         run.rows[0].verdict = "invalid:errors".into();
         assert_eq!(
             run.verdict(),
-            format!("invalid:errors; incomplete: {wrong}")
+            format!("invalid:errors; incomplete: {missing_text}")
         );
         let reason = problem(&run).map(|problem| problem.reason.to_string());
-        let expected = format!("telegraft-3-send-t1: {wrong}: the run is invalid");
+        let expected = format!("telegraft-3-send-t1: {missing_text}: the run is invalid");
         assert_eq!(reason, Some(expected));
     }
 }

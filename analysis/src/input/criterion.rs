@@ -103,7 +103,7 @@ struct Estimates {
     slope: Option<Statistic>,
 }
 
-/// A benchmark beside its baseline.
+/// The comparison of a benchmark with its baseline.
 #[derive(Debug)]
 pub(crate) struct Baseline {
     pub(crate) measured_at: SystemTime,
@@ -127,7 +127,7 @@ pub fn is_criterion(path: &Path) -> bool {
 fn benchmark_directories(root: &Path) -> Result<Vec<PathBuf>, ResultsError> {
     let mut found = Vec::new();
     let mut pending = vec![(root.to_owned(), 0)];
-    let mut seen = 0;
+    let mut directory_count = 0;
     while let Some((path, depth)) = pending.pop() {
         if [OUTLIERS, ESTIMATES, BENCHMARK]
             .iter()
@@ -136,11 +136,11 @@ fn benchmark_directories(root: &Path) -> Result<Vec<PathBuf>, ResultsError> {
             found.push(path.clone());
         }
         if depth < DEPTH {
-            let inside = subdirectories(&path).map_err(io_failure("read", &path))?;
-            seen += inside.len();
-            pending.extend(inside.into_iter().map(|child| (child, depth + 1)));
+            let children = subdirectories(&path).map_err(io_failure("read", &path))?;
+            directory_count += children.len();
+            pending.extend(children.into_iter().map(|child| (child, depth + 1)));
         }
-        if seen > MAX_DIRECTORIES || found.len() > MAX_BENCHMARKS {
+        if directory_count > MAX_DIRECTORIES || found.len() > MAX_BENCHMARKS {
             let reason = format!(
                 "it has more than {MAX_BENCHMARKS} benchmarks or {MAX_DIRECTORIES} directories: give one group's directory"
             );
@@ -200,10 +200,10 @@ fn is_incomplete(directory: &Path) -> bool {
 
 fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<(), ResultsError> {
     // The name of a branch may have slashes.
-    let is_below = Path::new(name)
+    let is_subdirectory = Path::new(name)
         .components()
         .all(|part| matches!(part, Component::Normal(_)));
-    if is_below
+    if is_subdirectory
         && ![NEW, CHANGE].contains(&name)
         && directories
             .iter()
@@ -211,10 +211,10 @@ fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<()
     {
         return Ok(());
     }
-    let inside = directories
+    let children = directories
         .iter()
         .flat_map(|path| subdirectories(path).unwrap_or_default());
-    let saved = inside
+    let saved = children
         .filter(|path| exists(path, ESTIMATES) && !path.ends_with(NEW) && !path.ends_with(CHANGE));
     let names: BTreeSet<String> = saved
         .filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()))
@@ -236,7 +236,7 @@ fn benchmark(
     baseline: Option<&str>,
 ) -> Result<Benchmark, ResultsError> {
     let id: Id = json(&directory.join(NEW).join(BENCHMARK))?;
-    // From above criterion's own directory, the search would miss the deepest benchmarks.
+    // Refuse a `root` above criterion's directory: the depth limit would hide some benchmarks.
     if !id
         .directory_name
         .ends_with(directory.strip_prefix(root).unwrap_or(directory))
@@ -315,12 +315,7 @@ fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> 
             && lower_bound <= upper_bound
             && (0.0..1.0).contains(&confidence_level)
     };
-    if !estimates
-        .slope
-        .iter()
-        .chain([&estimates.mean])
-        .all(is_valid)
-    {
+    if !is_valid(&estimates.mean) || !estimates.slope.iter().all(is_valid) {
         return Err(unknown_layout(
             &path,
             "a time or its confidence interval is invalid",

@@ -197,7 +197,8 @@ impl Data {
             });
         }
         let lacks_histograms = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
-        if let lacking @ 1.. = self.runs.iter().filter(lacks_histograms).count() {
+        let lacking = self.runs.iter().filter(lacks_histograms).count();
+        if lacking > 0 {
             warnings.push(format!(
                 "The histograms (latency/) are missing for {lacking} of {}. Where no trial has them, \
                  each percentile is the median over the trials in runs.csv.",

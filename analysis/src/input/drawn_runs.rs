@@ -19,16 +19,16 @@ pub(crate) fn choose(runs: &[&Run]) -> HashSet<usize> {
     let mut trials = first_trials(runs);
     let mut faults = runs_with_faults(runs);
     let reserved = faults.len().min(MAX_WITH_FAULTS);
-    let room = MAX_RUNS - reserved;
-    let more_trials = trials.split_off(room.min(trials.len()));
+    let max_trials = MAX_RUNS - reserved;
+    let more_trials = trials.split_off(max_trials.min(trials.len()));
     let more_faults = faults.split_off(reserved);
     let by_priority = [trials, faults, more_trials, more_faults];
     let mut chosen = HashSet::new();
-    let mut left = MAX_RUNS;
+    let mut remaining = MAX_RUNS;
     for shards in by_priority.into_iter().flatten() {
-        if left > 0 && shards.iter().any(|index| !chosen.contains(index)) {
+        if remaining > 0 && shards.iter().any(|index| !chosen.contains(index)) {
             chosen.extend(shards);
-            left -= 1;
+            remaining -= 1;
         }
     }
     chosen

@@ -32,7 +32,7 @@ impl Data {
     pub(crate) fn failures(&self) -> Vec<String> {
         let mut sentences = Vec::new();
         for source in &self.sources {
-            let place = text_if(self.sources.len() > 1, format!(" in {}", source.name));
+            let in_directory = text_if(self.sources.len() > 1, format!(" in {}", source.name));
             for (attempts, outcome) in [
                 (&source.failed, "failed and left no results"),
                 (
@@ -40,7 +40,7 @@ impl Data {
                     "had to be repeated after a failed or unaudited attempt",
                 ),
             ] {
-                sentences.extend(sentence(attempts, &format!("{place} {outcome}")));
+                sentences.extend(sentence(attempts, &format!("{in_directory} {outcome}")));
             }
         }
         sentences
@@ -51,7 +51,8 @@ fn sentence(attempts: &[FailureRow], predicate: &str) -> Option<String> {
     let runs = grouped_by(attempts, |attempt| attempt.run_id.clone());
     let mut reason = printable(&runs.first()?.last()?.reason);
     if let Some((end, _)) = reason.char_indices().nth(MAX_REASON) {
-        reason.replace_range(reason[..end].rfind(' ').unwrap_or(end).., " …");
+        let word_end = reason[..end].rfind(' ').unwrap_or(end);
+        reason.replace_range(word_end.., " …");
     }
     let names = runs.iter().take(MAX_NAMED).map(|run| run[0].run_id.clone());
     let more = (runs.len() > MAX_NAMED).then(|| format!("{} more", runs.len() - MAX_NAMED));

@@ -19,15 +19,15 @@ impl Data {
     /// # Errors
     /// A path does not exist, or there are no results in it.
     pub(crate) fn read(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
-        Data::read_drawing(paths, drawn_runs::choose)
+        Data::read_keeping_seconds(paths, drawn_runs::choose)
     }
 
     /// Like [`Data::read`], but every run keeps its per-second values.
     pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
-        Data::read_drawing(paths, |runs| (0..runs.len()).collect())
+        Data::read_keeping_seconds(paths, |runs| (0..runs.len()).collect())
     }
 
-    fn read_drawing(
+    fn read_keeping_seconds(
         paths: &[PathBuf],
         choose_drawn: fn(&[&Run]) -> HashSet<usize>,
     ) -> Result<Data, AnalysisError> {
@@ -41,15 +41,16 @@ impl Data {
             opened.push(data.open(path, name)?);
         }
         note_missing_rows(&mut opened);
-        let all: Vec<&Run> = opened
+        let all_runs: Vec<&Run> = opened
             .iter()
             .flat_map(|directory| &directory.runs)
             .collect();
-        let drawn = choose_drawn(&all);
+        let drawn = choose_drawn(&all_runs);
         for (index, mut directory) in opened.into_iter().enumerate() {
-            let first = data.runs.len();
-            let drawn = (0..directory.runs.len()).filter(|run| drawn.contains(&(first + run)));
-            directory.read_measured(&drawn.collect());
+            let offset = data.runs.len();
+            let drawn_here =
+                (0..directory.runs.len()).filter(|run| drawn.contains(&(offset + run)));
+            directory.read_measured(&drawn_here.collect());
             let incomplete = directory.runs.iter().filter_map(completeness::problem);
             directory.problems.extend(incomplete);
             let mut problems = read::shorten(directory.problems);
@@ -79,8 +80,12 @@ impl Data {
     fn open(&mut self, path: &Path, name: String) -> Result<Directory, AnalysisError> {
         let mut directory = Directory::open(path)?;
         if let Some(problem) = directory.unreadable.take() {
-            let inside = path.is_dir().then(|| path.join(&problem.file));
-            let file = inside.as_deref().unwrap_or(path).display().to_string();
+            let file_path = if path.is_dir() {
+                path.join(&problem.file)
+            } else {
+                path.to_owned()
+            };
+            let file = file_path.display().to_string();
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
         let suite = directory.loaded_suite();
@@ -111,9 +116,11 @@ impl Data {
             situation.source = index;
         }
         for run in &mut directory.runs {
-            let mut later = source.later_testbeds.iter();
-            let later = later.rfind(|testbed| testbed.runs.contains(&run.config().run_id));
-            let testbed = later.or(source.testbed.as_ref());
+            let resumed_on = source
+                .later_testbeds
+                .iter()
+                .rfind(|testbed| testbed.runs.contains(&run.config().run_id));
+            let testbed = resumed_on.or(source.testbed.as_ref());
             run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
             let mut probes = source.probes.iter();
             run.met_goal =
@@ -155,13 +162,15 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
     for path in paths {
         let (found, ignored) = locate::results(path)?;
         problems.extend(ignored);
-        for found in found {
-            let canonical = found.canonicalize().unwrap_or_else(|_| found.clone());
+        for directory in found {
+            let canonical = directory
+                .canonicalize()
+                .unwrap_or_else(|_| directory.clone());
             if known.insert(canonical) {
-                directories.push(found);
+                directories.push(directory);
             } else {
                 let reason = "it was given twice: the duplicate is ignored";
-                problems.push(Problem::of_file(found.display(), reason));
+                problems.push(Problem::of_file(directory.display(), reason));
             }
         }
     }
@@ -170,11 +179,11 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
 
 /// Notes in each run which of its rows are missing.
 fn note_missing_rows(opened: &mut [Directory]) {
-    let all: Vec<&Run> = opened
+    let all_runs: Vec<&Run> = opened
         .iter()
         .flat_map(|directory| &directory.runs)
         .collect();
-    let lacking = completeness::lacking(&all);
+    let lacking = completeness::lacking(&all_runs);
     let runs = opened.iter_mut().flat_map(|directory| &mut directory.runs);
     for (run, lacking) in runs.zip(lacking) {
         run.lacking = lacking;
@@ -183,13 +192,19 @@ fn note_missing_rows(opened: &mut [Directory]) {
 
 /// Returns the last part of each path, or all whole paths if two last parts are equal.
 fn names(directories: &[PathBuf]) -> Vec<String> {
-    let last = |path: &Path| {
+    let last_component = |path: &Path| {
         let name = path.file_name().unwrap_or(path.as_os_str());
         name.to_string_lossy().into_owned()
     };
-    let unique: BTreeSet<String> = directories.iter().map(|path| last(path)).collect();
+    let unique: BTreeSet<String> = directories
+        .iter()
+        .map(|path| last_component(path))
+        .collect();
     if unique.len() == directories.len() {
-        return directories.iter().map(|path| last(path)).collect();
+        return directories
+            .iter()
+            .map(|path| last_component(path))
+            .collect();
     }
     directories
         .iter()

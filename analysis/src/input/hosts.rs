@@ -19,9 +19,12 @@ pub(crate) fn names(row: &RunRow) -> Vec<&str> {
 
 /// Returns the shortest round trip from any generator to a host.
 fn nearest_generator_us(testbed: &Testbed, host: &str) -> Option<f64> {
-    let further = testbed.further_generators.iter();
-    let further = further.filter_map(|generator| generator.round_trips_us.get(host).copied());
-    Some(further.fold(*testbed.round_trips_us.get(host)?, f64::min))
+    let first_generator_us = *testbed.round_trips_us.get(host)?;
+    let other_generators_us = testbed
+        .further_generators
+        .iter()
+        .filter_map(|generator| generator.round_trips_us.get(host).copied());
+    Some(other_generators_us.fold(first_generator_us, f64::min))
 }
 
 /// Returns the host on which a user's program had its leader when the run began.
@@ -38,17 +41,24 @@ pub(crate) fn write_path(testbed: &Testbed, row: &RunRow) -> Option<WritePath> {
     };
     let names = names(row);
     let mut path_per_leader = Vec::new();
-    for (leader, name) in names.iter().enumerate() {
+    for (leader, leader_host) in names.iter().enumerate() {
         let mut path_per_replica = Vec::new();
-        for (replica, other) in names.iter().enumerate() {
+        for (replica, replica_host) in names.iter().enumerate() {
             let peer_us = if replica == leader {
                 0.0
             } else {
-                *testbed.host(name)?.round_trips_us.get(*other)?
+                *testbed
+                    .host(leader_host)?
+                    .round_trips_us
+                    .get(*replica_host)?
             };
             path_per_replica.push(WritePath {
-                network_us: nearest_generator_us(testbed, name)? + peer_us,
-                sync_us: testbed.host(other)?.environment.fdatasync_overwrite?.p50_us,
+                network_us: nearest_generator_us(testbed, leader_host)? + peer_us,
+                sync_us: testbed
+                    .host(replica_host)?
+                    .environment
+                    .fdatasync_overwrite?
+                    .p50_us,
             });
         }
         path_per_replica.sort_by(by_time);

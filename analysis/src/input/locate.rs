@@ -20,7 +20,7 @@ pub(super) const SITUATIONS: &str = "situations.json";
 pub(super) const VERDICTS: &str = "verdict";
 
 /// The files beside `runs.csv`. If the first run was interrupted, there may be only these.
-const FILES: [&str; 7] = [
+const COMPANION_FILES: [&str; 7] = [
     "suite.toml",
     "environment.json",
     IntervalRow::FILE,
@@ -43,24 +43,29 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
     if path.is_file() {
         return Ok((vec![path.to_owned()], Vec::new()));
     }
-    let inside = subdirectories(path).map_err(io_failure("read", path))?;
-    let (mut inside, mut others): (Vec<_>, Vec<_>) =
-        inside.into_iter().partition(|child| has_results(child));
-    if has_results(path) || has_files(path) && inside.iter().all(|child| has_only_situations(child))
-    {
-        inside.retain(|child| !has_only_situations(child));
+    let children = subdirectories(path).map_err(io_failure("read", path))?;
+    let (mut nested_results, mut others): (Vec<_>, Vec<_>) =
+        children.into_iter().partition(|child| has_results(child));
+    let nests_only_situations = nested_results
+        .iter()
+        .all(|child| has_only_situations(child));
+    if has_results(path) || (has_companion_files(path) && nests_only_situations) {
+        nested_results.retain(|child| !has_only_situations(child));
         let reason = "nested result directory: skipped; pass it as a separate argument";
-        return Ok((vec![path.to_owned()], skipped(inside, reason)));
+        return Ok((vec![path.to_owned()], skipped(nested_results, reason)));
     }
-    if inside.is_empty() {
-        let files = FILES.join(", ");
+    if nested_results.is_empty() {
+        let files = COMPANION_FILES.join(", ");
         let reason = format!(
             "it is not a result directory: it has none of runs.csv, {files}. To read your own CSV files, name the files"
         );
         return Err(unreadable(path, reason));
     }
     others.retain(|child| !is_report(child));
-    Ok((inside, skipped(others, "it has no runs.csv: skipped")))
+    Ok((
+        nested_results,
+        skipped(others, "it has no runs.csv: skipped"),
+    ))
 }
 
 fn skipped(paths: Vec<PathBuf>, reason: &str) -> Vec<Problem> {
@@ -85,11 +90,11 @@ pub fn is_user_table(path: &Path) -> bool {
 pub fn default_out(path: &Path) -> PathBuf {
     if is_criterion(path) {
         // `.` has no name.
-        let named = match path.file_name() {
+        let resolved = match path.file_name() {
             Some(_) => None,
             None => path.canonicalize().ok(),
         };
-        let path = named.as_deref().unwrap_or(path);
+        let path = resolved.as_deref().unwrap_or(path);
         return path.with_file_name(format!(
             "{}-report",
             path.file_name().unwrap_or_default().display()
@@ -108,20 +113,25 @@ pub fn default_out(path: &Path) -> PathBuf {
 fn enclosing_results(path: &Path) -> &Path {
     let parent = path.parent().filter(|parent| *parent != Path::new(""));
     let parent = parent.unwrap_or(Path::new("."));
-    let is_runs = path.is_file() && path.ends_with(RunRow::FILE);
-    let has_more = has_files(parent) || has_verdicts(parent) || exists(parent, "latency");
-    if is_runs && has_more { parent } else { path }
+    let is_runs_file = path.is_file() && path.ends_with(RunRow::FILE);
+    let has_siblings =
+        has_companion_files(parent) || has_verdicts(parent) || exists(parent, "latency");
+    if is_runs_file && has_siblings {
+        parent
+    } else {
+        path
+    }
 }
 
 /// Returns the directories in a directory, sorted.
 pub(super) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut inside: Vec<PathBuf> = fs::read_dir(path)?
+    let mut children: Vec<PathBuf> = fs::read_dir(path)?
         .flatten()
         .map(|entry| entry.path())
         .collect();
-    inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
-    inside.sort();
-    Ok(inside)
+    children.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
+    children.sort();
+    Ok(children)
 }
 
 /// Whether the directory has an entry of this name, of any type.
@@ -131,16 +141,18 @@ pub(super) fn exists(directory: &Path, name: &str) -> bool {
 
 /// Whether the directory is as `stress --situations` writes it.
 pub(super) fn has_only_situations(path: &Path) -> bool {
-    exists(path, SITUATIONS) && !exists(path, RunRow::FILE) && !has_files(path)
+    exists(path, SITUATIONS) && !exists(path, RunRow::FILE) && !has_companion_files(path)
 }
 
-fn has_files(path: &Path) -> bool {
-    FILES.iter().any(|file| exists(path, file))
+fn has_companion_files(path: &Path) -> bool {
+    COMPANION_FILES.iter().any(|file| exists(path, file))
 }
 
-/// A user may have named a result directory like the directory of the verdicts.
+/// Whether the directory has situations or stress verdicts. A result directory that a user has
+/// named `verdict` does not count.
 fn has_verdicts(path: &Path) -> bool {
-    exists(path, SITUATIONS) || exists(path, VERDICTS) && !has_files(&path.join(VERDICTS))
+    exists(path, SITUATIONS)
+        || (exists(path, VERDICTS) && !has_companion_files(&path.join(VERDICTS)))
 }
 
 /// Whether the directory has runs or verdicts.
@@ -150,8 +162,12 @@ pub(crate) fn has_results(path: &Path) -> bool {
 
 /// Whether a directory has nothing but a report or a paper.
 fn is_report(path: &Path) -> bool {
-    let inside = subdirectories(path).unwrap_or_default();
-    let has_more = has_files(path) || inside.iter().any(|child| has_results(child));
-    GENERATED.iter().any(|name| path.ends_with(name))
-        || (exists(path, "report.md") || exists(path, "main.tex")) && !has_more
+    if GENERATED.iter().any(|name| path.ends_with(name)) {
+        return true;
+    }
+    let children = subdirectories(path).unwrap_or_default();
+    let has_measurements =
+        has_companion_files(path) || children.iter().any(|child| has_results(child));
+    let has_document = exists(path, "report.md") || exists(path, "main.tex");
+    has_document && !has_measurements
 }

@@ -32,9 +32,9 @@ pub(super) struct Resume {
     pub(super) pending_runs: Vec<String>,
 }
 
-/// Lists the runs that were measured on a changed setup, which `what` describes. The `resumes` come
-/// from the files `<stem>-2.json`, `<stem>-3.json` and so on.
-pub(super) fn setup_changes(stem: &str, what: &str, resumes: Vec<Resume>) -> Vec<Problem> {
+/// Lists the runs that were measured on a changed setup, which `setup` describes. The `resumes`
+/// come from the files `<stem>-2.json`, `<stem>-3.json` and so on.
+pub(super) fn setup_changes(stem: &str, setup: &str, resumes: Vec<Resume>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (index, resume) in resumes.iter().enumerate() {
         let mut measured = resume.pending_runs.clone();
@@ -43,7 +43,7 @@ pub(super) fn setup_changes(stem: &str, what: &str, resumes: Vec<Resume>) -> Vec
         }
         let runs = measured.join(", ");
         if !resume.has_same_setup && !runs.is_empty() {
-            let reason = format!("{what} {UNLIKE}: {runs}");
+            let reason = format!("{setup} {UNLIKE}: {runs}");
             problems.push(Problem::of_file(
                 format!("{stem}-{}.json", index + 2),
                 reason,

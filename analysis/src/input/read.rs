@@ -32,7 +32,7 @@ const MAX_TEXT_BYTES: u64 = 4 << 20;
 const MAX_PROBLEMS: usize = 20;
 
 /// The most problems that are listed for a file with several readers.
-const MAX_OF_FILE: usize = 5 * MAX_PROBLEMS;
+const MAX_PROBLEMS_PER_FILE: usize = 5 * MAX_PROBLEMS;
 
 /// The most runs without a row that are listed.
 const MAX_UNRECORDED: usize = 1_000;
@@ -151,7 +151,7 @@ impl Directory {
     }
 
     /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only
-    /// together with that file, so this reads their line alone.
+    /// together with that file, so this parses only the line `systems = …`.
     pub(crate) fn systems(&self) -> Vec<String> {
         let mut lines = self.source.suite.iter().flat_map(|text| text.lines());
         let list = lines.find_map(|line| line.strip_prefix("systems = "));
@@ -163,23 +163,23 @@ impl Directory {
     fn note_later_machines(&mut self, dir: &ResultDir) -> Result<(), ResultsError> {
         let environment = self.source.environment.as_ref();
         let testbed = self.source.testbed.as_ref();
-        let later = dir.read_later_environments()?.into_iter();
-        let later = later.map(|resumed| Resume {
+        let resumes = dir.read_later_environments()?.into_iter();
+        let resumes = resumes.map(|resumed| Resume {
             has_same_setup: same(environment, Some(&resumed.environment)),
             pending_runs: resumed.runs,
         });
-        let what = "another machine or another build";
+        let setup = "another machine or another build";
         self.problems
-            .extend(setup_changes("environment", what, later.collect()));
+            .extend(setup_changes("environment", setup, resumes.collect()));
         self.source.later_testbeds = dir.read_later("hosts")?;
-        let later = self.source.later_testbeds.iter();
-        let later = later.map(|resumed| Resume {
+        let resumes = self.source.later_testbeds.iter();
+        let resumes = resumes.map(|resumed| Resume {
             has_same_setup: same_hosts(testbed, Some(resumed)),
             pending_runs: resumed.runs.clone(),
         });
-        let what = "hosts with different hardware, RTTs or builds";
+        let setup = "hosts with different hardware, RTTs or builds";
         self.problems
-            .extend(setup_changes("hosts", what, later.collect()));
+            .extend(setup_changes("hosts", setup, resumes.collect()));
         Ok(())
     }
 
@@ -189,9 +189,15 @@ impl Directory {
         file: &str,
         read: impl Fn(&ResultDir) -> Result<T, ResultsError>,
     ) -> Option<T> {
-        let read = check_file(dir.path(), file, MAX_TEXT_BYTES)
+        let result = check_file(dir.path(), file, MAX_TEXT_BYTES)
             .and_then(|()| read(dir).map_err(Problem::from));
-        read.map_err(|problem| self.problems.push(problem)).ok()
+        match result {
+            Ok(content) => Some(content),
+            Err(problem) => {
+                self.problems.push(problem);
+                None
+            }
+        }
     }
 
     /// Returns the good rows of a file, with their lines. Early versions did not write the file, so
@@ -219,17 +225,17 @@ impl Directory {
         let mut run_indexes: HashMap<(String, Shard), usize> = HashMap::new();
         let mut suites: Vec<String> = Vec::new();
         let mut skipped = SkippedRows::new(RunRow::FILE);
-        let mut rows = 0_u64;
+        let mut row_count = 0_u64;
         let runs = &mut self.runs;
-        let read = for_each_row(file, |line, mut row: RunLine| {
-            rows += 1;
+        let result = for_each_row(file, |line, mut row: RunLine| {
+            row_count += 1;
             // Older results have the consistency that the reads asked for.
             if row.has_only_local_reads() {
                 row.consistency = ReadConsistency::Local.into();
             }
             // Any suite may end with a stress run.
-            let is_new = !row.is_stress() && !suites.contains(&row.suite);
-            if is_new && suites.len() < MAX_PROBLEMS {
+            let is_new_suite = !row.is_stress() && !suites.contains(&row.suite);
+            if is_new_suite && suites.len() < MAX_PROBLEMS {
                 if let Some(first) = suites.first() {
                     skipped.add(line, || {
                         format!(
@@ -256,12 +262,12 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
                 Some(run) => run.rows.push(row),
             }
         });
-        match read {
+        match result {
             Ok(problems) => {
-                if rows == 0 {
+                if row_count == 0 {
                     self.unreadable = problems.first().cloned();
                 }
-                if rows == 0 && problems.is_empty() {
+                if row_count == 0 && problems.is_empty() {
                     self.problems
                         .push(Problem::of_file(RunRow::FILE, "it has no rows"));
                 }
@@ -307,8 +313,8 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
             if let Some(at) = self.by_id.get(run_id(&row)) {
                 list(&mut self.runs[*at]).push(row);
             } else if self.unrecorded.len() < MAX_UNRECORDED {
-                let place = self.unrecorded.entry(run_id(&row).to_owned());
-                place.or_insert_with(|| format!("{}:{line}", T::FILE));
+                let first_mention = self.unrecorded.entry(run_id(&row).to_owned());
+                first_mention.or_insert_with(|| format!("{}:{line}", T::FILE));
             }
         }
     }
@@ -322,12 +328,13 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
     /// Lists the runs that were interrupted: other files have rows of them, but `runs.csv` has
     /// none.
     fn note_unrecorded_runs(&mut self) {
-        for (run_id, place) in std::mem::take(&mut self.unrecorded) {
+        for (run_id, first_mention) in std::mem::take(&mut self.unrecorded) {
             if self.stress.iter().any(|stress| stress.run_id == run_id) {
                 // Its verdict is listed as a problem already.
                 continue;
             }
-            let reason = format!("{run_id} was started ({place}) but has no complete row: skipped");
+            let reason =
+                format!("{run_id} was started ({first_mention}) but has no complete row: skipped");
             self.problems.push(Problem::of_file(RunRow::FILE, reason));
             self.lost_runs.insert(run_id);
         }
@@ -338,8 +345,8 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
 /// forever. A missing file passes, and its reader reports it.
 fn check_file(directory: &Path, file: &str, max_bytes: u64) -> Result<(), Problem> {
     let reason = match fs::metadata(directory.join(file)) {
-        Ok(found) if !found.is_file() => "it is not a regular file".to_owned(),
-        Ok(found) if found.len() > max_bytes => {
+        Ok(metadata) if !metadata.is_file() => "it is not a regular file".to_owned(),
+        Ok(metadata) if metadata.len() > max_bytes => {
             format!("it is larger than {} MiB", max_bytes >> 20)
         }
         _ => return Ok(()),
@@ -352,7 +359,7 @@ fn check_file(directory: &Path, file: &str, max_bytes: u64) -> Result<(), Proble
 struct SkippedRows {
     file: &'static str,
     listed: Vec<Problem>,
-    more: u64,
+    unlisted: u64,
 }
 
 impl SkippedRows {
@@ -360,13 +367,13 @@ impl SkippedRows {
         SkippedRows {
             file,
             listed: Vec::new(),
-            more: 0,
+            unlisted: 0,
         }
     }
 
     fn add(&mut self, line: u64, reason: impl FnOnce() -> String) {
         if self.listed.len() >= MAX_PROBLEMS {
-            self.more += 1;
+            self.unlisted += 1;
             return;
         }
         self.listed.push(Problem {
@@ -377,8 +384,8 @@ impl SkippedRows {
     }
 
     fn finish(mut self) -> Vec<Problem> {
-        if self.more > 0 {
-            let reason = format!("{} more lines like these", self.more);
+        if self.unlisted > 0 {
+            let reason = format!("{} more lines like these", self.unlisted);
             self.listed.push(Problem::of_file(self.file, reason));
         }
         self.listed
@@ -412,7 +419,7 @@ impl ProblemGroup {
     fn max_listed(&self) -> usize {
         match self.reason {
             Some(_) => MAX_PROBLEMS,
-            None => MAX_OF_FILE,
+            None => MAX_PROBLEMS_PER_FILE,
         }
     }
 }

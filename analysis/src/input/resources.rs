@@ -62,7 +62,7 @@ impl Run {
         })
     }
 
-    /// A sum over fewer replicas would be too low.
+    /// Whether a value is known for every replica. A sum over fewer would be too low.
     fn is_whole_cluster(&self, known_replicas: usize) -> bool {
         known_replicas >= self.config().replicas.max(1)
     }

@@ -98,7 +98,7 @@ pub(crate) const P999: u64 = 999;
 
 /// Returns a percentile of the response times, if it is one of [`PER_MILLE`].
 pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
-    let all = [
+    let columns = [
         row.response_p50_us,
         row.response_p90_us,
         row.response_p95_us,
@@ -106,10 +106,10 @@ pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
         row.response_p999_us,
         row.response_max_us,
     ];
-    let nth = PER_MILLE
+    let index = PER_MILLE
         .iter()
         .position(|per_mille| at == (*per_mille).into());
-    nth.map_or(LatencyUs::None, |nth| all[nth])
+    index.map_or(LatencyUs::None, |index| columns[index])
 }
 
 /// The values that are equal in all trials of a configuration.
@@ -214,10 +214,10 @@ impl Run {
     /// Returns the longest gap between writes before the fault. If that was not measured, a closed
     /// loop's median send stands in. An outage can inflate the median of an open loop.
     fn ordinary_gap_ms(&self) -> f64 {
-        let closed = self
+        let closed_loop_sends = self
             .row(SEND)
             .filter(|row| row.arrival == ArrivalModel::Closed);
-        let median_ms = match closed.map(|row| row.response_p50_us) {
+        let median_ms = match closed_loop_sends.map(|row| row.response_p50_us) {
             Some(LatencyUs::Known(us)) => us as f64 / 1e3,
             _ => 0.0,
         };
@@ -289,8 +289,8 @@ impl Run {
         let late = [RunVerdict::ScheduleMissed, RunVerdict::GeneratorSaturated];
         let is_excused =
             |row: &RunLine| self.met_goal && late.iter().any(|verdict| row.verdict == *verdict);
-        let counts = self.rows.iter().all(|row| row.counts() || is_excused(row));
-        self.is_complete() && self.audit_fine() && counts
+        let rows_are_valid = self.rows.iter().all(|row| row.counts() || is_excused(row));
+        self.is_complete() && self.audit_fine() && rows_are_valid
     }
 
     /// Whether the run would be valid if any number of its operations were allowed to fail.
@@ -340,15 +340,16 @@ impl Run {
     /// The number of leader changes. The samples miss a change within the first second, which only
     /// the events record.
     pub(crate) fn leader_changes(&self) -> u64 {
-        let events = self.events.iter();
-        let noted = events
+        let from_events = self
+            .events
+            .iter()
             .filter(|event| event.event == EventKind::Leader)
             .count() as u64;
-        noted.max(
-            self.cluster
-                .as_ref()
-                .map_or(0, |cluster| cluster.leader_changes),
-        )
+        let from_samples = self
+            .cluster
+            .as_ref()
+            .map_or(0, |cluster| cluster.leader_changes);
+        from_events.max(from_samples)
     }
 
     /// Returns the different verdicts of the rows, and what is missing.
@@ -408,10 +409,10 @@ impl Run {
     /// Returns the rows of single operations. If there is only one row, it is returned in any case.
     /// Deliveries and elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
-        let alone = self.rows.len() == 1;
-        let is_single = |row: &RunRow| row.op != *ALL && !is_apart(row.op.as_str());
+        let has_one_row = self.rows.len() == 1;
+        let is_client_operation = |row: &RunRow| row.op != *ALL && !is_apart(row.op.as_str());
         let rows = self.rows.iter().map(|row| &**row);
-        rows.filter(move |row| alone || is_single(row))
+        rows.filter(move |row| has_one_row || is_client_operation(row))
     }
 
     /// Returns the latencies of an operation, and how many did not succeed. None if its histogram
@@ -419,9 +420,13 @@ impl Run {
     pub(crate) fn responses(&self, op: &Op, suffix: &str) -> Option<Responses> {
         let row = self.row(op);
         // An operation that never succeeded has no histogram.
-        let empty = || row.filter(|row| row.ok == 0).map(|_| Latencies::default());
+        let latencies = match self.latencies_of(op, suffix) {
+            Some(latencies) => latencies,
+            None if row.is_some_and(|row| row.ok == 0) => Latencies::default(),
+            None => return None,
+        };
         Some(Responses {
-            latencies: self.latencies_of(op, suffix).or_else(empty)?,
+            latencies,
             missed: row.map_or_else(|| self.total(missed), missed),
         })
     }
@@ -432,10 +437,13 @@ impl Run {
         if let Some(found) = self.latencies.get(&format!("{op}{suffix}")) {
             return Some(found.clone());
         }
+        if op != ALL {
+            return None;
+        }
         let mut sum: Option<Latencies> = None;
-        for row in self.operations().filter(|row| op == ALL && row.op != *ALL) {
-            let one = self.latencies.get(&format!("{}{suffix}", row.op))?;
-            sum.get_or_insert_default().merge(one);
+        for row in self.operations().filter(|row| row.op != *ALL) {
+            let latencies = self.latencies.get(&format!("{}{suffix}", row.op))?;
+            sum.get_or_insert_default().merge(latencies);
         }
         sum
     }
@@ -476,7 +484,7 @@ impl Shards {
     pub(crate) fn count(&self) -> String {
         match self.expected_count {
             0 => format!("{} of ?", self.found.len()),
-            of => format!("{} of {of}", self.found.len()),
+            expected => format!("{} of {expected}", self.found.len()),
         }
     }
 
@@ -516,11 +524,11 @@ pub(crate) fn known_us(latency: LatencyUs) -> Option<u64> {
 /// Sorts the percentiles of several trials, and drops the missing ones. Those beyond the timeout
 /// come last.
 pub(crate) fn ascending(trials: impl Iterator<Item = LatencyUs>) -> Vec<LatencyUs> {
-    let mut all: Vec<LatencyUs> = trials
+    let mut sorted: Vec<LatencyUs> = trials
         .filter(|latency| *latency != LatencyUs::None)
         .collect();
-    all.sort_by_key(|latency| known_us(*latency).unwrap_or(u64::MAX));
-    all
+    sorted.sort_by_key(|latency| known_us(*latency).unwrap_or(u64::MAX));
+    sorted
 }
 
 #[cfg(test)]

@@ -136,8 +136,8 @@ fn most_common_shard_count(shards: &[Run]) -> u32 {
 fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
     let count = most_common_shard_count(&shards);
 
-    let mut found: BTreeMap<u32, Run> = BTreeMap::new();
-    let mut wrong = Vec::new();
+    let mut by_number: BTreeMap<u32, Run> = BTreeMap::new();
+    let mut problems = Vec::new();
     let mut unused = Vec::new();
     for run in shards {
         let shard = run.config().shard.as_str();
@@ -145,26 +145,26 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
             Some(share) if share.of != count => {
                 format!("shard {shard} has a different shard count")
             }
-            Some(share) if found.contains_key(&(share.nth + 1)) => {
+            Some(share) if by_number.contains_key(&(share.nth + 1)) => {
                 format!("shard {shard} is duplicated")
             }
             Some(share) => {
-                found.insert(share.nth + 1, run);
+                by_number.insert(share.nth + 1, run);
                 continue;
             }
             None => format!("shard {shard:?} is not of the form 2/4"),
         };
-        wrong.push(reason.clone());
+        problems.push(reason.clone());
         unused.push((run, reason));
     }
     let missing: Vec<String> = (1..=count)
-        .filter(|number| !found.contains_key(number))
+        .filter(|number| !by_number.contains_key(number))
         .map(|number| number.to_string())
         .collect();
     match missing.as_slice() {
         [] => {}
-        [one] => wrong.push(format!("shard {one} of {count} is missing")),
-        several => wrong.push(format!(
+        [one] => problems.push(format!("shard {one} of {count} is missing")),
+        several => problems.push(format!(
             "shards {} of {count} are missing",
             several.join(", ")
         )),
@@ -172,27 +172,27 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
     for (run, reason) in &unused {
         add_problem(data, run, format!("{}: {reason}: skipped", run.name));
     }
-    if found.is_empty() {
+    if by_number.is_empty() {
         // No shard is usable: keep the first one as an incomplete run.
         let (run, _) = unused.swap_remove(0);
-        found.insert(0, run);
+        by_number.insert(0, run);
     }
-    let names = found.iter();
+    let names = by_number.iter();
     let names = names.map(|(number, run)| (*number, data.source_of(run).to_owned()));
     let names = names.collect();
-    let runs: Vec<Run> = found.into_values().collect();
-    let (window_s, apart) = window(&runs);
+    let runs: Vec<Run> = by_number.into_values().collect();
+    let (window_s, start_skew) = window(&runs);
     let lengths = || runs.iter().map(|run| run.config().duration_s);
     let shortest = lengths().fold(f64::INFINITY, f64::min);
     let longest = lengths().fold(0.0, f64::max);
     let shards = Shards {
         expected_count: count,
         found: names,
-        problems: wrong,
-        start_skew: apart,
+        problems,
+        start_skew,
         uneven_s: (longest > shortest * MAX_DURATION_RATIO).then_some(longest - shortest),
     };
-    let mut run = sum(&runs, shards, window_s);
+    let mut run = add_shards(&runs, shards, window_s);
     if let Some(workload) = data.workload_of(&run) {
         check_slos(&mut run, workload);
     }
@@ -221,7 +221,7 @@ fn check_slos(run: &mut Run, workload: &Workload) {
 }
 
 /// Adds up at least one shard. Rates are per second of `window_s`.
-fn sum(runs: &[Run], shards: Shards, window_s: f64) -> Run {
+fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
     let latencies = latencies(runs);
     let ops = runs.iter().flat_map(Run::operations).map(|row| &row.op);
     let mut ops = distinct(ops.filter(|op| *op != ALL));
@@ -301,11 +301,12 @@ fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
     if span_s <= longest * MAX_DURATION_RATIO {
         return (span_s, None);
     }
-    let apart = StartSkew {
+    let skew = StartSkew {
         seconds: begun_s.fold(0.0, f64::max),
         is_certain: offsets.is_some(),
     };
-    (if apart.is_certain { span_s } else { longest }, Some(apart))
+    let window_s = if skew.is_certain { span_s } else { longest };
+    (window_s, Some(skew))
 }
 
 /// Adds the histograms of each tag. A tag is left out if a shard has such operations but no
@@ -318,7 +319,7 @@ fn latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
         let mut sum = Latencies::default();
         for run in runs {
             match run.latencies.get(tag) {
-                Some(one) => sum.merge(one),
+                Some(latencies) => sum.merge(latencies),
                 None if run.row(&op).is_some_and(|row| row.ok > 0) => continue 'tags,
                 None => {}
             }
@@ -350,8 +351,8 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         None => LatencyUs::None,
     };
     let cores = |cores: f64, row: &RunRow| cores * row.duration_s / window_s.max(f64::MIN_POSITIVE);
-    let generators = rows.iter().map(|row| cores(row.generator_cpu_cores, row));
-    let clusters = rows.iter().map(|row| row.cluster_cpu_cores);
+    let generator_cores = rows.iter().map(|row| cores(row.generator_cpu_cores, row));
+    let cluster_cores = rows.iter().map(|row| row.cluster_cpu_cores);
     let gaps = rows.iter().filter_map(|row| row.failover_ms);
     Some(RunRow {
         attempts: total(|row| row.attempts),
@@ -372,10 +373,10 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         service_p50_us: percentile(&service, 500),
         service_p99_us: percentile(&service, 990),
         service_p999_us: percentile(&service, 999),
-        generator_cpu_cores: generators.sum(),
+        generator_cpu_cores: generator_cores.sum(),
         // All generators scraped the same cluster.
-        cluster_cpu_cores: clusters.fold(0.0, f64::max),
-        // There are no histograms of these. The largest percentile of a shard is an upper bound.
+        cluster_cpu_cores: cluster_cores.fold(0.0, f64::max),
+        // These delays have no histograms. The largest percentile of a shard is an upper bound.
         schedule_lag_p99_us: rows.iter().filter_map(|row| row.schedule_lag_p99_us).max(),
         queue_p99_us: rows.iter().filter_map(|row| row.queue_p99_us).max(),
         generator_delay_p99_us: rows
@@ -406,17 +407,17 @@ fn per_s(count: f64, seconds: f64) -> f64 {
     if seconds > 0.0 { count / seconds } else { 0.0 }
 }
 
-fn mean(all: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
-    if let Some(all) = all {
-        return (all.count() > 0).then(|| all.mean_us());
+fn mean(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
+    if let Some(histogram) = histogram {
+        return (histogram.count() > 0).then(|| histogram.mean_us());
     }
-    let means = rows.iter().filter(|row| row.ok > 0);
-    let means: Option<Vec<(f64, u64)>> = means
-        .map(|row| Some((row.response_mean_us?, row.ok)))
-        .collect();
-    let means = means.filter(|means| !means.is_empty())?;
-    let sum: f64 = means.iter().map(|(mean, ok)| mean * *ok as f64).sum();
-    Some(sum / means.iter().map(|(_, ok)| *ok as f64).sum::<f64>())
+    let mut total_us = 0.0;
+    let mut count = 0.0;
+    for row in rows.iter().filter(|row| row.ok > 0) {
+        total_us += row.response_mean_us? * row.ok as f64;
+        count += row.ok as f64;
+    }
+    (count > 0.0).then(|| total_us / count)
 }
 
 /// `ok` only if every shard's audit is `ok`: one shard without an audit makes the whole `skipped`.

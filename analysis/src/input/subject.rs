@@ -48,18 +48,18 @@ impl Data {
     /// first directory decides.
     pub(super) fn choose_subject(&mut self) {
         let systems = self.systems();
-        let first = systems.iter().min_by_key(|(source, name)| {
+        let preferred = systems.iter().min_by_key(|(source, name)| {
             let subject = self.classified(name);
             let listed = &self.sources[*source].systems;
-            let nth = listed.iter().position(|other| other == name);
+            let position_in_suite = listed.iter().position(|other| other == name);
             (
                 !subject.is_program(),
                 *source,
                 subject != Subject::Telegraft,
-                nth,
+                position_in_suite,
             )
         });
-        let Some(&(_, name)) = first else { return };
+        let Some(&(_, name)) = preferred else { return };
         let directories = systems.iter().filter(|(_, system)| *system == name).count();
         let mut notes = Vec::new();
         if directories < systems.len() {
@@ -109,7 +109,7 @@ impl Data {
             source.failed.retain(|row| row.system == name);
             source.repeated.retain(|row| row.system == name);
         }
-        // A damaged file may not name its system, and so casts doubt on any.
+        // A damaged file may not name its system, so keep its results for every system.
         selected
             .stress
             .retain(|stress| [name, ""].contains(&stress.system()));
@@ -130,35 +130,36 @@ impl Data {
 
     /// Drops the experiments that an earlier directory has too, unless they found a violation.
     ///
-    /// A directory keeps all runs of a workload if one of them is new, because it can be compared
-    /// only with these.
+    /// A directory keeps all runs of a workload if one of them has new settings, because that run
+    /// can be compared only with runs from its own directory.
     fn drop_repetitions(&mut self) {
         let mut known = Vec::new();
-        let mut new = HashSet::new();
+        let mut new_workloads = HashSet::new();
         for run in &self.runs {
             let row = run.config();
             let experiment = (&row.workload, Setting::ALL.map(|setting| setting.of(row)));
             if !known.contains(&experiment) {
                 known.push(experiment);
-                new.insert((run.source, row.workload.clone()));
+                new_workloads.insert((run.source, row.workload.clone()));
             }
         }
-        let is_new = |run: &Run| new.contains(&(run.source, run.config().workload.clone()));
+        let is_new =
+            |run: &Run| new_workloads.contains(&(run.source, run.config().workload.clone()));
         let is_violated = |stress: &Stress| stress.answer() == StressAnswer::Violated;
         let is_kept =
             |stress: &&Stress| is_violated(stress) || self.run_of(stress).is_none_or(is_new);
         self.stress = self.stress.iter().filter(is_kept).cloned().collect();
         let runs_before = self.runs.len();
-        let all = self.situations.clone();
+        let all_situations = self.situations.clone();
         self.runs
             .retain(|run| is_new(run) || run.rows.iter().any(|row| is_violation(&row.audit)));
         self.situations.retain(|situation| {
             let is_earlier =
                 |other: &Situation| other.source < situation.source && other.name == situation.name;
-            situation.standing == Standing::Violated || !all.iter().any(is_earlier)
+            situation.standing == Standing::Violated || !all_situations.iter().any(is_earlier)
         });
         let dropped_runs = runs_before - self.runs.len();
-        let dropped_situations = all.len() - self.situations.len();
+        let dropped_situations = all_situations.len() - self.situations.len();
         for (count, noun) in [(dropped_runs, "run"), (dropped_situations, "situation")] {
             if count == 0 {
                 continue;

@@ -45,8 +45,8 @@ pub(crate) fn with_replicas(row: &RunRow) -> String {
     }
 }
 
-/// Whether a system file described the system. Only those number their messages without having
-/// Telegraft's metrics.
+/// Whether a system file described the system. Only such systems promise sequence numbers but no
+/// metrics.
 pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
 }
@@ -60,11 +60,13 @@ pub(crate) fn asked_for_same_reads(one: &RunRow, other: &RunRow) -> bool {
 }
 
 fn is_read_fallback(provided: &RunRow, requested: &RunRow) -> bool {
-    provided.has_only_local_reads()
-        || (requested.consistency == ReadConsistency::Lease
-            && provided.consistency == ReadConsistency::Linearizable
-            && !is_null_system(provided)
-            && !provided.promises().has(Promise::Lease))
+    if provided.has_only_local_reads() {
+        return true;
+    }
+    let lacks_leases = !is_null_system(provided) && !provided.promises().has(Promise::Lease);
+    lacks_leases
+        && requested.consistency == ReadConsistency::Lease
+        && provided.consistency == ReadConsistency::Linearizable
 }
 
 /// Returns what slowed the links between the replicas; `None` if nothing did.

@@ -70,7 +70,8 @@ impl OpSecond {
         self.missed = self.missed.saturating_add(other.missed);
     }
 
-    /// Returns a percentile of the successes, unless `one_in` so many operations did not succeed.
+    /// Returns a percentile of the successes. It is beyond the timeout if a share of at least
+    /// 1 / `one_in` of the operations did not succeed.
     fn unless_missed(&self, percentile_us: Option<u64>, one_in: u128) -> LatencyUs {
         let missed = u128::from(self.missed);
         let due = u128::from(self.ok) + missed;
@@ -148,8 +149,8 @@ impl Timeline {
                     .and_modify(add)
                     .or_insert(*second);
             }
-            for (second, more) in self.tenths.get(op).into_iter().flatten() {
-                tenths.entry(*second).or_default().add(more);
+            for (second, op_tenths) in self.tenths.get(op).into_iter().flatten() {
+                tenths.entry(*second).or_default().add(op_tenths);
             }
         }
         Timeline {

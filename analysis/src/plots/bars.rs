@@ -50,7 +50,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         Scale::linear(axis_values, 4)
     };
     let names: Vec<_> = bars.iter().map(|(name, _)| name_lines(name)).collect();
-    let height = |name: &Vec<String>| float(name.len()) * LINE_HEIGHT + ROW_GAP;
+    let row_height = |name: &Vec<String>| float(name.len()) * LINE_HEIGHT + ROW_GAP;
     let widest_name = names
         .iter()
         .flatten()
@@ -62,7 +62,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         left: widest_name + 12.0,
         right: WIDTH - widths.fold(20.0, f64::max) - 14.0,
         top: ROW_GAP,
-        bottom: ROW_GAP + names.iter().map(height).sum::<f64>().max(LINE_HEIGHT),
+        bottom: ROW_GAP + names.iter().map(row_height).sum::<f64>().max(LINE_HEIGHT),
     };
     let canvas = Canvas::new(frame.bottom + X_AXIS_HEIGHT);
     let axis = format!("{quantity}{}", x.suffix());
@@ -71,7 +71,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
     let mut top = frame.top;
     let mut described = Vec::new();
     for ((name, estimate), lines) in bars.iter().zip(&names) {
-        let y = top + height(lines) / 2.0;
+        let y = top + row_height(lines) / 2.0;
         for (index, text) in lines.iter().enumerate() {
             let y = top + ROW_GAP / 2.0 + (float(index) + 0.5) * LINE_HEIGHT;
             canvas.text((frame.left - 8.0, y), text, Anchor::End);
@@ -83,7 +83,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         );
         canvas.tooltip_within((0.0, y - HALF_BAR), (WIDTH, y + HALF_BAR), text.clone());
         described.push(text);
-        top += height(lines);
+        top += row_height(lines);
     }
     if bars.is_empty() {
         panel.empty();

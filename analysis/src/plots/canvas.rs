@@ -123,9 +123,9 @@ impl Canvas {
 
     /// Draws the rectangle between two corners, usually as an outline.
     pub(super) fn draw_rect(&self, one: (f64, f64), other: (f64, f64), ink: Ink) {
-        let first = self.position((one.0.min(other.0), one.1.min(other.1)));
-        let last = self.position((one.0.max(other.0), one.1.max(other.1)));
-        self.draw(drawing::Shape::Rect(first, last), ink);
+        let top_left = self.position((one.0.min(other.0), one.1.min(other.1)));
+        let bottom_right = self.position((one.0.max(other.0), one.1.max(other.1)));
+        self.draw(drawing::Shape::Rect(top_left, bottom_right), ink);
     }
 
     /// Draws a marker with a radius of about `size` pixels. Hollow markers are filled with the
@@ -139,11 +139,11 @@ impl Canvas {
         size: f64,
     ) {
         let paint = paint.dashed(0);
-        let inside = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
+        let fill = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
             Marker::Circle => {
                 let circle = drawing::Shape::Circle(self.position(at), length_in_tenths(size));
-                self.draw(circle.clone(), inside);
+                self.draw(circle.clone(), fill);
                 if hollow {
                     self.draw(circle, line(paint, 1.6));
                 }
@@ -169,8 +169,9 @@ impl Canvas {
             .into_iter()
             .map(|(x, y)| (at.0 + x * size, at.1 + y * size))
             .collect();
-        self.draw(drawing::Shape::Polygon(self.positions(&corners)), inside);
+        self.draw(drawing::Shape::Polygon(self.positions(&corners)), fill);
         if hollow {
+            // Repeat the first edge, so that every corner gets a line join.
             let closed: Vec<(f64, f64)> = corners.iter().chain(&corners[..2]).copied().collect();
             self.path(&closed, line(paint, 1.6));
         }

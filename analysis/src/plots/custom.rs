@@ -19,9 +19,9 @@ pub(crate) struct Custom {
     pub(crate) subtitle: String,
     /// A warning at the end of the legend.
     pub(crate) warning: Option<String>,
-    /// In pixels.
+    /// The plot's width, in pixels.
     pub(crate) width: Option<f64>,
-    /// The plot gets higher if its panels would have no room.
+    /// The plot's height, in pixels. It is exceeded if the panels would have no room.
     pub(crate) height: Option<f64>,
     /// The width and the height of the SVG, with their unit.
     pub(crate) svg_size: Option<[String; 2]>,

@@ -70,17 +70,17 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let replicas = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
     let lanes = input.lanes.iter().take(MAX_LANES);
     let lanes: Vec<_> = lanes.map(|lane| (lane, drawable(&lane.bands_s))).collect();
-    let leaders = input.leaders_s.iter().copied().filter_map(finite);
-    let leaders: Vec<f64> = leaders.take(MAX_BANDS).collect();
+    let leader_changes_s = input.leaders_s.iter().copied().filter_map(finite);
+    let leader_changes_s: Vec<f64> = leader_changes_s.take(MAX_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
     let (bucket_s, end_s) = extent(seconds.map(|&(at_s, _)| at_s));
-    let ends = lanes
+    let fault_ends_s = lanes
         .iter()
         .flat_map(|(_, bands)| bands)
         .map(|&(_, to_s)| to_s);
-    let end = ends
+    let axis_end_s = fault_ends_s
         .chain(finite(input.end_s))
-        .chain(leaders.iter().copied())
+        .chain(leader_changes_s.iter().copied())
         .fold(end_s, f64::max);
     let lines: Vec<Segments> = shown
         .iter()
@@ -89,14 +89,14 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             rate(seconds, &series.tenths, bucket_s)
         })
         .collect();
-    let ops = Scale::linear(values(&lines), 4);
+    let throughput_scale = Scale::linear(values(&lines), 4);
 
     let mut labels: Vec<String> = replicas
         .iter()
         .map(|replica| replica.label.clone())
         .collect();
     labels.extend(lanes.iter().map(|(lane, _)| lane.label.clone()));
-    if !leaders.is_empty() {
+    if !leader_changes_s.is_empty() {
         labels.push("new leader".to_owned());
     }
     for label in &mut labels {
@@ -126,7 +126,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             .iter()
             .map(|letter| (Symbol::None, letter.clone())),
     );
-    let mut sides = Frame::beside(&[&ops], 0.0, 0.0);
+    let mut sides = Frame::beside(&[&throughput_scale], 0.0, 0.0);
     sides.left = sides.left.max(widest + 12.0);
     if !replicas.is_empty() {
         sides.right = WIDTH - replica_lanes::SCALE_WIDTH;
@@ -138,8 +138,8 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         Y_NAME_HEIGHT,
         130.0,
     ];
-    let stack = Stack::new(&Legend::new(entries), sides, heights, end, &[]);
-    let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), ops]);
+    let stack = Stack::new(&Legend::new(entries), sides, heights, axis_end_s, &[]);
+    let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), throughput_scale]);
     upper.x_axis(None);
     let [max_lag, max_unapplied] = replica_lanes::max_backlog(replicas);
     if max_unapplied >= 1.0 {
@@ -152,8 +152,14 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         draw_lane_name(&upper, middle, labels.get(index));
         replica_lanes::draw(&upper, top, replica, max_unapplied);
     }
-    let below = upper.frame.top + replicas_height;
-    draw_lanes(&upper, below, &lanes, &leaders, &labels[replicas.len()..]);
+    let fault_lanes_top = upper.frame.top + replicas_height;
+    draw_lanes(
+        &upper,
+        fault_lanes_top,
+        &lanes,
+        &leader_changes_s,
+        &labels[replicas.len()..],
+    );
     let y_name = match shown {
         [only] => format!("successful {}s/s", only.label),
         _ => "successful ops/s".to_owned(),
@@ -163,7 +169,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     lower.lines(&lines, &looks, label, ["s", "ops/s"]);
 
     let caption = caption(input, bucket_s);
-    let mut alt = alt(shown, &lanes, leaders.len());
+    let mut alt = alt(shown, &lanes, leader_changes_s.len());
     if !replicas.is_empty() {
         let [lag, unapplied] = [max_lag, max_unapplied].map(three_digits);
         alt += &format!(
@@ -176,14 +182,12 @@ pub(crate) fn draw(input: &Faults) -> Plot {
 fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
     let mut shown = input.series.iter().take(MAX_SERIES);
     let has_tenths = shown.any(|series| !series.tenths.is_empty());
-    let mut caption = vec![
-        if has_tenths {
-            TENTHS_CAPTION
-        } else {
-            SECONDS_CAPTION
-        }
-        .to_owned(),
-    ];
+    let bin_caption = if has_tenths {
+        TENTHS_CAPTION
+    } else {
+        SECONDS_CAPTION
+    };
+    let mut caption = vec![bin_caption.to_owned()];
     if bucket_s > 1.0 && !has_tenths {
         caption.push(format!(
             "Each point is the mean over {} s.",
@@ -193,9 +197,12 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
     if input.leaders_s.iter().any(|at_s| finite(*at_s).is_some()) {
         caption.push("◆: observed leader change.".to_owned());
     }
-    let lanes = input.lanes.iter();
-    let left_out = lanes.map(|lane| lane.bands_s.len().saturating_sub(MAX_BANDS));
-    let left_out = left_out.sum::<usize>() + input.leaders_s.len().saturating_sub(MAX_BANDS);
+    let omitted_faults: usize = input
+        .lanes
+        .iter()
+        .map(|lane| lane.bands_s.len().saturating_sub(MAX_BANDS))
+        .sum();
+    let left_out = omitted_faults + input.leaders_s.len().saturating_sub(MAX_BANDS);
     if left_out > 0 {
         caption.push(format!("{left_out} later faults or changes are not drawn."));
     }
@@ -245,7 +252,7 @@ fn draw_lane_name(panel: &Panel<'_>, y: f64, label: Option<&String>) {
     panel.canvas.text(at, label, Anchor::End);
 }
 
-/// Returns the bands with finite ends, in the right order.
+/// Returns the bands with finite ends, each with its earlier end first.
 fn drawable(bands: &[(f64, f64)]) -> Vec<(f64, f64)> {
     let bands = bands.iter().filter_map(|(from, to)| {
         let from = finite(*from)?.max(0.0);
@@ -277,24 +284,24 @@ fn describe_series(series: &Series) -> String {
     format!("{}: {summary}", series.label)
 }
 
-fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> String {
+fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leader_changes: usize) -> String {
     let described: Vec<String> = shown.iter().map(describe_series).collect();
     let described = if described.is_empty() {
         "no data".to_owned()
     } else {
         list(&described, 6)
     };
-    let bands = lanes.iter().map(|(lane, bands)| {
+    let mut event_texts = Vec::new();
+    for (lane, bands) in lanes {
         let seconds: f64 = bands.iter().map(|(from, to)| to - from).sum();
         let times = times(bands.len());
         let seconds = three_digits(seconds);
-        format!("{} {times}, {seconds} s in total", lane.label)
-    });
-    let mut bands: Vec<String> = bands.collect();
-    if leaders > 0 {
-        bands.push(format!("leader changed {}", times(leaders)));
+        event_texts.push(format!("{} {times}, {seconds} s in total", lane.label));
     }
-    let events = format!(" Events: {}.", list(&bands, MAX_LANES));
-    let events = text_if(!bands.is_empty(), events);
+    if leader_changes > 0 {
+        event_texts.push(format!("leader changed {}", times(leader_changes)));
+    }
+    let events = format!(" Events: {}.", list(&event_texts, MAX_LANES));
+    let events = text_if(!event_texts.is_empty(), events);
     format!("Throughput during a stress run. {described}.{events}")
 }

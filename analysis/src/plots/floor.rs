@@ -26,11 +26,11 @@ pub(crate) struct Point {
 }
 
 /// Draws the plot. Only the first ten series are drawn.
-pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
-    let shown = &all[..all.len().min(MAX_SERIES)];
+pub(crate) fn draw(heading: &Heading, all_series: &[Series]) -> Plot {
+    let shown = &all_series[..all_series.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let bound_paint = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-    let mut entries = series_entries(all.iter().map(|series| &*series.label), &looks);
+    let mut entries = series_entries(all_series.iter().map(|series| &*series.label), &looks);
     if !shown.is_empty() {
         let label = "lower bound (network + disk)".to_owned();
         entries.push((Symbol::Line(bound_paint, None), label));
@@ -65,7 +65,7 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
         latency.empty();
         throughput.empty();
     }
-    let alt = alt(shown, all.len() - shown.len());
+    let alt = alt(shown, all_series.len() - shown.len());
     let caption = ["All axes are logarithmic.".to_owned()];
     heading.plot(canvas, alt, &caption)
 }

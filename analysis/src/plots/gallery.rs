@@ -200,11 +200,14 @@ fn offered_plot() -> Plot {
             points: points.collect(),
         }
     };
-    let all = [
+    let all_series = [
         series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
         series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
     ];
-    offered::draw(&heading("offered", "Latency against offered load"), &all)
+    offered::draw(
+        &heading("offered", "Latency against offered load"),
+        &all_series,
+    )
 }
 
 fn marks() -> Vec<Mark> {
@@ -300,13 +303,16 @@ fn stages_plot() -> Plot {
         apply_ms: Some(apply),
         log_write_ms: Some(write),
     };
-    let all = [
+    let configurations = [
         configuration("telegraft ×1", [0.11, 0.82, 0.12, 0.8]),
         configuration("telegraft ×3", [0.19, 1.43, 0.14, 0.94]),
         configuration("telegraft ×5", [0.31, 2.05, 0.17, 1.12]),
         configuration("telegraft ×3, durability none", [0.16, 0.38, 0.11, 0.02]),
     ];
-    stages::draw(&heading("stages", "Where the time of a write goes"), &all)
+    stages::draw(
+        &heading("stages", "Where the time of a write goes"),
+        &configurations,
+    )
 }
 
 pub(super) fn lag_input() -> Lag {
@@ -332,7 +338,7 @@ pub(super) fn lag_input() -> Lag {
         heading: heading("lag", "Replication lag and staleness"),
         replicas: vec![
             replica(1, 40.0, 15..33, 3),
-            // Never down: the run ends before.
+            // The downtime is after the end of the run, so this replica is never down.
             replica(2, 60.0, 70..80, 900),
             replica(3, 8.0, 48..58, 4_000),
         ],
@@ -413,13 +419,13 @@ fn floor_plot() -> Plot {
             })
             .to_vec(),
     };
-    let all = [
+    let all_series = [
         series("1 client, slower network", 0, 0.3, 1e3),
         series("64 clients, slower network", 1, 2.1, 64e3),
     ];
     floor::draw(
         &heading("floor", "Sends on slower networks and disks"),
-        &all,
+        &all_series,
     )
 }
 

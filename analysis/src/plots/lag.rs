@@ -72,10 +72,11 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let scales = lines
         .each_ref()
         .map(|lines| Scale::counts(values(lines), 7));
-    let rate = input.commits_per_s.and_then(finite);
-    let rate = rate.filter(|rate| *rate > 1e-3);
+    let commit_rate = input.commits_per_s.and_then(finite);
+    let commit_rate = commit_rate.filter(|commit_rate| *commit_rate > 1e-3);
     let ms_ticks = scales.each_ref().map(|scale| {
-        rate.map(|rate| scale.scaled_ticks(1000.0 / rate))
+        commit_rate
+            .map(|commit_rate| scale.scaled_ticks(1000.0 / commit_rate))
             .unwrap_or_default()
     });
 
@@ -95,7 +96,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let staleness_name = format!("staleness (entries{})", scales[1].suffix());
     let panels = stack.panels(scales);
     stack.axes(&panels, [&lag_name, &staleness_name]);
-    if rate.is_some() {
+    if commit_rate.is_some() {
         let name = "ms at the run's commit rate";
         panels[0].right_axis(stack.labels_top, &ms_ticks[0], name);
         panels[1].right_axis(panels[1].frame.top, &ms_ticks[1], name);
@@ -104,21 +105,21 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         panel.lines(lines, &looks, |index| &shown[index].label, ["s", "entries"]);
     }
 
-    let caption = caption(rate, bucket_s, &stack.marks);
-    let alt = alt(shown, input.replicas.len(), rate, &stack.marks);
+    let caption = caption(commit_rate, bucket_s, &stack.marks);
+    let alt = alt(shown, input.replicas.len(), commit_rate, &stack.marks);
     input.heading.plot(stack.canvas, alt, &caption)
 }
 
-fn caption(rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String> {
+fn caption(commit_rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String> {
     let mut caption = vec![
         "Lag: entries of the leader's log that a replica lacks. Staleness: committed entries that it \
          has not applied."
             .to_owned(),
     ];
-    if let Some(rate) = rate {
+    if let Some(commit_rate) = commit_rate {
         caption.push(format!(
             "The right axes show both in milliseconds, at {} entries per second.",
-            three_digits(rate)
+            three_digits(commit_rate)
         ));
     }
     if bucket_s > 1.0 {
@@ -141,7 +142,7 @@ fn describe_metric(
     }
     let max = greatest(&values).max(0.0);
     let ms = match commits_per_s {
-        Some(rate) => format!(" ({} ms)", three_digits(max * 1000.0 / rate)),
+        Some(commit_rate) => format!(" ({} ms)", three_digits(max * 1000.0 / commit_rate)),
         None => String::new(),
     };
     let mean = three_digits(mean(&values));
@@ -151,7 +152,7 @@ fn describe_metric(
     format!("{name} at most {max} {entries}{ms}, mean {mean}")
 }
 
-fn alt(shown: &[Replica], total: usize, rate: Option<f64>, marks: &Marks) -> String {
+fn alt(shown: &[Replica], total: usize, commit_rate: Option<f64>, marks: &Marks) -> String {
     let mut described = Vec::new();
     for replica in shown {
         let lag = replica
@@ -165,8 +166,8 @@ fn alt(shown: &[Replica], total: usize, rate: Option<f64>, marks: &Marks) -> Str
         described.push(format!(
             "{}: {}, {}",
             replica.label,
-            describe_metric("lag", lag, rate),
-            describe_metric("staleness", staleness, rate)
+            describe_metric("lag", lag, commit_rate),
+            describe_metric("staleness", staleness, commit_rate)
         ));
     }
     let marks = marks.alt();

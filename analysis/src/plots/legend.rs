@@ -99,8 +99,8 @@ pub(super) fn series_entries<'a>(
 }
 
 /// Returns the entry with the number of series that were left out; `None` if none was.
-pub(super) fn and_more(more: usize) -> Option<(Symbol, String)> {
-    (more > 0).then(|| (Symbol::None, format!("… and {more} more")))
+pub(super) fn and_more(omitted: usize) -> Option<(Symbol, String)> {
+    (omitted > 0).then(|| (Symbol::None, format!("… and {omitted} more")))
 }
 
 impl Legend {
@@ -124,7 +124,7 @@ impl Legend {
                 x = MARGIN;
                 row += 1.0;
             }
-            let further_rows = float(lines.len().saturating_sub(1));
+            let extra_rows = float(lines.len().saturating_sub(1));
             placed.push(PlacedEntry {
                 row,
                 left: x,
@@ -132,7 +132,7 @@ impl Legend {
                 lines,
             });
             x = x + entry_width + ENTRY_GAP;
-            row += further_rows;
+            row += extra_rows;
         }
         let height = if placed.is_empty() {
             0.0

@@ -61,8 +61,8 @@ pub(crate) fn knee(points: &[Point]) -> Option<Knee> {
 
 /// Draws the plot, with p50 and p99 of a series in the same colour. Only the first ten series are
 /// drawn.
-pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
-    let shown = &all[..all.len().min(MAX_SERIES)];
+pub(crate) fn draw(heading: &Heading, all_series: &[Series]) -> Plot {
+    let shown = &all_series[..all_series.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let points = || shown.iter().flat_map(|series| &series.points);
 
@@ -74,13 +74,13 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
     let has_timeouts =
         points().any(|point| [point.p50, point.p99].contains(&Latency::BeyondTimeout));
     let has_invalid = points().any(|point| !point.valid);
-    let legend = Legend::new(entries(all, &looks, has_timeouts, has_invalid));
+    let legend = Legend::new(entries(all_series, &looks, has_timeouts, has_invalid));
     // Reserve a row above the panel for each knee's label.
-    let seen = knees.iter().flatten().filter(|knee| knee.seen);
-    let rows = seen.count().min(3);
+    let reached_knees = knees.iter().flatten().filter(|knee| knee.seen);
+    let label_rows = reached_knees.count().min(3);
 
     let labels_top = legend.height + Y_NAME_HEIGHT + 4.0;
-    let top = labels_top + 19.0 * float(rows) + 4.0;
+    let top = labels_top + 19.0 * float(label_rows) + 4.0;
     let bottom = top + 270.0;
     let canvas = legend.canvas(bottom);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
@@ -96,23 +96,23 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
         panel.empty();
     }
     let caption = caption(&knees, has_invalid, has_timeouts);
-    let alt = alt(shown, &knees, all.len() - shown.len());
+    let alt = alt(shown, &knees, all_series.len() - shown.len());
     heading.plot(canvas, alt, &caption)
 }
 
 fn entries(
-    all: &[Series],
+    all_series: &[Series],
     looks: &[Look],
     has_timeouts: bool,
     has_invalid: bool,
 ) -> Vec<(Symbol, String)> {
     let mut entries = Vec::new();
-    for (series, look) in all.iter().zip(looks) {
+    for (series, look) in all_series.iter().zip(looks) {
         let symbol = |dash| Symbol::Line(look.line.dashed(dash), Some(look.shape));
         entries.push((symbol(0), format!("{}: p99", series.label)));
         entries.push((symbol(DOTTED), "p50".to_owned()));
     }
-    entries.extend(and_more(all.len() - looks.len()));
+    entries.extend(and_more(all_series.len() - looks.len()));
     if has_invalid {
         let symbol = Symbol::hollow(Marker::Circle);
         entries.push((symbol, "hollow: invalid run".to_owned()));
@@ -171,10 +171,10 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], labels_top:
         let paint = look.line.dashed(REFERENCE_DASH);
         let y = labels_top + 19.0 * float(row) + 8.0;
         let has_label = y < panel.frame.top;
-        let from = if has_label { y } else { panel.frame.top };
+        let line_top = if has_label { y } else { panel.frame.top };
         panel
             .canvas
-            .path(&[(x, from), (x, panel.frame.bottom)], line(paint, 1.6));
+            .path(&[(x, line_top), (x, panel.frame.bottom)], line(paint, 1.6));
         if has_label {
             let rate = three_digits(knee.offered_per_s);
             let label = fit(&format!("knee: {rate}/s"), 260.0);

@@ -147,13 +147,13 @@ impl<'a> Panel<'a> {
             self.canvas.path(&[(x, top), (x, bottom)], grid(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
-            let half = width(label) / 2.0;
+            let half_width = width(label) / 2.0;
             // Positions are rounded to tenths of a pixel, so keep a tenth as a margin.
-            let min_x = half + 0.1;
-            let x = x.clamp(min_x, (self.canvas.width - half - 2.0).max(min_x));
-            if x - half >= last_label_end + 6.0 {
+            let min_x = half_width + 0.1;
+            let x = x.clamp(min_x, (self.canvas.width - half_width - 2.0).max(min_x));
+            if x - half_width >= last_label_end + 6.0 {
                 self.tick_label((x, bottom + 15.0), tick, Anchor::Middle);
-                last_label_end = x + half;
+                last_label_end = x + half_width;
             }
         }
         self.canvas.path(&[(left, bottom), (right, bottom)], axis);
@@ -233,17 +233,17 @@ impl<'a> Panel<'a> {
     ) {
         let spacing = (self.frame.right - self.frame.left) / 5.0;
         let shift = spacing * (float(index) + 0.5) / float(series_count.max(1));
-        let mut next = self.frame.left + shift;
-        let is_short = segments.iter().flatten().count() * series_count <= MAX_TOOLTIPS;
+        let mut next_marker_x = self.frame.left + shift;
+        let has_few_points = segments.iter().flatten().count() * series_count <= MAX_TOOLTIPS;
         for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
-            if at.0 >= next || is_short {
+            if at.0 >= next_marker_x || has_few_points {
                 self.canvas.tooltip(at, tooltip(x, y));
             }
-            if at.0 >= next {
+            if at.0 >= next_marker_x {
                 self.canvas.marker(at, look.shape, look.line, false, 4.2);
-                while next <= at.0 {
-                    next += spacing;
+                while next_marker_x <= at.0 {
+                    next_marker_x += spacing;
                 }
             }
         }
@@ -311,7 +311,7 @@ pub(super) fn segments(points: impl Iterator<Item = (f64, Option<f64>)>, gap: f6
     let mut points: Vec<(f64, Option<f64>)> = points
         .filter(|(x, _)| super::text::finite(*x).is_some())
         .collect();
-    points.sort_by(|one, other| one.0.total_cmp(&other.0));
+    points.sort_by(|(x, _), (other_x, _)| x.total_cmp(other_x));
     let mut segments: Segments = Vec::new();
     let mut segment: Vec<(f64, f64)> = Vec::new();
     for (x, y) in points {

@@ -43,23 +43,23 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
     let mut page = pdf.page(PAGE);
     let size = Rect::new(0.0, 0.0, to_f32(width * scale), to_f32(height * scale));
     page.parent(PAGES).contents(CONTENT).media_box(size);
-    let mut used = vec![Font::Regular, Font::Bold];
-    used.retain(|font| uses_font(drawing, *font));
+    let mut used_fonts = vec![Font::Regular, Font::Bold];
+    used_fonts.retain(|font| uses_font(drawing, *font));
     let mut resources = page.resources();
     let mut fonts = resources.fonts();
-    let mut next = Ref::new(CONTENT.get() + 1);
+    let mut next_id = Ref::new(CONTENT.get() + 1);
     // Each font needs three objects: the font, its descriptor and its file.
-    let objects: Vec<[Ref; 3]> = used
+    let objects: Vec<[Ref; 3]> = used_fonts
         .iter()
-        .map(|_| [next.bump(), next.bump(), next.bump()])
+        .map(|_| [next_id.bump(), next_id.bump(), next_id.bump()])
         .collect();
-    for (font, [id, ..]) in used.iter().zip(&objects) {
+    for (font, [id, ..]) in used_fonts.iter().zip(&objects) {
         fonts.pair(font.name(), *id);
     }
     fonts.finish();
     resources.finish();
     page.finish();
-    for (font, objects) in used.into_iter().zip(objects) {
+    for (font, objects) in used_fonts.into_iter().zip(objects) {
         font.embed(&mut pdf, objects);
     }
 
@@ -189,17 +189,17 @@ impl Page {
         self.content.close_path();
     }
 
-    fn text(&mut self, text: &Label) {
+    fn text(&mut self, label: &Label) {
         let TextLayout {
             font,
             encoded,
             left,
             width,
             squeeze,
-        } = TextLayout::new(text);
-        let baseline = self.height - text.baseline;
+        } = TextLayout::new(label);
+        let baseline = self.height - label.baseline;
 
-        if text.has_halo {
+        if label.has_halo {
             let [red, green, blue] = rgb(Role::Paper.into());
             self.content
                 .set_fill_rgb(red, green, blue)
@@ -211,7 +211,7 @@ impl Page {
                 )
                 .fill_nonzero();
         }
-        let [red, green, blue] = rgb(text.paint);
+        let [red, green, blue] = rgb(label.paint);
         self.content
             .set_fill_rgb(red, green, blue)
             .begin_text()

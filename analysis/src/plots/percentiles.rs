@@ -53,8 +53,8 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
         [] => &placeholder[..],
         panels => panels,
     };
-    let all: Vec<&Series> = panels.iter().flatten().collect();
-    let lines: Vec<Vec<(f64, f64)>> = all.iter().copied().map(line).collect();
+    let all_series: Vec<&Series> = panels.iter().flatten().collect();
+    let lines: Vec<Vec<(f64, f64)>> = all_series.iter().copied().map(line).collect();
     let ends = lines.iter().filter_map(|line| line.last());
     let x = Scale::nines(ends.map(|&(quantile, _)| quantile).fold(0.0, f64::max));
     let y = Scale::log(lines.iter().flatten().map(|&(_, ms)| ms));
@@ -63,13 +63,8 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
     let legends: Vec<Legend> = panels.iter().map(|series| legend(series)).collect();
     let height =
         |legend: &Legend| legend.height + Y_NAME_HEIGHT + 4.0 + panel_height + X_AXIS_HEIGHT;
-    let canvas = Canvas::new(
-        legends
-            .iter()
-            .map(|legend| height(legend) + GAP)
-            .sum::<f64>()
-            - GAP,
-    );
+    let height_with_gaps: f64 = legends.iter().map(|legend| height(legend) + GAP).sum();
+    let canvas = Canvas::new(height_with_gaps - GAP);
     let mut top = 0.0;
     let mut remaining_lines = &lines[..];
     for (series, legend) in panels.iter().zip(&legends) {
@@ -82,10 +77,10 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
         draw_panel(&panel, series, panel_lines);
         top += height(legend) + GAP;
     }
-    let has_timeouts = all.iter().any(|series| series.beyond_timeout);
+    let has_timeouts = all_series.iter().any(|series| series.beyond_timeout);
     input
         .heading
-        .plot(canvas, alt(&all, &lines), &caption(has_timeouts))
+        .plot(canvas, alt(&all_series, &lines), &caption(has_timeouts))
 }
 
 fn looks_of(series: &[Series]) -> Vec<Look> {
@@ -203,10 +198,14 @@ fn nearest_rank(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
 }
 
 fn describe_series(series: &Series, line: &[(f64, f64)]) -> String {
-    let at = |name: &str, quantile| {
+    let describe = |name: &str, quantile| {
         nearest_rank(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
     };
-    let described = present([at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]);
+    let described = present([
+        describe("p50", 0.5),
+        describe("p99", 0.99),
+        describe("p99.9", 0.999),
+    ]);
     let described = if described.is_empty() {
         "no percentiles".to_owned()
     } else {

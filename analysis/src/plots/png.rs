@@ -67,25 +67,28 @@ impl Raster {
 
     fn text(&mut self, label: &Label) {
         let layout = TextLayout::new(label);
-        let mut text = PathBuilder::new();
+        let mut outlines = PathBuilder::new();
         let mut left = layout.left;
         for &code in &layout.encoded {
             let mut glyph = Glyph(PathBuilder::new());
             layout.font.outline(code, &mut glyph);
-            // Glyphs count thousandths of the font size, and their y axis points up.
+            // Glyph coordinates are in thousandths of the font size, and their y axis points up.
             let unit = FONT_SIZE / 1000.0;
             let placement = Transform::from_scale((unit * layout.squeeze) as f32, -unit as f32)
                 .post_translate(left as f32, label.baseline as f32);
             if let Some(path) = glyph.0.finish().and_then(|path| path.transform(placement)) {
-                text.push_path(&path);
+                outlines.push_path(&path);
             }
             left += layout.font.width(&[code]) * FONT_SIZE * layout.squeeze;
         }
-        let text = text.finish();
+        let outlines = outlines.finish();
         if label.has_halo {
-            self.draw(text.clone(), super::canvas::line(Role::Paper.into(), 4.0));
+            self.draw(
+                outlines.clone(),
+                super::canvas::line(Role::Paper.into(), 4.0),
+            );
         }
-        self.draw(text, Ink::Fill(label.paint));
+        self.draw(outlines, Ink::Fill(label.paint));
     }
 }
 

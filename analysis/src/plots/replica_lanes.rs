@@ -83,13 +83,13 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     }
 }
 
-/// Returns the numbers of entries that get a line: the highest power of ten up to `max_entries`,
-/// and one about half as high.
+/// Returns the entry counts that get a grid line: the highest power of ten up to `max_entries`,
+/// and one about halfway up the logarithmic scale.
 fn ticks(max_entries: f64) -> Vec<f64> {
     match max_entries.log10().floor() {
         ..0.0 => Vec::new(),
-        digits @ ..2.0 => vec![10_f64.powf(digits)],
-        digits => vec![10_f64.powf(digits), 10_f64.powf((digits / 2.0).floor())],
+        exponent @ ..2.0 => vec![10_f64.powf(exponent)],
+        exponent => vec![10_f64.powf(exponent), 10_f64.powf((exponent / 2.0).floor())],
     }
 }
 

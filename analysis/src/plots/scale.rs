@@ -128,12 +128,12 @@ impl Scale {
     /// Creates a scale from 0 to `end` seconds, with labels at round seconds and minutes.
     pub(super) fn seconds(end: f64, label_count: u32) -> Scale {
         let end = finite(end).unwrap_or(1.0).max(1.0);
-        let round = [
+        let round_steps_s = [
             1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 900.0, 1_200.0,
             1_800.0, 3_600.0,
         ];
         let min_step = end / f64::from(label_count.max(1));
-        let step = round.into_iter().find(|step| *step >= min_step);
+        let step = round_steps_s.into_iter().find(|step| *step >= min_step);
         let step = step.unwrap_or_else(|| nice_step(min_step));
         Scale::new(Spacing::Linear, 0.0, end, multiples(0.0, end, step))
     }
@@ -200,20 +200,23 @@ impl Scale {
         let grid: Vec<f64> = (-7..=13)
             .flat_map(|decade| steps.iter().map(move |step| step * power_of_ten(decade)))
             .collect();
-        let below = grid.iter().rposition(|at| *at <= min * (1.0 + 1e-9));
-        let above = grid.iter().position(|at| *at >= max * (1.0 - 1e-9));
-        let below = below.unwrap_or(0);
-        let above = above.unwrap_or(grid.len() - 1);
+        let low_index = grid.iter().rposition(|at| *at <= min * (1.0 + 1e-9));
+        let high_index = grid.iter().position(|at| *at >= max * (1.0 - 1e-9));
+        let low_index = low_index.unwrap_or(0);
+        let high_index = high_index.unwrap_or(grid.len() - 1);
         // The scale needs at least two values.
-        let (below, above) = if above > below {
-            (below, above)
+        let (low_index, high_index) = if high_index > low_index {
+            (low_index, high_index)
         } else {
-            (below.saturating_sub(1), (below + 1).min(grid.len() - 1))
+            (
+                low_index.saturating_sub(1),
+                (low_index + 1).min(grid.len() - 1),
+            )
         };
-        let low = grid[below];
-        let high = grid[above];
-        let shown = &grid[below..=above];
-        // Only some of many powers of ten have labels.
+        let low = grid[low_index];
+        let high = grid[high_index];
+        let shown = &grid[low_index..=high_index];
+        // If there are many powers of ten, only every `stride`-th gets a label.
         let stride = if is_narrow {
             1
         } else {
@@ -229,8 +232,8 @@ impl Scale {
             for decade in -7..=13 {
                 for digit in 2..=9 {
                     let at = f64::from(digit) * power_of_ten(decade);
-                    let known = shown.iter().any(|tick| (tick / at - 1.0).abs() < 1e-6);
-                    if at > low && at < high && !known {
+                    let has_tick = shown.iter().any(|tick| (tick / at - 1.0).abs() < 1e-6);
+                    if at > low && at < high && !has_tick {
                         // With only two labels, there is room for more.
                         let label = (shown.len() <= 2).then(|| log_label(at));
                         ticks.push(Tick { at, label });
@@ -265,12 +268,16 @@ impl Scale {
             return Scale::linear([0.0, greatest.max(4.0)].into_iter(), label_count);
         }
         let decades: Vec<f64> = (0..=12).map(power_of_ten).collect();
-        let above = decades.iter().position(|at| *at >= greatest).unwrap_or(12);
+        let top_decade = decades.iter().position(|at| *at >= greatest).unwrap_or(12);
 
         let mut ticks = vec![log_tick(0.0)];
-        let stride = above / (usize::try_from(label_count.max(2)).unwrap_or(5)) + 1;
-        ticks.extend((0..=above).step_by(stride).map(|at| log_tick(decades[at])));
-        let high = decades[above].max(greatest);
+        let stride = top_decade / (usize::try_from(label_count.max(2)).unwrap_or(5)) + 1;
+        ticks.extend(
+            (0..=top_decade)
+                .step_by(stride)
+                .map(|at| log_tick(decades[at])),
+        );
+        let high = decades[top_decade].max(greatest);
         Scale::new(Spacing::LogFromZero, 0.0, high, ticks)
     }
 
@@ -332,9 +339,9 @@ impl Scale {
         };
         let low = transform(self.low);
         let high = transform(self.high);
-        let place = (transform(value.clamp(self.low, self.high)) - low) / (high - low);
-        if place.is_finite() {
-            place.clamp(0.0, 1.0)
+        let fraction = (transform(value.clamp(self.low, self.high)) - low) / (high - low);
+        if fraction.is_finite() {
+            fraction.clamp(0.0, 1.0)
         } else {
             0.0
         }
@@ -416,13 +423,13 @@ mod tests {
     fn each_nine_has_the_same_width() {
         let scale = Scale::nines(0.999);
         assert_eq!(labels(&scale), ["0 %", "50 %", "90 %", "99 %", "99.9 %"]);
-        for (quantile, place) in [
+        for (quantile, fraction) in [
             (0.0, 0.0),
             (0.9, 1.0 / 3.0),
             (0.99, 2.0 / 3.0),
             (0.999, 1.0),
         ] {
-            assert!((scale.fraction_at(quantile) - place).abs() < 1e-9);
+            assert!((scale.fraction_at(quantile) - fraction).abs() < 1e-9);
         }
     }
 

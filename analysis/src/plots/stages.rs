@@ -53,13 +53,13 @@ fn fills() -> [(&'static str, Paint, Paint); 4] {
 
 impl StageMeans {
     fn stages(&self) -> [Option<f64>; 4] {
-        let all = [
+        let means_ms = [
             self.queue_ms,
             self.commit_ms,
             self.apply_ms,
             self.log_write_ms,
         ];
-        all.map(|ms| Some(finite(ms?)?.max(0.0)))
+        means_ms.map(|ms| Some(finite(ms?)?.max(0.0)))
     }
 
     /// The lines of the label, which has the numbers on its right.
@@ -94,13 +94,13 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
 
     let heading_y = legend.height + 14.0;
     let top = heading_y + 12.0;
-    let lanes: f64 = shown.iter().map(StageMeans::height).sum();
+    let lanes_height: f64 = shown.iter().map(StageMeans::height).sum();
     let frame = Frame {
         edge: 0.0,
         left: 8.0,
         right: WIDTH - 30.0,
         top,
-        bottom: top + lanes.max(LANE_HEIGHT),
+        bottom: top + lanes_height.max(LANE_HEIGHT),
     };
     let canvas = legend.canvas(frame.bottom);
     let panel = Panel::new(&canvas, frame, x, Scale::places(&[]));
@@ -110,10 +110,10 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
         "queue + commit + apply",
         Anchor::End,
     );
-    let mut lane = top;
+    let mut lane_top = top;
     for configuration in shown {
-        draw_lane(&panel, configuration, lane);
-        lane += configuration.height();
+        draw_lane(&panel, configuration, lane_top);
+        lane_top += configuration.height();
     }
     if shown.is_empty() {
         panel.empty();
@@ -135,9 +135,9 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let at = (panel.frame.left + 6.0, top + 17.0);
     canvas.lines(at, &label, FontStyle::Bold);
     let top = top + configuration.height() - LANE_HEIGHT;
-    let row = top + 17.0;
-    canvas.text((WIDTH - 8.0, row), &sum_text, Anchor::End);
-    let bar = |from: f64, to: f64, top: f64, height: f64, index: usize| {
+    let sum_y = top + 17.0;
+    canvas.text((WIDTH - 8.0, sum_y), &sum_text, Anchor::End);
+    let draw_bar = |from: f64, to: f64, top: f64, height: f64, index: usize| {
         let (name, fill, outline) = fills()[index];
         let top_left = (panel.pixel_x(from), top);
         let bottom_right = (panel.pixel_x(to), top + height);
@@ -153,12 +153,12 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let mut elapsed_ms = 0.0;
     for (index, ms) in stages[..3].iter().enumerate() {
         let Some(ms) = ms else { continue };
-        bar(elapsed_ms, elapsed_ms + ms, top + 29.0, 22.0, index);
+        draw_bar(elapsed_ms, elapsed_ms + ms, top + 29.0, 22.0, index);
         elapsed_ms += ms;
     }
     if let Some(ms) = log_write {
         let from = stages[0].unwrap_or(0.0);
-        bar(from, from + ms, top + 55.0, 9.0, 3);
+        draw_bar(from, from + ms, top + 55.0, 9.0, 3);
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
         let label_x = panel.pixel_x(from + ms) + 6.0;
         let rightmost = WIDTH - 8.0 - width(&label_ms);

@@ -1,9 +1,9 @@
 //! The style of plots: roles instead of colours, palettes for light and dark pages, dashes and
 //! markers.
 //!
-//! The SVG has a class and the light colour for each role.
-//! Viewers with style sheets use the class, whose
-//! colour depends on the reader's colour scheme. Others, and printers, use the light colour.
+//! The SVG has a class and the light colour for each role. Viewers with style sheets use the class,
+//! whose colour depends on the reader's colour scheme. Other viewers and printers use the light
+//! one.
 
 use std::fmt::Write as _;
 
@@ -54,8 +54,8 @@ const DASHES: [&[u8]; 6] = [
     &[12, 3, 3, 3, 3, 3],
 ];
 
-/// The dashes of series with the same colour. The first one is solid.
-const VARIANTS: [u8; 4] = [0, 3, 4, 5];
+/// The indexes into [`DASHES`] for successive series with the same colour. The first is solid.
+const SERIES_DASHES: [u8; 4] = [0, 3, 4, 5];
 
 /// The dash of reference lines.
 pub(super) const REFERENCE_DASH: u8 = 1;
@@ -109,11 +109,13 @@ impl Role {
 
     /// The colour on light pages, and where style sheets are not supported.
     pub(super) fn light(self) -> &'static str {
-        self.colours().0
+        let (light, _) = self.colours();
+        light
     }
 
     fn dark(self) -> &'static str {
-        self.colours().1
+        let (_, dark) = self.colours();
+        dark
     }
 
     fn all() -> impl Iterator<Item = Role> {
@@ -164,7 +166,8 @@ pub(super) fn looks(colours: impl Iterator<Item = Colour>) -> Vec<Look> {
         let earlier_uses = used.iter().filter(|other| **other == colour).count();
         used.push(colour);
         looks.push(Look {
-            line: Paint::from(Role::Data(colour)).dashed(VARIANTS[earlier_uses % VARIANTS.len()]),
+            line: Paint::from(Role::Data(colour))
+                .dashed(SERIES_DASHES[earlier_uses % SERIES_DASHES.len()]),
             shape: SHAPES[(colour.marker() + earlier_uses) % SHAPES.len()],
         });
     }

@@ -15,7 +15,7 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
     // A report deletes old plots that have only `SVG_CLASS`, so a second class protects the user's
     // own plots.
     let custom = text_if(drawing.producer != REPORT_PRODUCER, " custom");
-    let default_size = [width, height].map(|anchor| format!("{:.0}", anchor * 720.0 / WIDTH));
+    let default_size = [width, height].map(|length| format!("{:.0}", length * 720.0 / WIDTH));
     let [shown_width, shown_height] = drawing.svg_size.as_ref().unwrap_or(&default_size);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
@@ -90,9 +90,9 @@ fn attributes(ink: Ink) -> String {
             opacity("fill-opacity", paint)
         ),
         Ink::Stroke(paint, width) => {
-            let dash: Vec<String> = paint.dashes().iter().map(u8::to_string).collect();
-            let pattern = format!(r#" stroke-dasharray="{}""#, dash.join(" "));
-            let dash = text_if(!dash.is_empty(), pattern);
+            let lengths: Vec<String> = paint.dashes().iter().map(u8::to_string).collect();
+            let pattern = format!(r#" stroke-dasharray="{}""#, lengths.join(" "));
+            let dash = text_if(!lengths.is_empty(), pattern);
             format!(
                 r#"class="l-{}" stroke="{}" stroke-width="{}"{dash}{}"#,
                 paint.role.class(),
@@ -125,22 +125,22 @@ fn shape_element(shape: &Shape, ink: Ink) -> String {
     }
 }
 
-fn text_element(text: &Label) -> String {
-    let anchor = match text.anchor {
+fn text_element(label: &Label) -> String {
+    let anchor = match label.anchor {
         Anchor::Start => "start",
         Anchor::Middle => "middle",
         Anchor::End => "end",
     };
-    let weight = text_if(text.bold, r#" font-weight="600""#);
-    let halo_class = if text.has_halo { " rim" } else { "" };
+    let weight = text_if(label.bold, r#" font-weight="600""#);
+    let halo_class = if label.has_halo { " rim" } else { "" };
     // Some viewers do not support `dominant-baseline`, so `y` is the baseline.
     format!(
         r#"<text x="{}" y="{}" class="f-{}{halo_class}" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
-        px(text.x),
-        number(text.baseline),
-        text.paint.role.class(),
-        text.paint.role.light(),
+        px(label.x),
+        number(label.baseline),
+        label.paint.role.class(),
+        label.paint.role.light(),
         number(FONT_SIZE),
-        escape(&text.text)
+        escape(&label.text)
     )
 }

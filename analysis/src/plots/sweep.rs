@@ -83,7 +83,7 @@ pub(crate) struct Quantity {
 /// The measurement of one configuration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Point {
-    /// An index into [`Sweep::places`].
+    /// An index into [`Sweep::x_labels`].
     pub(crate) x_index: usize,
     pub(crate) value: PointValue,
     /// The value of each trial, if they are to be drawn.
@@ -233,13 +233,13 @@ impl Sweep {
         let values: Vec<f64> = values.map(|estimate| estimate.value).collect();
         let min = values.iter().copied().fold(f64::INFINITY, f64::min);
         let max = values.iter().copied().fold(0.0, f64::max);
-        let near = min / MAX_AXIS_STRETCH..=max * MAX_AXIS_STRETCH;
+        let near_values = min / MAX_AXIS_STRETCH..=max * MAX_AXIS_STRETCH;
         let bounds_and_trials =
             points().flat_map(|point| point.ci_bounds().chain(point.trials.iter().copied()));
         // The mark of a lower bound needs room above its point.
         let headroom = points().any(Point::is_lower_bound).then_some(max * 1.1);
         let axis_values = bounds_and_trials
-            .filter(|value| near.contains(value))
+            .filter(|value| near_values.contains(value))
             .chain(values)
             .chain(headroom);
         // A value that is proportional to a setting, such as the latency to an added delay, must
@@ -495,12 +495,12 @@ fn draw_quantity(
             bar: input.bars.then_some(0.85 * series_width),
             look: **look,
         };
-        let placed = |point: &&Point| point.x_index < x_labels.len();
-        layout.draw(points.iter().filter(placed).collect());
+        let is_on_axis = |point: &&Point| point.x_index < x_labels.len();
+        layout.draw(points.iter().filter(is_on_axis).collect());
     }
     draw_ceilings(panel, quantity);
-    let drawn = |point: &Point| point.beyond_timeout() || point.estimate().is_some();
-    if !quantity.all_points().any(drawn) {
+    let is_drawn = |point: &Point| point.beyond_timeout() || point.estimate().is_some();
+    if !quantity.all_points().any(is_drawn) {
         panel.empty();
     }
 }
@@ -508,17 +508,17 @@ fn draw_quantity(
 fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     let mut ceilings: Vec<(&str, DrawnEstimate)> = quantity.ceilings().collect();
     ceilings.sort_by(|(_, one), (_, other)| other.value.total_cmp(&one.value));
-    let mut above = f64::NEG_INFINITY;
+    let mut previous_y = f64::NEG_INFINITY;
     for (label, DrawnEstimate { value, interval }) in ceilings {
         let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
-        panel.reference_line(value, label, paint, y - above < 24.0);
+        panel.reference_line(value, label, paint, y - previous_y < 24.0);
         let top_left = (panel.frame.left, y - 3.0);
         let bottom_right = (panel.frame.right, y + 3.0);
         let tooltip = labelled(label, &with_interval(value, interval));
         panel.canvas.tooltip_within(top_left, bottom_right, tooltip);
         // At the upper edge, the label is below its line, so the next label must keep clear of it.
-        above = if y - panel.frame.top < LINE_HEIGHT {
+        previous_y = if y - panel.frame.top < LINE_HEIGHT {
             y + LINE_HEIGHT
         } else {
             y
@@ -548,10 +548,11 @@ impl SeriesLayout<'_> {
 
     fn draw(&self, mut points: Vec<&Point>) {
         points.sort_by_key(|point| point.x_index);
-        let known = |point: &Point| point.estimate().is_some();
-        let joined =
-            |one: &&Point, other: &&Point| !self.numbers.is_empty() && known(one) && known(other);
-        for segment in points.chunk_by(joined) {
+        let is_known = |point: &Point| point.estimate().is_some();
+        let are_joined = |one: &&Point, other: &&Point| {
+            !self.numbers.is_empty() && is_known(one) && is_known(other)
+        };
+        for segment in points.chunk_by(are_joined) {
             let segment: Vec<(f64, f64)> = segment
                 .iter()
                 .filter_map(|point| Some(self.at(point, point.estimate()?.value)))
@@ -565,7 +566,7 @@ impl SeriesLayout<'_> {
 
     fn draw_point(&self, point: &Point) {
         let canvas = self.panel.canvas;
-        let y = &self.panel.y;
+        let y_scale = &self.panel.y;
         let solid = self.look.line.dashed(0);
         if point.beyond_timeout() {
             let position = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
@@ -597,7 +598,7 @@ impl SeriesLayout<'_> {
         for trial in point
             .trials
             .iter()
-            .filter(|trial| y.contains(**trial))
+            .filter(|trial| y_scale.contains(**trial))
             .take(100)
         {
             let position = (x + trial_offset, self.panel.pixel_y(*trial));
@@ -605,14 +606,14 @@ impl SeriesLayout<'_> {
         }
         // A CI that leaves the axis is faint: it would be the longest line, but is the least
         // informative.
-        let ink = if point.ci_bounds().all(|end| y.contains(end)) {
+        let ink = if point.ci_bounds().all(|end| y_scale.contains(end)) {
             line(solid, 1.8)
         } else {
             line(solid.faint(0.35), 1.0)
         };
         let whisker: Vec<(f64, f64)> = point.ci_bounds().map(|end| self.at(point, end)).collect();
         canvas.path(&whisker, ink);
-        for end in point.ci_bounds().filter(|end| y.contains(*end)) {
+        for end in point.ci_bounds().filter(|end| y_scale.contains(*end)) {
             let end = self.panel.pixel_y(end);
             canvas.path(&[(x - 5.0, end), (x + 5.0, end)], ink);
         }
@@ -665,8 +666,8 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
             )
         })
         .collect();
-    let to_compare = format!(" Reference: {}.", list(&ceilings, 6));
-    let ceilings = text_if(!ceilings.is_empty(), to_compare);
+    let reference_text = format!(" Reference: {}.", list(&ceilings, 6));
+    let ceilings = text_if(!ceilings.is_empty(), reference_text);
     let described = format!("{}.{ceilings}", described.join("; "));
     labelled(&quantity.title, &labelled(&quantity.name, &described))
 }

@@ -235,16 +235,19 @@ fn intervals_and_trials_are_drawn_and_described() {
         "{}",
         plot.alt
     );
-    let mut bare = replicas_input();
-    for point in bare.quantities[0].points.iter_mut().flatten() {
+    let mut without_intervals = replicas_input();
+    for point in without_intervals.quantities[0].points.iter_mut().flatten() {
         if let PointValue::Known(estimate) = &mut point.value {
             estimate.interval = None;
         }
     }
-    let bare = sweep::draw(&bare);
-    assert!(bare.caption.contains("too few trials"));
+    let without_intervals = sweep::draw(&without_intervals);
+    assert!(without_intervals.caption.contains("too few trials"));
     // An interval has a stem and two ends.
-    assert_eq!(curves(&plot, "l-s") - curves(&bare, "l-s"), 6 * 3);
+    assert_eq!(
+        curves(&plot, "l-s") - curves(&without_intervals, "l-s"),
+        6 * 3
+    );
 }
 
 #[test]
@@ -304,7 +307,11 @@ fn numbers_are_drawn_to_scale() {
     let ratio_of_steps = |numbers: Vec<f64>| {
         let input = replicas_input();
         let tooltips = tooltips(&sweep::draw(&Sweep { numbers, ..input }));
-        (tooltips[2].1 - tooltips[1].1) / (tooltips[1].1 - tooltips[0].1)
+        let [first_x, second_x, third_x] = [0_usize, 1, 2].map(|index| {
+            let (_, x) = &tooltips[index];
+            *x
+        });
+        (third_x - second_x) / (second_x - first_x)
     };
     assert!((ratio_of_steps(Vec::new()) - 1.0).abs() < 0.01);
     assert!((ratio_of_steps(vec![0.0, 10.0, 50.0]) - 4.0).abs() < 0.01);

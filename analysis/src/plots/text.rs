@@ -67,8 +67,8 @@ pub(super) fn fit(text: &str, max_width: f64) -> String {
     // No label can show 400 characters. Cut early, because the loop below measures the text again
     // for each character that it removes.
     let mut short: String = text.chars().take(400).map(clean).collect();
-    let whole = short.chars().count() == text.chars().count();
-    if whole && width(&short) <= max_width {
+    let is_uncut = short.chars().count() == text.chars().count();
+    if is_uncut && width(&short) <= max_width {
         return short;
     }
     while !short.is_empty() && width(&short) + width("…") > max_width {
@@ -118,9 +118,13 @@ fn common_prefix<'a>(names: &'a [String], indexes: &[usize]) -> &'a str {
 
 /// Returns the indexes of each set of different names that read the same once they are `fitted`.
 fn clashes(names: &[String], fitted: &[String]) -> Vec<Vec<usize>> {
-    let mut alike = grouped_by(0..names.len(), |index| &fitted[*index]);
-    alike.retain(|same| same.iter().any(|index| names[*index] != names[same[0]]));
-    alike
+    let mut groups = grouped_by(0..names.len(), |index| &fitted[*index]);
+    groups.retain(|indexes| {
+        indexes
+            .iter()
+            .any(|index| names[*index] != names[indexes[0]])
+    });
+    groups
 }
 
 /// Breaks a text at spaces into lines that are at most `max_width` wide.
@@ -221,21 +225,21 @@ pub(super) fn list(items: &[String], max_items: usize) -> String {
 
 /// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty
 /// if there are none.
-pub(super) fn not_drawn(more: usize) -> String {
-    text_if(more > 0, format!(" {more} more are not drawn."))
+pub(super) fn not_drawn(omitted: usize) -> String {
+    text_if(omitted > 0, format!(" {omitted} more are not drawn."))
 }
 
 /// Converts a name to a file name of lower-case ASCII letters, digits, `_` and dashes. If that
 /// changes or shortens the name, a hash of the whole name is appended.
 pub(super) fn slug(name: &str) -> String {
-    let plain = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '_' | '-');
-    if !name.is_empty() && name.len() <= SLUG_CHARS && name.chars().all(plain) {
+    let is_allowed = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '_' | '-');
+    if !name.is_empty() && name.len() <= SLUG_CHARS && name.chars().all(is_allowed) {
         return name.to_owned();
     }
     let mut slug = String::new();
     for c in name.chars().take(SLUG_CHARS) {
         match c.to_ascii_lowercase() {
-            c if plain(c) && c != '-' => slug.push(c),
+            c if is_allowed(c) && c != '-' => slug.push(c),
             _ if slug.is_empty() || slug.ends_with('-') => {}
             _ => slug.push('-'),
         }

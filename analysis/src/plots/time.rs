@@ -20,12 +20,14 @@ const MAX_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
 fn bucket(seconds: f64) -> f64 {
-    let round = [
+    let round_sizes_s = [
         1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 3_600.0,
     ];
     let min_bucket_s = seconds / MAX_POINTS;
-    let fits = round.into_iter().find(|bucket_s| *bucket_s >= min_bucket_s);
-    fits.unwrap_or_else(|| min_bucket_s.ceil())
+    let smallest_fitting = round_sizes_s
+        .into_iter()
+        .find(|bucket_s| *bucket_s >= min_bucket_s);
+    smallest_fitting.unwrap_or_else(|| min_bucket_s.ceil())
 }
 
 /// Returns how many seconds one point represents, and the end of the last point.
@@ -45,20 +47,23 @@ pub(super) fn in_buckets(
     let mut points: Vec<(f64, Option<f64>)> = points
         .filter_map(|(at, value)| Some((finite(at)?, value.and_then(finite))))
         .collect();
-    points.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let bucket_index = |point: &(f64, Option<f64>)| (point.0 / bucket_s).floor();
-    points
-        .chunk_by(|one, other| bucket_index(one) == bucket_index(other))
-        .map(|chunk| {
-            let known: Vec<f64> = chunk.iter().filter_map(|point| point.1).collect();
-            let value = (!known.is_empty()).then(|| combine(&known));
-            if bucket_s > 1.0 {
-                ((bucket_index(&chunk[0]) + 1.0) * bucket_s, value)
-            } else {
-                (chunk[0].0 + 1.0, value)
-            }
-        })
-        .collect()
+    points.sort_by(|(at_s, _), (other_s, _)| at_s.total_cmp(other_s));
+    let bucket_index = |at_s: f64| (at_s / bucket_s).floor();
+    let mut buckets = Vec::new();
+    for chunk in
+        points.chunk_by(|(at_s, _), (next_s, _)| bucket_index(*at_s) == bucket_index(*next_s))
+    {
+        let (first_s, _) = chunk[0];
+        let end_s = if bucket_s > 1.0 {
+            (bucket_index(first_s) + 1.0) * bucket_s
+        } else {
+            first_s + 1.0
+        };
+        let known: Vec<f64> = chunk.iter().filter_map(|(_, value)| *value).collect();
+        let value = (!known.is_empty()).then(|| combine(&known));
+        buckets.push((end_s, value));
+    }
+    buckets
 }
 
 /// Returns the curve of a rate: by tenths of a second if there are any, or else by buckets of
@@ -130,8 +135,8 @@ impl<'a> Marks<'a> {
         end_s: f64,
         plot_width: f64,
     ) -> Self {
-        let within = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
-        let mut shown: Vec<&Mark> = marks.iter().filter(within).collect();
+        let is_in_range = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
+        let mut shown: Vec<&Mark> = marks.iter().filter(is_in_range).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
         let left_out = shown.len().saturating_sub(MAX_MARKS);
         shown.truncate(MAX_MARKS);
@@ -254,8 +259,8 @@ mod tests {
         assert_eq!(bucket(60.0), 1.0);
         assert_eq!(bucket(3_600.0), 15.0);
         let seconds = (0..6).map(|s| (f64::from(s), (s != 4 && s != 5).then_some(f64::from(s))));
-        let most = in_buckets(seconds.clone(), 2.0, greatest);
-        assert_eq!(most, [(2.0, Some(1.0)), (4.0, Some(3.0)), (6.0, None)]);
+        let maxima = in_buckets(seconds.clone(), 2.0, greatest);
+        assert_eq!(maxima, [(2.0, Some(1.0)), (4.0, Some(3.0)), (6.0, None)]);
         let means = in_buckets(seconds, 4.0, mean);
         assert_eq!(means, [(4.0, Some(1.5)), (8.0, None)]);
     }

@@ -180,10 +180,10 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
     let marks = Marks::new(&input.marks, time_to_x, x.high(), header.width);
     let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
-    let count = scales.len();
-    let reserved = labels_top + marks.height + float(count - 1) * PANEL_GAP + X_AXIS_HEIGHT;
-    let height = custom.panel_height(reserved, count).unwrap_or(HEIGHT);
-    let canvas = header.canvas(reserved + float(count) * height);
+    let panel_count = scales.len();
+    let reserved = labels_top + marks.height + float(panel_count - 1) * PANEL_GAP + X_AXIS_HEIGHT;
+    let height = custom.panel_height(reserved, panel_count).unwrap_or(HEIGHT);
+    let canvas = header.canvas(reserved + float(panel_count) * height);
 
     let mut panels = Vec::new();
     for (index, y) in scales.into_iter().enumerate() {
@@ -193,8 +193,9 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
             bottom: top + height,
             ..sides
         };
-        let y_name = axis_name(&axes.panels[index].1, &y, header.width - 4.0);
-        let x_name = (index + 1 == count).then_some(axes.x.as_str());
+        let (_, name) = &axes.panels[index];
+        let y_name = axis_name(name, &y, header.width - 4.0);
+        let x_name = (index + 1 == panel_count).then_some(axes.x.as_str());
         let panel = Panel::new(&canvas, frame, x.clone(), y);
         panel.axes_below(if index == 0 { labels_top } else { top }, x_name, &y_name);
         panels.push(panel);
@@ -240,8 +241,8 @@ fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x
         let overlapping = |other: &&f64| (**other - x).abs() < 9.0;
         let row = occupied_x.iter().filter(overlapping).count();
         added_x.push(x);
-        let down = float(row.min(9)) * 12.0;
-        let position = (x, panel.frame.top + 7.0 + down);
+        let y_offset = float(row.min(9)) * 12.0;
+        let position = (x, panel.frame.top + 7.0 + y_offset);
         panel.canvas.marker(position, Marker::Up, paint, true, 5.0);
     }
     occupied_x.append(&mut added_x);

@@ -164,14 +164,14 @@ fn y_scale(series: &[Series], changes: Changes) -> Scale {
 
 /// Returns the horizontal axis, with names if all of them fit, or else with letters.
 fn x_scale(measurements: &[Measurement], pixels: f64) -> Scale {
-    let places: Vec<f64> = (0..measurements.len()).map(float).collect();
-    let mut scale = Scale::places(&places);
-    let room = pixels / float(measurements.len().max(1)) - 8.0;
+    let positions: Vec<f64> = (0..measurements.len()).map(float).collect();
+    let mut scale = Scale::places(&positions);
+    let max_name_width = pixels / float(measurements.len().max(1)) - 8.0;
     let names_fit = measurements
         .iter()
-        .all(|measurement| width(&measurement.name) <= room);
+        .all(|measurement| width(&measurement.name) <= max_name_width);
     for tick in &mut scale.ticks {
-        let at = places.iter().position(|place| *place >= tick.at);
+        let at = positions.iter().position(|position| *position >= tick.at);
         let measurement = at.and_then(|at| measurements.get(at));
         tick.label = measurement.map(|measurement| {
             if names_fit {
@@ -199,8 +199,8 @@ fn draw_series(
     series_count: usize,
 ) {
     let paint = look.line;
-    let places = (0..changes.len()).map(float);
-    let changes = places.zip(changes.iter().map(|change| (*change)?.finite()));
+    let positions = (0..changes.len()).map(float);
+    let changes = positions.zip(changes.iter().map(|change| (*change)?.finite()));
     // Series are drawn next to each other, so that equal intervals do not overlap.
     let x_offset = (float(index) - (float(series_count) - 1.0) / 2.0) * 3.0;
     let at = |x: f64, y: f64| {
@@ -343,15 +343,15 @@ mod tests {
             [12, 4, 0]
         );
         assert!(many.alt.contains("ops/s −11.0 %"), "{}", many.alt);
-        let mut open = input("", 1);
-        open.series[0].throughput_percent = vec![None; 4];
+        let mut open_loop = input("", 1);
+        open_loop.series[0].throughput_percent = vec![None; 4];
         let names = |plot: &Plot| {
             let names = texts(plot)
                 .into_iter()
                 .filter(|text| text.contains("change"));
             names.collect::<Vec<String>>()
         };
-        assert_eq!(names(&draw(&open)), [METRICS[1].axis_name]);
+        assert_eq!(names(&draw(&open_loop)), [METRICS[1].axis_name]);
         let empty = draw(&TrendPlot::default());
         assert_eq!(names(&empty), [METRICS[0].axis_name]);
         assert!(texts(&empty).contains(&"no data".to_owned()));

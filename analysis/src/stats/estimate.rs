@@ -12,13 +12,13 @@ pub const CONFIDENCE: f64 = 0.95;
 /// be too wide to say anything.
 pub const MIN_TRIALS: usize = 3;
 
-/// If an interval of ratios reaches from below 1 to above this, the digits of its upper end say
-/// nothing.
-const VAGUE: f64 = 101.0;
+/// If an interval of ratios reaches from below 1 to above this, its upper end is too uncertain to
+/// print, and is shown as "over" this value.
+const MAX_SHOWN_RATIO: f64 = 101.0;
 
 /// An interval of ratios is wide if it allows a larger change than this fraction, in either
 /// direction.
-const WIDE: f64 = 0.1;
+const WIDE_THRESHOLD: f64 = 0.1;
 
 /// A range of values; both ends belong to it.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -30,10 +30,10 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Whether an interval of ratios allows a change that readers care about. No text may then say
-    /// that there is none.
+    /// Whether an interval of ratios allows a change of more than [`WIDE_THRESHOLD`]. A report must
+    /// then not claim that there is no difference.
     pub(crate) fn is_wide(self) -> bool {
-        self.low < 1.0 - WIDE || self.high > 1.0 + WIDE
+        self.low < 1.0 - WIDE_THRESHOLD || self.high > 1.0 + WIDE_THRESHOLD
     }
 
     /// Whether an interval of ratios allows no larger change than the fraction `noise`, whichever
@@ -45,8 +45,8 @@ impl Interval {
     /// Writes an interval of ratios as changes: `−9 to +10 %`.
     pub(crate) fn as_changes(self) -> String {
         let [low, high] = [self.low, self.high].map(signed_percent);
-        if self.low < 1.0 && self.high > VAGUE {
-            return format!("{low} to over {} %", signed_percent(VAGUE));
+        if self.low < 1.0 && self.high > MAX_SHOWN_RATIO {
+            return format!("{low} to over {} %", signed_percent(MAX_SHOWN_RATIO));
         }
         format!("{low} to {high} %")
     }

@@ -113,8 +113,8 @@ impl LogMean {
         self.df
     }
 
-    /// Returns the two-sided p-value of the claim that the value is not 1; `None` for a single
-    /// trial.
+    /// Returns the two-sided p-value for the null hypothesis that the value is 1; `None` for a
+    /// single trial.
     pub(crate) fn p(self) -> Option<f64> {
         (self.trials > 1).then(|| student::two_sided(self.t(), self.df))
     }

@@ -50,8 +50,8 @@ pub use sample::{paired_rate_ratio, rate, rate_ratio};
 pub use significance::{Welch, holm, welch};
 pub use verdict::{ALPHA, Better, NOISE, Verdict, judge};
 
-/// Whether any of so many `tests` shows a difference, given the lowest of their `p_values` (Simes,
-/// Biometrika 73, 1986). Unlike Bonferroni's test, this one gains power if many tests agree.
+/// Simes' global test (Biometrika 73, 1986): whether any of `tests` tests is significant, given
+/// their lowest `p_values`. Unlike Bonferroni's test, it gains power if many tests agree.
 pub(crate) fn any_is_significant(mut p_values: Vec<f64>, tests: usize) -> bool {
     p_values.sort_by(f64::total_cmp);
     let mut ranked = p_values.iter().zip(1..);

@@ -24,11 +24,11 @@ pub struct Welch {
 /// variances are involved", Biometrika 34, 1947.
 pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
     let [a, b] = [a, b].map(Sample::geometric_mean);
-    let found = a?.divided_by(&b?, false);
+    let ratio = a?.divided_by(&b?, false);
     Some(Welch {
-        t: found.t(),
-        df: found.df(),
-        p: found.p()?,
+        t: ratio.t(),
+        df: ratio.df(),
+        p: ratio.p()?,
     })
 }
 
@@ -82,9 +82,9 @@ mod tests {
         let less = welch(&[0.1; 3], &[0.2; 5]).unwrap();
         assert_eq!((less.t, less.p), (f64::NEG_INFINITY, 0.0));
         // If only one sample varies, its degrees of freedom count.
-        let half = welch(&[1.0, 2.0, 3.0], &[5.0; 9]).unwrap();
-        assert_eq!(half.df, 2.0);
-        assert!(half.p > 0.0 && half.p < 1.0);
+        let one_varies = welch(&[1.0, 2.0, 3.0], &[5.0; 9]).unwrap();
+        assert_eq!(one_varies.df, 2.0);
+        assert!(one_varies.p > 0.0 && one_varies.p < 1.0);
     }
 
     #[test]

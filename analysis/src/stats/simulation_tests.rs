@@ -76,9 +76,9 @@ const SHAPES: [(&str, Draw); 6] = [
 fn coverage(draw: Draw, n: usize) -> f64 {
     let mut random = Random(SEED);
     // So many draws give the true mean to far more digits than an interval has.
-    let many = 1_000_000;
-    let logs: f64 = (0..many).map(|_| draw(&mut random).ln()).sum();
-    let truth = (logs / f64::from(many)).exp();
+    let draws = 1_000_000;
+    let logs: f64 = (0..draws).map(|_| draw(&mut random).ln()).sum();
+    let truth = (logs / f64::from(draws)).exp();
     percent_covering(truth, || typical(&random.sample(n, draw)).unwrap())
 }
 
@@ -114,15 +114,15 @@ fn percent_covering(truth: f64, mut estimate: impl FnMut() -> Estimate) -> f64 {
 /// The machine's speed drifts by `drift` from round to round. One trial in 20 stalls for most of
 /// its time.
 fn interleaved_trials(random: &mut Random, rounds: usize, drift: f64) -> [Vec<(f64, f64)>; 2] {
-    let mut machine = 1.0;
+    let mut machine_speed = 1.0;
     let mut trials = [Vec::new(), Vec::new()];
     for _ in 0..rounds {
-        machine *= random.log_normal(drift);
-        for (own, per_s) in trials.iter_mut().zip([13_000.0, 20_000.0]) {
+        machine_speed *= random.log_normal(drift);
+        for (side, per_s) in trials.iter_mut().zip([13_000.0, 20_000.0]) {
             let stalls = random.uniform() < 0.05;
-            let working = if stalls { 0.2 * random.uniform() } else { 1.0 };
-            own.push((
-                per_s * 0.35 * machine * working * random.log_normal(0.1),
+            let working_share = if stalls { 0.2 * random.uniform() } else { 1.0 };
+            side.push((
+                per_s * 0.35 * machine_speed * working_share * random.log_normal(0.1),
                 0.35,
             ));
         }
@@ -181,15 +181,20 @@ fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Ve
     (0..200).map(trial).collect()
 }
 
-/// The percentage of intervals from `n` of the trials that hold the percentile of `all`.
-fn percentile_coverage(random: &mut Random, all: &[Responses], metric: Metric, n: usize) -> f64 {
+/// The percentage of intervals from `n` of the trials that hold the percentile of `population`.
+fn percentile_coverage(
+    random: &mut Random,
+    population: &[Responses],
+    metric: Metric,
+    n: usize,
+) -> f64 {
     let per_mille = if metric == Metric::P50 { 500 } else { 990 };
-    let LatencyUs::Known(truth) = Responses::together(all).at(per_mille) else {
+    let LatencyUs::Known(truth) = Responses::together(population).at(per_mille) else {
         panic!("no operation missed");
     };
     let to_value =
         |responses: &Responses| TrialValue::of_histogram(Arc::new(responses.clone()), per_mille);
-    let trials: Vec<TrialValue> = all.iter().map(to_value).collect();
+    let trials: Vec<TrialValue> = population.iter().map(to_value).collect();
     percent_covering(truth as f64, || {
         let drawn: Vec<&TrialValue> = (0..n)
             .map(|_| &trials[random.below(trials.len())])
@@ -203,7 +208,7 @@ fn percentile_coverage(random: &mut Random, all: &[Responses], metric: Metric, n
 fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
     let mut random = Random(SEED + 6);
     for spread in [0.05_f64, 0.2, 0.4] {
-        let all = trials_of_responses(&mut random, spread, false);
+        let population = trials_of_responses(&mut random, spread, false);
         for n in [3, 10, 18] {
             let rate_coverage = percent_covering((spread * spread / 2.0).exp(), || {
                 let trials: Vec<(f64, f64)> =
@@ -211,13 +216,13 @@ fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
                 rate(&trials).unwrap()
             });
             let [median, p99] = [Metric::P50, Metric::P99]
-                .map(|metric| percentile_coverage(&mut random, &all, metric, n));
-            let found = format!(
+                .map(|metric| percentile_coverage(&mut random, &population, metric, n));
+            let summary = format!(
                 "seed {}, spread {spread}, {n} trials: rate {rate_coverage} %, median {median} %, p99 {p99} %",
                 SEED + 6
             );
-            eprintln!("{found}");
-            assert!(rate_coverage.min(median).min(p99) >= 90.0, "{found}");
+            eprintln!("{summary}");
+            assert!(rate_coverage.min(median).min(p99) >= 90.0, "{summary}");
         }
     }
 }
@@ -226,24 +231,24 @@ fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
 #[test]
 fn intervals_of_percentiles_mostly_hold_the_truth_despite_stalls() {
     let mut random = Random(SEED + 5);
-    let all = trials_of_responses(&mut random, 0.1, true);
+    let population = trials_of_responses(&mut random, 0.1, true);
     for (metric, n, min_percent) in [
         (Metric::P50, 3, 92.0),
         (Metric::P50, 20, 92.0),
         (Metric::P99, 3, 78.0),
         (Metric::P99, 20, 65.0),
     ] {
-        let percent = percentile_coverage(&mut random, &all, metric, n);
-        let found = format!(
+        let percent = percentile_coverage(&mut random, &population, metric, n);
+        let summary = format!(
             "seed {}: {percent} % for the {metric:?} from {n} trials",
             SEED + 5
         );
-        eprintln!("{found}");
-        assert!(percent >= min_percent, "{found}");
+        eprintln!("{summary}");
+        assert!(percent >= min_percent, "{summary}");
     }
 }
 
-/// At a false-alarm rate of 1 in 20, chance exceeds 31 of 400 once in 200 times.
+/// At a false-alarm rate of 5 %, more than 31 alarms in 400 tests have a probability of 1 in 200.
 #[test]
 fn equal_configurations_rarely_differ() {
     for n in [3, 5, 10] {
@@ -291,8 +296,8 @@ fn a_change_of_5_percent_is_found_among_40_rows() {
             let mut random = Random(SEED + 2 + u64::try_from(at).unwrap());
             let mut verdicts = table(&mut random, n);
             found += usize::from(verdicts.pop() == Some(Verdict::Faster));
-            let seen = |verdict: &Verdict| matches!(verdict, Verdict::Faster | Verdict::Slower);
-            with_alarm += usize::from(verdicts.iter().any(seen));
+            let is_alarm = |verdict: &Verdict| matches!(verdict, Verdict::Faster | Verdict::Slower);
+            with_alarm += usize::from(verdicts.iter().any(is_alarm));
         }
         eprintln!(
             "seeds from {}: with {n} trials found in {found} of {TABLES} tables; {with_alarm} \

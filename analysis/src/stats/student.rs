@@ -82,14 +82,14 @@ fn distance(outer: f64, inner: f64, df: f64) -> f64 {
     for _ in 0..200 {
         let t = u.exp();
         let tails = Tails::new(t, df);
-        let over = excess(&tails);
-        if over > 0.0 {
+        let log_error = excess(&tails);
+        if log_error > 0.0 {
             high = high.min(u)
         } else {
             low = low.max(u)
         }
-        let part = if by_outer { tails.outer } else { tails.inner };
-        let next = u - over * part / (2.0 * t * density(t, df));
+        let probability = if by_outer { tails.outer } else { tails.inner };
+        let next = u - log_error * probability / (2.0 * t * density(t, df));
         let next = if next > low && next < high {
             next
         } else {
@@ -147,16 +147,16 @@ impl Tails {
         let x = 1.0 / (1.0 + square);
         let complement = 1.0 / (1.0 + 1.0 / square);
         // x^a √(1 − x) / B(a, ½)
-        let front = (a * ln_x(r)).exp() * complement.sqrt() * gamma_ratio(a) / PI.sqrt();
+        let prefactor = (a * ln_x(r)).exp() * complement.sqrt() * gamma_ratio(a) / PI.sqrt();
         // The fraction converges fast on this side of the beta distribution's mean.
         if x < (a + 1.0) / (a + 2.5) {
-            let outer = front / a * fraction(x, a, 0.5);
+            let outer = prefactor / a * fraction(x, a, 0.5);
             Tails {
                 outer,
                 inner: 1.0 - outer,
             }
         } else {
-            let inner = front / 0.5 * fraction(complement, 0.5, a);
+            let inner = prefactor / 0.5 * fraction(complement, 0.5, a);
             Tails {
                 outer: 1.0 - inner,
                 inner,

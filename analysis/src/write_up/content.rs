@@ -60,13 +60,15 @@ fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Pr
 fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     let summary = document.summary();
     let sections = [&summary].into_iter().chain(document.all_sections());
-    let mut all: Vec<_> = sections
+    let mut items_by_anchor: Vec<_> = sections
         .map(|section| (section.anchor.as_str(), list_items(section)))
         .collect();
-    all.retain(|(_, items)| !items.is_empty());
-    let found = all.iter().find(|(known, _)| *known == anchor);
+    items_by_anchor.retain(|(_, items)| !items.is_empty());
+    let found = items_by_anchor.iter().find(|(known, _)| *known == anchor);
     let (_, items) = found.ok_or_else(|| {
-        let names = all.iter().map(|(anchor, _)| (*anchor).to_owned());
+        let names = items_by_anchor
+            .iter()
+            .map(|(anchor, _)| (*anchor).to_owned());
         unknown("section with findings", anchor, names.collect())
     })?;
     Ok(items.join("\n"))
@@ -109,8 +111,8 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
         });
     };
     let table = &table(document, name)?.with_aliases();
-    let index = table.columns.iter().position(|known| known.key == column);
-    let index = index.ok_or_else(|| {
+    let column_index = table.columns.iter().position(|known| known.key == column);
+    let column_index = column_index.ok_or_else(|| {
         let names = table.columns.iter().map(|column| column.key.to_string());
         let item = format!("column of the table `{name}`");
         unknown(&item, column, names.collect())
@@ -118,11 +120,14 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     let wanted = normalized(row);
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
     let rows = || table.usual_rows.iter().copied().chain(0..keys.len());
-    let find =
-        |fits: fn(&str, &str) -> bool| rows().find(|at| fits(&normalized(&keys[*at]), &wanted));
-    let found = find(begins_with).or_else(|| find(matches_with_extra_settings));
-    let found = found.ok_or_else(|| unknown(&format!("row of the table `{name}`"), row, keys))?;
-    Ok(match &table.rows[found][index] {
+    let find_row = |matches: fn(&str, &str) -> bool| {
+        rows().find(|at| matches(&normalized(&keys[*at]), &wanted))
+    };
+    let found = find_row(begins_with).or_else(|| find_row(matches_with_extra_settings));
+    let Some(row_index) = found else {
+        return Err(unknown(&format!("row of the table `{name}`"), row, keys));
+    };
+    Ok(match &table.rows[row_index][column_index] {
         Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
         cell => escape(&cell.shown()),
     })
@@ -155,8 +160,8 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     cells.collect::<Vec<String>>().join("/")
 }
 
-/// Returns `key` with `x` instead of `×`, which is hard to type. Texts for earlier versions may
-/// have `- clients`.
+/// Returns `key` with `x` instead of `×`, which is hard to type. Also translates `- clients`, the
+/// earlier label for `clients as needed`, so that old write-ups still work.
 fn normalized(key: &str) -> String {
     let key = key.replace(", - clients", ", clients as needed");
     key.trim().replace('×', "x")

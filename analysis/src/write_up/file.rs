@@ -101,23 +101,23 @@ pub fn write_up_with(
         path: file.to_owned(),
         errors: vec![not_utf8(&error)],
     })?;
-    let own = Results::read(paths, percentiles, out, file)?;
-    let mut others: BTreeMap<PathBuf, Results> = BTreeMap::new();
+    let default_results = Results::read(paths, percentiles, out, file)?;
+    let mut other_results: BTreeMap<PathBuf, Results> = BTreeMap::new();
     let text = refresh(&source, |request| {
         let Some(from) = request.from else {
-            return own.content(request);
+            return default_results.content(request);
         };
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
-        if !others.contains_key(&directory) {
+        if !other_results.contains_key(&directory) {
             let paths = std::slice::from_ref(&directory);
             let read = Results::read(paths, percentiles, &report::default_out(&directory), file)
                 .map_err(|error| Problem::Results {
                     path: directory.clone(),
                     reason: error.to_string(),
                 })?;
-            others.insert(directory.clone(), read);
+            other_results.insert(directory.clone(), read);
         }
-        others[&directory].content(request)
+        other_results[&directory].content(request)
     });
     let text = text.map_err(|errors| WriteUpError::Markers {
         path: file.to_owned(),
@@ -222,12 +222,13 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
     // A symbolic link stays, and its target is replaced.
     let file = file.canonicalize()?;
     let directory = file.parent().unwrap_or(Path::new("/"));
-    let mut new = NamedTempFile::new_in(directory)?;
-    new.write_all(text.as_bytes())?;
-    new.as_file()
+    let mut temporary = NamedTempFile::new_in(directory)?;
+    temporary.write_all(text.as_bytes())?;
+    temporary
+        .as_file()
         .set_permissions(fs::metadata(&file)?.permissions())?;
-    new.as_file().sync_all()?;
-    new.persist(&file)?;
+    temporary.as_file().sync_all()?;
+    temporary.persist(&file)?;
     Ok(())
 }
 
@@ -238,9 +239,9 @@ fn relative(file: &Path, to: &Path) -> io::Result<PathBuf> {
     let to = resolve(to)?;
     let from: Vec<Component<'_>> = from.parent().unwrap_or(&from).components().collect();
     let to: Vec<Component<'_>> = to.components().collect();
-    let same = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
-    let up = from[same..].iter().map(|_| Component::ParentDir);
-    Ok(up.chain(to[same..].iter().copied()).collect())
+    let common_len = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+    let up = from[common_len..].iter().map(|_| Component::ParentDir);
+    Ok(up.chain(to[common_len..].iter().copied()).collect())
 }
 
 /// Returns the absolute path of a file that may not exist. Symbolic links in existing parts are

@@ -35,7 +35,7 @@ pub(super) enum Segment<'a> {
 pub(super) struct Request<'a> {
     pub(super) kind: MarkerKind,
     pub(super) name: &'a str,
-    /// The result directory; none for the one of the command.
+    /// The result directory; `None` for the results on the command line.
     pub(super) from: Option<&'a str>,
 }
 
@@ -154,7 +154,7 @@ struct Parser<'a> {
     /// The last marker without an end marker so far.
     open: Option<Comment<'a>>,
     /// The offset after the last complete part.
-    done: usize,
+    parsed_until: usize,
 }
 
 impl<'a> Parser<'a> {
@@ -168,7 +168,7 @@ impl<'a> Parser<'a> {
             parts: Vec::new(),
             errors: Vec::new(),
             open: None,
-            done: 0,
+            parsed_until: 0,
         }
     }
 
@@ -206,7 +206,7 @@ impl<'a> Parser<'a> {
         }
         match begin.request() {
             Ok(request) => {
-                let before = &self.source[self.done..begin.start];
+                let before = &self.source[self.parsed_until..begin.start];
                 self.parts.push(Segment::Text(before));
                 self.parts.push(Segment::Marked(Marked {
                     line: self.line_of(begin.start),
@@ -215,7 +215,7 @@ impl<'a> Parser<'a> {
                     end: comment.whole,
                     line_break: self.line_break,
                 }));
-                self.done = comment.end();
+                self.parsed_until = comment.end();
             }
             Err(problem) => self.error(begin.start, problem),
         }
@@ -226,7 +226,8 @@ impl<'a> Parser<'a> {
             let marker = open.inside.to_owned();
             self.error(open.start, Problem::NoEnd { marker });
         }
-        self.parts.push(Segment::Text(&self.source[self.done..]));
+        self.parts
+            .push(Segment::Text(&self.source[self.parsed_until..]));
         (self.parts, self.errors)
     }
 }
@@ -271,13 +272,13 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
         if line_start > at && fence.is_none() {
             return None;
         }
-        let bare = line.trim_start_matches(' ');
-        let indent = line.len() - bare.len();
-        let fence_char = bare.chars().next().filter(|c| matches!(c, '`' | '~'));
+        let unindented = line.trim_start_matches(' ');
+        let indent = line.len() - unindented.len();
+        let fence_char = unindented.chars().next().filter(|c| matches!(c, '`' | '~'));
         let fence_len = fence_char.map_or(0, |fence_char| {
-            bare.len() - bare.trim_start_matches(fence_char).len()
+            unindented.len() - unindented.trim_start_matches(fence_char).len()
         });
-        let rest = &bare[fence_len..];
+        let rest = &unindented[fence_len..];
         if let Some(fence_char) = fence_char
             && whole_line
             && indent <= 3

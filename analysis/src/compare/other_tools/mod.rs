@@ -70,13 +70,13 @@ impl Output {
 
     fn add_file(&mut self, name: &str, content: Content) -> Result<(), Unreadable> {
         let trials_before = self.trials.len();
-        let several = content.runs.len() > 1;
+        let has_several_runs = content.runs.len() > 1;
         for (number, run) in (1..).zip(content.runs) {
             if let Some(expected) = self.tool().filter(|tool| *tool != run.tool) {
                 let found = run.tool;
                 return Err(Reason::OtherTool { found, expected }.at(run.line));
             }
-            if several {
+            if has_several_runs {
                 self.add_trial(format!("{name} (run {number})"), run);
             } else {
                 self.add_trial(name.to_owned(), run);
@@ -96,11 +96,11 @@ impl Output {
 
     /// Adds a trial, unless it is a copy of an earlier one.
     fn add_trial(&mut self, name: String, run: ToolRun) {
-        if let Some(same) = self.original_name(&run) {
-            let warning = if same == name {
+        if let Some(original) = self.original_name(&run) {
+            let warning = if original == name {
                 format!("{name} is given more than once: the duplicate is ignored")
             } else {
-                format!("{name} has the same content as {same}: the duplicate is ignored")
+                format!("{name} has the same content as {original}: the duplicate is ignored")
             };
             if !self.warnings.contains(&warning) {
                 self.warnings.push(warning);
@@ -126,10 +126,10 @@ impl Output {
 
     fn warn_about_lacking_operations(&mut self) {
         let operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
-        let all: BTreeSet<&String> = operations.map(|op| &op.name).collect();
+        let all_names: BTreeSet<&String> = operations.map(|op| &op.name).collect();
         let mut lacking = Vec::new();
         for (name, run) in &self.trials {
-            if let Some(absent) = all.iter().find(|op| run.operation(op).is_none()) {
+            if let Some(absent) = all_names.iter().find(|op| run.operation(op).is_none()) {
                 lacking.push((name.clone(), Gap::Operation((*absent).clone())));
             }
         }
@@ -178,12 +178,13 @@ impl Output {
     pub(super) fn configuration(&self) -> Configuration {
         let name = self.tool().expect("a side has a trial").to_string();
         let mut operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
-        let are_timed = operations.all(|op| op.seconds.is_some_and(|seconds| seconds > 0.0));
+        let all_have_durations =
+            operations.all(|op| op.seconds.is_some_and(|seconds| seconds > 0.0));
         let trial = |(_, run): &(String, ToolRun)| Trial {
             readings: run
                 .operations
                 .iter()
-                .flat_map(|op| op.readings(are_timed))
+                .flat_map(|op| op.readings(all_have_durations))
                 .collect(),
             ..Trial::default()
         };

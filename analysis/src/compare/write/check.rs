@@ -14,19 +14,20 @@ use crate::stats::Better;
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
-    pub(super) fn sentence_of_check(&self, found: &Regressions) -> String {
-        let limit = all_digits(found.limit * 100.0);
+    pub(super) fn sentence_of_check(&self, regressions: &Regressions) -> String {
+        let limit = all_digits(regressions.limit * 100.0);
         let baseline = &self.baseline;
-        match found.judgement() {
+        match regressions.judgement() {
             Judgement::Regressed => {
                 let rank = |row: &MetricRow| (row.is_main, weight_of(row));
-                let rows = found.rows.iter().map(|at| &self.rows[*at]);
-                let worst = rows
-                    .reduce(|one, other| if rank(other) > rank(one) { other } else { one })
-                    .map(|worst| self.finding(worst) + &self.location(worst) + &self.since(worst));
-                let finding =
-                    worst.unwrap_or_else(|| self.stalls_finding(&self.stalls[found.stalls[0]]));
-                let others = match found.found.len() - 1 {
+                let rows = regressions.rows.iter().map(|at| &self.rows[*at]);
+                let worst_row =
+                    rows.reduce(|one, other| if rank(other) > rank(one) { other } else { one });
+                let finding = match worst_row {
+                    Some(row) => self.finding(row) + &self.location(row) + &self.since(row),
+                    None => self.stalls_finding(&self.stalls[regressions.stalls[0]]),
+                };
+                let others = match regressions.found.len() - 1 {
                     0 => String::new(),
                     1 => "; 1 other row regressed, too".to_owned(),
                     count => format!("; {count} other rows regressed, too"),
@@ -34,17 +35,17 @@ impl Comparison {
                 format!("Regression of more than {limit} %: {finding}{others}.")
             }
             Judgement::Incomplete => {
-                let why = match found.not_judged.as_slice() {
+                let reason = match regressions.not_judged.as_slice() {
                     [] => "nothing could be tested".to_owned(),
                     [only] => only.clone(),
                     [first, others @ ..] => format!("{first}; and {} more", others.len()),
                 };
-                format!("The check against {baseline} is incomplete: {why}.")
+                format!("The check against {baseline} is incomplete: {reason}.")
             }
             Judgement::Passed => format!(
                 "The trials show no regression of more than {limit} % against {baseline}. {}.{}",
                 self.possible_losses_text(),
-                match found.without_baseline {
+                match regressions.without_baseline {
                     0 => String::new(),
                     rows => format!(" The baseline has no value in {rows} of the rows."),
                 }
@@ -53,7 +54,7 @@ impl Comparison {
     }
 
     /// Whether the sentence of the check, or one of its reasons, quotes the row with this index.
-    pub(super) fn is_quoted(&self, at: usize, found: &Regressions) -> bool {
+    pub(super) fn is_quoted(&self, at: usize, regressions: &Regressions) -> bool {
         let row = &self.rows[at];
         let name = format!("{}, {}", row.configuration(), row.op);
         let is_worst = |(measure, worst): (Statistic, f64)| {
@@ -61,9 +62,13 @@ impl Comparison {
             measure == row.measure
                 && interval.is_some_and(|interval| [interval.low, interval.high].contains(&worst))
         };
-        found.rows.contains(&at)
-            || found.not_judged.iter().any(|reason| reason.contains(&name))
-            || (found.judgement() == Judgement::Passed && self.possible_losses().any(is_worst))
+        regressions.rows.contains(&at)
+            || regressions
+                .not_judged
+                .iter()
+                .any(|reason| reason.contains(&name))
+            || (regressions.judgement() == Judgement::Passed
+                && self.possible_losses().any(is_worst))
     }
 
     /// Returns the worst ratio that the intervals allow, for each measure in which that is a loss.
@@ -83,8 +88,8 @@ impl Comparison {
     /// Says how large a loss the intervals allow.
     fn possible_losses_text(&self) -> String {
         let losses = self.possible_losses().map(|(measure, worst)| {
-            let how = if worst < 1.0 { "lower" } else { "higher" };
-            format!("{} % {how} {}", percent_off(worst), measure.noun())
+            let direction = if worst < 1.0 { "lower" } else { "higher" };
+            format!("{} % {direction} {}", percent_off(worst), measure.noun())
         });
         let largest_rise = self
             .stalls

@@ -47,13 +47,13 @@ impl Comparison {
             "sentence": self.sentence(),
             "rows": self.rows.iter().map(|row| self.row(row)).collect::<Vec<Value>>(),
             "stalls": self.stalls.iter().map(|stalls| self.stalls_row(stalls)).collect::<Vec<Value>>(),
-            "regression_limit": regressions.map(|found| found.limit),
-            "regressions": regressions.map(|found| {
-                let rows = found.rows.iter().map(|at| self.row(&self.rows[*at]));
-                let stalls = found.stalls.iter().map(|at| self.stalls_row(&self.stalls[*at]));
+            "regression_limit": regressions.map(|check| check.limit),
+            "regressions": regressions.map(|check| {
+                let rows = check.rows.iter().map(|at| self.row(&self.rows[*at]));
+                let stalls = check.stalls.iter().map(|at| self.stalls_row(&self.stalls[*at]));
                 rows.chain(stalls).collect::<Vec<Value>>()
             }),
-            "not_judged": regressions.map(|found| &found.not_judged),
+            "not_judged": regressions.map(|check| &check.not_judged),
             "trend": self.trend.as_ref().map(trend),
             "warnings": self.all_warnings(),
             "differs": self.differs,

@@ -1,5 +1,4 @@
-//! The lines of a comparison's table, and what explains them. The terminal and the page share
-//! these.
+//! The lines, legend and notes of a comparison's table, for the terminal and the Markdown page.
 
 use telegraft_formats::workload::SEEN;
 
@@ -163,7 +162,7 @@ impl Comparison {
             };
             all_digits(number.apart_from(100.0).rounded())
         };
-        let each = format!("Ranges are {} % CIs", percent(confidence(tests)));
+        let level_text = format!("Ranges are {} % CIs", percent(confidence(tests)));
         let has_null = tested().any(MetricRow::is_control);
         let control_note = text_if(
             has_null,
@@ -171,13 +170,13 @@ impl Comparison {
         );
         Some(if tests > 1.0 {
             format!(
-                "{each} ({} % jointly: Bonferroni correction for {tests} comparisons).{control_note}",
+                "{level_text} ({} % jointly: Bonferroni correction for {tests} comparisons).{control_note}",
                 percent(CONFIDENCE)
             )
         } else if tested().any(|row| row.pair > 0) {
-            format!("{each}, not corrected for multiple comparisons.")
+            format!("{level_text}, not corrected for multiple comparisons.")
         } else {
-            each + "."
+            level_text + "."
         })
     }
 

@@ -37,7 +37,7 @@ impl Comparison {
         };
         let total = || self.rows.iter().find(is_its_total);
         let regressions = self.regressions.as_ref();
-        let is_quoted = regressions.is_some_and(|found| self.is_quoted(at, found));
+        let is_quoted = regressions.is_some_and(|check| self.is_quoted(at, check));
         row.is_total
             || is_apart(&row.op)
             || is_quoted
@@ -57,7 +57,7 @@ impl Comparison {
     fn left_out(&self, max_names: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for unpaired in self.unpaired.chunk_by(|one, other| one.side == other.side) {
-            let why = match self.what {
+            let reason = match self.what {
                 Compared::Sides | Compared::Trend => format!("only in {}", unpaired[0].side),
                 Compared::Setting(setting) => {
                     let setting = setting.name();
@@ -65,12 +65,12 @@ impl Comparison {
                 }
                 Compared::Halves => "no valid odd and even trials".to_owned(),
             };
-            let names = unpaired.iter().map(|one| one.configuration.clone());
+            let names = unpaired.iter().map(|entry| entry.configuration.clone());
             let mut names: Vec<String> = names.take(max_names).collect();
             if unpaired.len() > max_names {
                 names.push(format!("and {} more", unpaired.len() - max_names));
             }
-            lines.push(format!("{why}: {}", names.join("; ")));
+            lines.push(format!("{reason}: {}", names.join("; ")));
         }
         let has_one_source = self.what.has_one_source();
         let side_suffix = |side: &str| text_if(!has_one_source, format!(" ({side})"));

@@ -79,7 +79,7 @@ impl Comparison {
             Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
         };
         let mut document = Document::new(title, lead.blocks);
-        let mut add = |title: &str, lines| {
+        let mut add_section = |title: &str, lines| {
             let mut section = Section::new("", title);
             section.list(texts(lines));
             document.section(section);
@@ -92,9 +92,9 @@ impl Comparison {
                 lines.push("none".to_owned());
             }
             let limit = all_digits(regressions.limit * 100.0);
-            add(&format!("Regressions of more than {limit} %"), lines);
+            add_section(&format!("Regressions of more than {limit} %"), lines);
         }
-        add("Excluded from the table", self.left_out(usize::MAX));
+        add_section("Excluded from the table", self.left_out(usize::MAX));
         page(&document, "", "")
     }
 
@@ -102,14 +102,14 @@ impl Comparison {
     fn table(&self) -> Table {
         // The columns get no keys, because with keys the table would leave out single operations,
         // as a report does.
-        let text = |header| Column::text("", header);
+        let text_column = |header| Column::text("", header);
         let mut columns = ["workload", "system", "op", "metric", "trials"]
-            .map(text)
+            .map(text_column)
             .to_vec();
-        let number = |header| Column::number("", header, "");
-        columns.extend(self.all_letters().into_iter().map(number));
-        columns.extend(["Δ (%)", "CI", "p"].map(number));
-        columns.extend(["verdict", "change points", "Δ from"].map(text));
+        let number_column = |header| Column::number("", header, "");
+        columns.extend(self.all_letters().into_iter().map(number_column));
+        columns.extend(["Δ (%)", "CI", "p"].map(number_column));
+        columns.extend(["verdict", "change points", "Δ from"].map(text_column));
         let [a, b] = self.letters;
         let caption = format!(
             "Values pool all valid trials. Δ is the change from {a} to {b}, in the trials that both \

@@ -15,10 +15,10 @@ impl Comparison {
     /// if there are only two sides.
     pub(super) fn plot(&self) -> Option<Plot> {
         let trend = self.trend.as_ref()?;
-        let same = |one: &TrendRow, other: &TrendRow| {
+        let same_configuration = |one: &TrendRow, other: &TrendRow| {
             one.workload == other.workload && one.system == other.system
         };
-        let configurations = trend.rows.chunk_by(same);
+        let configurations = trend.rows.chunk_by(same_configuration);
         let mut series: Vec<Series> = configurations
             .map(|rows| configuration_series(trend, rows))
             .collect();
@@ -36,7 +36,7 @@ impl Comparison {
 }
 
 fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
-    let changes = |measure| {
+    let total_changes = |measure| {
         let row = rows
             .iter()
             .find(|row| row.is_total && row.measure == measure);
@@ -44,8 +44,8 @@ fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
     };
     Series {
         label: name(&rows[0].workload, &rows[0].system),
-        throughput_percent: changes(Statistic::OkPerS),
-        p99_percent: changes(Statistic::P99),
+        throughput_percent: total_changes(Statistic::OkPerS),
+        p99_percent: total_changes(Statistic::P99),
     }
 }
 

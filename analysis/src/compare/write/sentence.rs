@@ -54,12 +54,14 @@ impl Comparison {
         {
             return self.sentence_of_check(found);
         }
-        let no_pairs = || self.is_empty().then(|| self.why_no_pairs());
-        if let Some(why) = self.why_no_valid_trials().or_else(no_pairs) {
-            return format!("There is nothing to compare: {why}.");
+        if let Some(reason) = self.why_no_valid_trials() {
+            return format!("There is nothing to compare: {reason}.");
+        }
+        if self.is_empty() {
+            return format!("There is nothing to compare: {}.", self.why_no_pairs());
         }
         if self.what == Compared::Halves {
-            return self.halves();
+            return self.halves_sentence();
         }
         let groups = self.groups();
         if groups.iter().all(|group| group.state() == State::Unknown) {
@@ -79,17 +81,16 @@ impl Comparison {
             (None, slower) => (slower, None),
         };
         let failing = groups.iter().find_map(ConfigurationRows::failing);
+        let changed_stalls = self
+            .stalls
+            .iter()
+            .find(|stalls| stalls.difference.is_significant());
         let mut text = match (first, failing) {
             (Some(row), _) => self.finding(row) + &self.location(row) + &self.since(row),
             (None, Some(failing)) => {
                 format!("Only {}{}", self.one_side_fails(failing), self.step_text())
             }
-            (None, None)
-                if self
-                    .stalls
-                    .iter()
-                    .any(|stalls| stalls.difference.is_significant()) =>
-            {
+            (None, None) if changed_stalls.is_some() => {
                 let range = range(groups.iter());
                 let start = if is_inconclusive(groups.iter()) {
                     "The stall frequency differs, and the rest is inconclusive"
@@ -115,10 +116,10 @@ impl Comparison {
             text += &format!("; only {}", self.one_side_fails(failing));
         }
         let failing = failing.map(|(row, _)| row);
-        let named = [first, second, failing].map(|row| row.map(|row| row.pair));
+        let named_pairs = [first, second, failing].map(|row| row.map(|row| row.pair));
         let others = groups
             .iter()
-            .filter(|group| !named.contains(&Some(group.rows[0].pair)));
+            .filter(|group| !named_pairs.contains(&Some(group.rows[0].pair)));
         let others: Vec<&ConfigurationRows<'_>> = match first.or(failing) {
             Some(_) => others.collect(),
             // The sentence already speaks of all configurations without a difference.
@@ -126,12 +127,8 @@ impl Comparison {
                 .filter(|group| group.state() == State::Unknown)
                 .collect(),
         };
-        text += &self.others(&others);
-        if let Some(stalls) = self
-            .stalls
-            .iter()
-            .find(|stalls| stalls.difference.is_significant())
-        {
+        text += &self.summarise_others(&others);
+        if let Some(stalls) = changed_stalls {
             text += &format!("; {}", self.stalls_finding(stalls));
         }
         let names_system_under_test = first.is_some_and(|row| row.subject == Subject::UnderTest);
@@ -141,8 +138,8 @@ impl Comparison {
         text + "." + &uncertain_text(&groups)
     }
 
-    /// Names the uncertain rows that the sentence counts, from the widest interval. A check has its
-    /// own limit instead.
+    /// Names the uncertain rows, with the widest interval first. A regression check lists none,
+    /// because it judges rows by its limit.
     pub(super) fn uncertain_rows(&self) -> Vec<String> {
         if self.regressions.is_some() {
             return Vec::new();
@@ -212,15 +209,15 @@ impl Comparison {
         if self.has_other_tool {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
         } else {
-            let least = match self.what {
+            let min_trials = match self.what {
                 Compared::Halves => MIN_TRIALS * 2,
                 _ => MIN_TRIALS,
             };
-            format!("run with --trials {least} or more")
+            format!("run with --trials {min_trials} or more")
         }
     }
 
-    fn halves(&self) -> String {
+    fn halves_sentence(&self) -> String {
         let tested = self.rows.iter().filter(|row| row.is_tested());
         let tested = tested.count();
         if tested == 0 {
@@ -249,12 +246,12 @@ impl Comparison {
     /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`,
     /// where `after` is a side.
     fn one_side_fails(&self, (row, side): (&MetricRow, usize)) -> String {
-        let whose = match self.what {
+        let side_name = match self.what {
             Compared::Setting(_) => self.letters[side],
             _ => &self.short[side],
         };
         format!(
-            "{whose} has too many failures to measure {}{}",
+            "{side_name} has too many failures to measure {}{}",
             metric(row.into()),
             self.location(row)
         )
@@ -304,7 +301,7 @@ impl Comparison {
             ", but in between, {} {}{}",
             names.subject,
             predicate(changed, Some(&names)),
-            within(self.name_of(&row.workload, &row.system))
+            in_clause(self.name_of(&row.workload, &row.system))
         )
     }
 
@@ -331,7 +328,7 @@ impl Comparison {
         let condition = format!(" {condition}");
         let location = match pair.names {
             Some(_) => format!(" in {}", pair.workload),
-            None => within(self.name_of(&pair.workload, &pair.system)),
+            None => in_clause(self.name_of(&pair.workload, &pair.system)),
         };
         let condition = condition.trim_end();
         format!(
@@ -341,7 +338,7 @@ impl Comparison {
 
     /// Returns where a row was measured, for the end of a clause: ` in chat (telegraft ×3)`.
     pub(super) fn location(&self, row: &MetricRow) -> String {
-        within(self.name(row))
+        in_clause(self.name(row))
     }
 
     /// Returns the name of a row's configuration. Sentences that name the sides by their settings
@@ -384,10 +381,10 @@ impl Comparison {
 
     /// Sums up the configurations that the sentence has not named, for example `; faster in 2 other
     /// workloads and no significant difference in 3`.
-    fn others(&self, others: &[&ConfigurationRows<'_>]) -> String {
+    fn summarise_others(&self, others: &[&ConfigurationRows<'_>]) -> String {
         let is_by_setting = matches!(self.what, Compared::Setting(_));
         if !is_by_setting && let [only] = others {
-            return format!("; {}", self.other(only));
+            return format!("; {}", self.describe_only_other(only));
         }
         let noun = if is_by_setting {
             "comparison"
@@ -397,7 +394,7 @@ impl Comparison {
             "workload"
         };
         let mut parts: Vec<String> = Vec::new();
-        for (state, how) in [
+        for (state, outcome) in [
             (State::Faster, "faster"),
             (State::Slower, "slower"),
             (State::Both, "mixed results"),
@@ -412,10 +409,10 @@ impl Comparison {
                 continue;
             }
             let inconclusive = state == State::NoDifferenceSeen && is_inconclusive(groups.clone());
-            let how = if inconclusive { INCONCLUSIVE } else { how };
+            let outcome = if inconclusive { INCONCLUSIVE } else { outcome };
             let mut part = match parts[..] {
-                [] => format!("{how} in {}", counted(count, &format!("other {noun}"))),
-                _ => format!("{how} in {count}"),
+                [] => format!("{outcome} in {}", counted(count, &format!("other {noun}"))),
+                _ => format!("{outcome} in {count}"),
             };
             if state == State::Unknown {
                 part += &format!(" ({})", self.advice());
@@ -429,7 +426,7 @@ impl Comparison {
     }
 
     /// Describes the only configuration that the sentence has not named.
-    fn other(&self, group: &ConfigurationRows<'_>) -> String {
+    fn describe_only_other(&self, group: &ConfigurationRows<'_>) -> String {
         let row = group.rows[0];
         let location = self.location(row);
         let name = self.name(row).unwrap_or_else(|| row.workload.clone());
@@ -474,16 +471,15 @@ impl<'a> ConfigurationRows<'a> {
     /// Returns the first row whose percentile is unknown on exactly one side because of failures,
     /// and that side's index.
     fn failing(&self) -> Option<(&'a MetricRow, usize)> {
-        let failing_side = |row: &&'a MetricRow| match row
-            .sides
-            .each_ref()
-            .map(|sample| sample.beyond_timeout > 0)
-        {
-            [true, false] if row.sides[1].count() > 0 => Some((*row, 0)),
-            [false, true] if row.sides[0].count() > 0 => Some((*row, 1)),
-            _ => None,
-        };
-        self.rows.iter().find_map(failing_side)
+        for &row in &self.rows {
+            let [a, b] = &row.sides;
+            match (a.beyond_timeout > 0, b.beyond_timeout > 0) {
+                (true, false) if b.count() > 0 => return Some((row, 0)),
+                (false, true) if a.count() > 0 => return Some((row, 1)),
+                _ => {}
+            }
+        }
+        None
     }
 
     fn state(&self) -> State {
@@ -531,7 +527,7 @@ fn first_step(row: &TrendRow) -> Option<NeighbourStep<'_>> {
     })
 }
 
-fn within(name: Option<String>) -> String {
+fn in_clause(name: Option<String>) -> String {
     name.map_or(String::new(), |name| format!(" in {name}"))
 }
 

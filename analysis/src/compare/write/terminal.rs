@@ -38,12 +38,12 @@ impl Comparison {
             let lines = self.lines();
             let mut explanations = self.explanations();
             if lines.iter().any(|line| !line.is_listed) {
-                let why = match self.regressions {
+                let condition = match self.regressions {
                     Some(_) => "the regression check cites them, or if they",
                     None => "they regress, or",
                 };
                 explanations.push(format!(
-                    "Per-operation rows are shown only if {why} differ while \
+                    "Per-operation rows are shown only if {condition} differ while \
                      their total does not; --out FILE.md has all rows."
                 ));
             }
@@ -65,16 +65,16 @@ impl Comparison {
     /// for.
     fn widest_table(&self, lines: &[Line<'_>]) -> Vec<String> {
         let sides = self.all_letters().len();
-        let mut from = sides.saturating_sub(MAX_SIDES_SHOWN).max(1);
+        let mut first_recent = sides.saturating_sub(MAX_SIDES_SHOWN).max(1);
         loop {
             let mut shown = vec![Some(0)];
-            if from > 1 {
+            if first_recent > 1 {
                 shown.push(None);
             }
-            shown.extend((from..sides).map(Some));
+            shown.extend((first_recent..sides).map(Some));
             let table = self.table_with(lines, &shown);
-            from += 1;
-            if from == sides || table.iter().all(|line| line.chars().count() <= WIDTH) {
+            first_recent += 1;
+            if first_recent == sides || table.iter().all(|line| line.chars().count() <= WIDTH) {
                 return table;
             }
         }
@@ -84,9 +84,11 @@ impl Comparison {
     /// has a heading across all columns.
     fn table_with(&self, lines: &[Line<'_>], shown: &[Option<usize>]) -> Vec<String> {
         let letters = self.all_letters();
-        let text = Column::text("", "");
-        let number = Column::number("", "", "");
-        let columns = [vec![text.clone(); 2], vec![number; shown.len()], vec![text]].concat();
+        let text_column = Column::text("", "");
+        let number_column = Column::number("", "", "");
+        let mut columns = vec![text_column.clone(); 2];
+        columns.extend(vec![number_column; shown.len()]);
+        columns.push(text_column);
         let mut table = Table::new("", Text::default(), &columns);
         // The first row holds the headers.
         let [a, b] = self.letters;
@@ -96,14 +98,7 @@ impl Comparison {
         headers.push(Cell::Text(format!("{b} compared with {a}")));
         table.row(headers);
         let mut headings = Vec::new();
-        let pair = |line: &Line<'_>| match line.change {
-            Some(row) if self.trend.is_none() => Some(row.pair),
-            _ => None,
-        };
-        let is_same = |one: &Line<'_>, other: &Line<'_>| {
-            (one.workload, one.system, pair(one)) == (other.workload, other.system, pair(other))
-        };
-        for lines in lines.chunk_by(is_same) {
+        for lines in lines.chunk_by(|one, other| self.share_heading(one, other)) {
             headings.push((table.rows.len() + 1, heading(lines)));
             let mut previous_op = "";
             for line in lines.iter().filter(|line| line.is_listed) {
@@ -126,13 +121,22 @@ impl Comparison {
                 }
             }
         }
-        let mut text = table.unwrapped_lines();
+        let mut output = table.unwrapped_lines();
         // Replace the empty header line by the first row.
-        text[0] = text.remove(2);
+        output[0] = output.remove(2);
         for (at, heading) in headings.into_iter().rev() {
-            text.splice(at..at, wrap(&heading, ""));
+            output.splice(at..at, wrap(&heading, ""));
         }
-        text
+        output
+    }
+
+    /// Whether two lines belong to the same configuration. Outside a trend, they must also belong
+    /// to the same pair.
+    fn share_heading(&self, one: &Line<'_>, other: &Line<'_>) -> bool {
+        if one.workload != other.workload || one.system != other.system {
+            return false;
+        }
+        self.trend.is_some() || one.change.map(|row| row.pair) == other.change.map(|row| row.pair)
     }
 
     /// Returns the last cell of a line: `12 % slower (6 to 18 %) since C`, or
@@ -140,9 +144,12 @@ impl Comparison {
     fn outcome(&self, line: &Line<'_>) -> String {
         let Some(change) = line.change else {
             let ends = [line.values.first(), line.values.last()];
-            let missing = ends.into_iter().flatten().zip(self.letters);
-            let missing = missing.filter(|(sample, _)| sample.count() == 0);
-            let missing: Vec<&str> = missing.map(|(_, letter)| letter).collect();
+            let mut missing = Vec::new();
+            for (sample, letter) in ends.into_iter().zip(self.letters) {
+                if sample.is_some_and(|sample| sample.count() == 0) {
+                    missing.push(letter);
+                }
+            }
             return format!("not in {}", missing.join(" and "));
         };
         let text = result(change, self.letters);

@@ -125,9 +125,11 @@ impl Experiment {
     /// Returns the true ratio of two valid cells that differ in no other setting than the `nth`.
     fn ratio(&self, from: &Group<'_>, to: &Group<'_>, nth: usize) -> Option<f64> {
         let [(one, before), (other, after)] = [from, to].map(|group| self.cell(group));
-        let is_alike = (0..3).all(|at| at == nth || one[at] == other[at]);
-        (is_alike && !from.valid_runs.is_empty() && !to.valid_runs.is_empty())
-            .then_some(after / before)
+        let others_agree = (0..3).all(|at| at == nth || one[at] == other[at]);
+        if !others_agree || from.valid_runs.is_empty() || to.valid_runs.is_empty() {
+            return None;
+        }
+        Some(after / before)
     }
 }
 
@@ -165,10 +167,10 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
             {
                 assert!(step.distance(truth(step)) < 1.1, "{case}");
             }
-            let all = groups
+            let all_pairs = groups
                 .iter()
                 .flat_map(|a| groups.iter().map(move |b| (a, b)));
-            let largest = all
+            let largest = all_pairs
                 .filter_map(|(a, b)| experiment.ratio(a, b, nth))
                 .fold(1.0, f64::max);
             if largest < 2.0 {

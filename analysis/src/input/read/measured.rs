@@ -40,7 +40,8 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let (intervals, cluster, decoded) = thread::scope(|scope| {
         let intervals = scope.spawn(|| {
             let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
-            let problems = stream::<IntervalRow>(dir, |line, row| reader.interval(line, &row));
+            let problems =
+                stream::<IntervalRow>(dir, |line, row| reader.add_interval_row(line, &row));
             reader.finish(problems)
         });
         let cluster = scope.spawn(|| {
@@ -48,7 +49,8 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
             if !exists(dir.path(), ClusterLine::FILE) {
                 return reader.finish(Vec::new());
             }
-            let problems = stream::<ClusterLine>(dir, |line, row| reader.replica(line, &row));
+            let problems =
+                stream::<ClusterLine>(dir, |line, row| reader.add_cluster_row(line, &row));
             reader.finish(problems)
         });
         let decode = || {
@@ -70,8 +72,8 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     });
     for content in [intervals, cluster] {
         directory.problems.extend(content.problems);
-        for (id, place) in content.unrecorded {
-            directory.unrecorded.entry(id).or_insert(place);
+        for (id, first_mention) in content.unrecorded {
+            directory.unrecorded.entry(id).or_insert(first_mention);
         }
         for (index, cluster) in content.clusters {
             directory.runs[index].cluster = Some(cluster);
@@ -90,8 +92,8 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         // The row for all operations is the last one. Without it, other rows may be missing too.
         if run.row(ALL).is_none() {
             let lacking = decoded.lacking.into_iter();
-            let more: Vec<Op> = lacking.filter(|op| !run.lacking.contains(op)).collect();
-            run.lacking.extend(more);
+            let newly_lacking: Vec<Op> = lacking.filter(|op| !run.lacking.contains(op)).collect();
+            run.lacking.extend(newly_lacking);
         }
         directory.problems.extend(decoded.problems);
     }
@@ -157,17 +159,19 @@ impl<'a> SecondsReader<'a> {
     }
 
     /// Returns the index of a row's run; none if the row is left out.
-    fn run(&mut self, line: u64, id: &str) -> Option<usize> {
+    fn enter_run(&mut self, line: u64, id: &str) -> Option<usize> {
         if id != self.id {
-            self.end();
+            self.end_run();
             self.id.clear();
             self.id.push_str(id);
             self.run = self.directory.by_id.get(id).copied();
             match self.run {
                 None if self.content.unrecorded.len() < MAX_UNRECORDED => {
-                    let place = || format!("{}:{line}", self.skipped.file);
+                    let first_mention = || format!("{}:{line}", self.skipped.file);
                     let unrecorded = &mut self.content.unrecorded;
-                    unrecorded.entry(id.to_owned()).or_insert_with(place);
+                    unrecorded
+                        .entry(id.to_owned())
+                        .or_insert_with(first_mention);
                 }
                 Some(run) if !self.done.insert(run) => {
                     self.run = None;
@@ -181,8 +185,8 @@ impl<'a> SecondsReader<'a> {
         self.run
     }
 
-    fn interval(&mut self, line: u64, row: &IntervalRow) {
-        let Some(index) = self.run(line, &row.run_id) else {
+    fn add_interval_row(&mut self, line: u64, row: &IntervalRow) {
+        let Some(index) = self.enter_run(line, &row.run_id) else {
             return;
         };
         let rows = &self.directory.runs[index].rows;
@@ -208,14 +212,14 @@ impl<'a> SecondsReader<'a> {
         }
     }
 
-    fn replica(&mut self, line: u64, row: &ClusterLine) {
-        if self.run(line, &row.run_id).is_some() {
+    fn add_cluster_row(&mut self, line: u64, row: &ClusterLine) {
+        if self.enter_run(line, &row.run_id).is_some() {
             self.rows.add(line, row);
         }
     }
 
     /// Ends the current run after its last row.
-    fn end(&mut self) {
+    fn end_run(&mut self) {
         self.seen.clear();
         self.unknown_ops.clear();
         let Some(index) = self.run.take() else { return };
@@ -239,7 +243,7 @@ impl<'a> SecondsReader<'a> {
     }
 
     fn finish(mut self, problems: Vec<Problem>) -> FileContent {
-        self.end();
+        self.end_run();
         for timeline in self.content.timelines.values_mut() {
             timeline.sort();
         }
@@ -269,7 +273,11 @@ fn read_packed(
     if exists(dir.path(), PACKED) {
         let log = check_file(dir.path(), PACKED, MAX_HLOG_BYTES)
             .and_then(|()| Ok(Hlog::for_each(&dir.path().join(PACKED), keep)?));
-        for mut problem in log.map_or_else(|problem| vec![problem], |log| log.problems) {
+        let log_problems = match log {
+            Ok(log) => log.problems,
+            Err(problem) => vec![problem],
+        };
+        for mut problem in log_problems {
             PACKED.clone_into(&mut problem.file);
             problems.push(problem);
         }
@@ -343,8 +351,8 @@ impl RunHistograms {
             }
             known
         });
-        let all = run.row(ALL).is_none().then_some(ALL);
-        for op in run.rows.iter().map(|row| &row.op).chain(all) {
+        let total_without_row = run.row(ALL).is_none().then_some(ALL);
+        for op in run.rows.iter().map(|row| &row.op).chain(total_without_row) {
             let ok = run
                 .row(op)
                 .map_or_else(|| run.total(|row| row.ok), |row| row.ok);
@@ -352,8 +360,13 @@ impl RunHistograms {
             for tag in [op.as_str(), &service] {
                 let count = self.latencies.get(tag).map(Latencies::count);
                 // There may be no histogram for all operations, and none for service times.
-                let needed = tag == op.as_str() && run.operations().any(|row| row.op == *op);
-                if count == Some(ok) || (count.is_none() && !(needed && ok > 0)) {
+                let is_required =
+                    ok > 0 && tag == op.as_str() && run.operations().any(|row| row.op == *op);
+                let is_consistent = match count {
+                    Some(count) => count == ok,
+                    None => !is_required,
+                };
+                if is_consistent {
                     continue;
                 }
                 add_problem(format!(

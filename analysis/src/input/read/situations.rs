@@ -20,29 +20,32 @@ struct File {
 /// Returns the situations. An interrupted or unreadable file adds one entry with an unknown result,
 /// in place of the missing ones.
 pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situation> {
-    let mut inside = subdirectories(directory).unwrap_or_default();
-    inside.retain(|path| has_only_situations(path));
-    let inside = inside.iter().filter_map(|path| path.file_name());
-    let inside = inside.map(|name| format!("{}/{SITUATIONS}", name.display()));
-    let own = exists(directory, SITUATIONS).then(|| SITUATIONS.to_owned());
-    let mut found = Vec::new();
-    for name in own.into_iter().chain(inside) {
+    let mut children = subdirectories(directory).unwrap_or_default();
+    children.retain(|path| has_only_situations(path));
+    let nested_files = children
+        .iter()
+        .filter_map(|path| path.file_name())
+        .map(|name| format!("{}/{SITUATIONS}", name.display()));
+    let top_file = exists(directory, SITUATIONS).then(|| SITUATIONS.to_owned());
+    let mut situations = Vec::new();
+    for name in top_file.into_iter().chain(nested_files) {
         let read = json::<File>(directory, &name).map_err(|problem| problems.push(problem));
         let why_incomplete = match &read {
             Ok(file) => file.interrupted.then_some("the run was interrupted"),
             Err(()) => Some("the file cannot be read"),
         };
         let mut file = read.unwrap_or_default();
-        file.situations
-            .extend(why_incomplete.map(|reason| Situation {
+        if let Some(reason) = why_incomplete {
+            file.situations.push(Situation {
                 name: "the rest".to_owned(),
                 reason: Some(reason.to_owned()),
                 ..Situation::default()
-            }));
+            });
+        }
         for mut situation in file.situations {
             situation.system.clone_from(&file.system);
-            found.push(situation);
+            situations.push(situation);
         }
     }
-    found
+    situations
 }

@@ -24,10 +24,10 @@ const MAX_PICTURE_BYTES: u64 = 1 << 20;
 const MAX_FILES: usize = 10_000;
 
 /// Returns the stress runs in `runs.csv`, and those that have a verdict but no row.
-pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
-    let names = names(data, path);
-    let stressed = data.runs.iter().filter(|run| run.is_stress());
-    let mut ids = distinct(stressed.map(|run| run.config().run_id.clone()));
+pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
+    let names = names(directory, path);
+    let stress_runs = directory.runs.iter().filter(|run| run.is_stress());
+    let mut ids = distinct(stress_runs.map(|run| run.config().run_id.clone()));
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());
@@ -35,30 +35,34 @@ pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
                 "{id} has a verdict ({VERDICTS}/{id}.json) but no row here: its throughput and latency \
                      are not reported"
             );
-            data.problems.push(Problem::of_file("runs.csv", reason));
+            directory
+                .problems
+                .push(Problem::of_file("runs.csv", reason));
         }
     }
-    let found = ids.into_iter().map(|run_id| {
+    let results = ids.into_iter().map(|run_id| {
         let verdict = verdict(path, &run_id);
-        let verdict = verdict.map_err(|problem| data.problems.push(problem)).ok();
+        let verdict = verdict
+            .map_err(|problem| directory.problems.push(problem))
+            .ok();
         Stress {
             name: run_id.clone(),
             source: 0,
             verdict,
-            pictures: pictures(data, path, &run_id, &names),
+            pictures: pictures(directory, path, &run_id, &names),
             run_id,
         }
     });
-    found.collect()
+    results.collect()
 }
 
 /// Returns the names of the files in the directory, sorted.
-fn names(data: &mut Directory, path: &Path) -> Vec<String> {
+fn names(directory: &mut Directory, path: &Path) -> Vec<String> {
     let entries = match fs::read_dir(path.join(VERDICTS)) {
         Ok(entries) => entries,
         Err(error) => {
             if error.kind() != ErrorKind::NotFound && path.is_dir() {
-                data.problems.push(Problem::of_file(
+                directory.problems.push(Problem::of_file(
                     VERDICTS,
                     format!("cannot read it: {error}"),
                 ));
@@ -109,20 +113,23 @@ pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<
 
 /// Returns the readable pictures of a run's violations.
 fn pictures(
-    data: &mut Directory,
+    directory: &mut Directory,
     path: &Path,
     run_id: &str,
     names: &[String],
 ) -> Vec<ViolationPicture> {
-    let nth = |name: &str| -> Option<usize> {
+    let violation_number = |name: &str| -> Option<usize> {
         let rest = name.strip_prefix(run_id)?.strip_prefix('.')?;
         rest.strip_suffix(".svg")?.parse().ok()
     };
     let mut pictures = Vec::new();
-    for (name, nth) in names.iter().filter_map(|name| Some((name, nth(name)?))) {
+    for name in names {
+        let Some(number) = violation_number(name) else {
+            continue;
+        };
         let file = format!("{VERDICTS}/{name}");
         let picture = text(path, &file, MAX_PICTURE_BYTES).and_then(|svg| {
-            if nth > 0 && svg.contains("<svg") {
+            if number > 0 && svg.contains("<svg") {
                 Ok(svg)
             } else {
                 Err(Problem::of_file(&file, "it is not a violation diagram"))
@@ -131,10 +138,10 @@ fn pictures(
         match picture {
             Ok(svg) => pictures.push(ViolationPicture {
                 file,
-                nth: nth - 1,
+                nth: number - 1,
                 svg,
             }),
-            Err(problem) => data.problems.push(problem),
+            Err(problem) => directory.problems.push(problem),
         }
     }
     pictures.sort_by_key(|picture| picture.nth);

@@ -79,7 +79,7 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
     let tagged = [("send", response), ("send-service", service)];
     Run {
         latencies: tagged
-            .map(|(tag, h)| (tag.to_owned(), Latencies::of(&h)))
+            .map(|(tag, histogram)| (tag.to_owned(), Latencies::of(&histogram)))
             .into(),
         ..Run::new(vec![row.into()])
     }
@@ -103,9 +103,9 @@ fn four_shards(failed: u64) -> Vec<Run> {
 
 /// Merges runs that began at the same time.
 fn merge_simultaneous(runs: &[Run], shards: Shards) -> Run {
-    let (window_s, apart) = window(runs);
-    assert_eq!(apart, None);
-    sum(runs, shards, window_s)
+    let (window_s, skew) = window(runs);
+    assert_eq!(skew, None);
+    add_shards(runs, shards, window_s)
 }
 
 fn shards() -> Shards {
@@ -230,14 +230,14 @@ fn unchecked_shards_add_no_text() {
 #[test]
 fn a_row_that_one_shard_lacks_is_missing() {
     let mut runs = four_shards(0);
-    let whole = Shards {
+    let complete = Shards {
         expected_count: 4,
         ..shards()
     };
-    let merged = merge_simultaneous(&runs, whole.clone());
+    let merged = merge_simultaneous(&runs, complete.clone());
     assert!(merged.valid());
     runs[3].lacking = vec![ALL.clone()];
-    let merged = merge_simultaneous(&runs, whole);
+    let merged = merge_simultaneous(&runs, complete);
     assert!(!merged.valid());
     assert_eq!(merged.verdict(), "incomplete: its row \"all\" is missing");
 }
@@ -252,7 +252,7 @@ fn shards_are_aligned_by_the_clusters_clock() {
             run
         }))
     };
-    let apart = |is_certain| {
+    let skew = |is_certain| {
         Some(StartSkew {
             seconds: 5.0,
             is_certain,
@@ -261,8 +261,8 @@ fn shards_are_aligned_by_the_clusters_clock() {
     // The second clock is 5 s behind.
     let together = window_of([(0.0, Some(0.0)), (-5.0, Some(-5.0))]);
     assert_eq!(together, (DURATION_S, None));
-    let in_turn = window_of([(0.0, Some(0.0)), (0.0, Some(-5.0))]);
-    assert_eq!(in_turn, (DURATION_S + 5.0, apart(true)));
+    let staggered = window_of([(0.0, Some(0.0)), (0.0, Some(-5.0))]);
+    assert_eq!(staggered, (DURATION_S + 5.0, skew(true)));
     let unknown = window_of([(0.0, Some(0.0)), (-5.0, None)]);
-    assert_eq!(unknown, (DURATION_S, apart(false)));
+    assert_eq!(unknown, (DURATION_S, skew(false)));
 }

@@ -136,9 +136,9 @@ fn a_directory_is_read_into_seconds_and_sums() {
     let path = root.path().join("results");
     let dir = ResultDir::create_at(&path).expect("it is empty");
     let first = [(**run("", &[1_000], 0).config()).clone()];
-    let other = |run_id: &str| run_id.replace("t1", "t2");
+    let second_trial_id = |run_id: &str| run_id.replace("t1", "t2");
     let mut second_trial = first.clone();
-    second_trial[0].run_id = other(&first[0].run_id);
+    second_trial[0].run_id = second_trial_id(&first[0].run_id);
     dir.append_run(&first).expect("there is room");
     dir.append_run(&second_trial).expect("there is room");
     let intervals = [interval(1, 8), interval(0, 9)];
@@ -148,7 +148,7 @@ fn a_directory_is_read_into_seconds_and_sums() {
         .collect();
     dir.append_cluster(&cluster).expect("there is room");
     let cluster = cluster.into_iter().map(|row| ClusterRow {
-        run_id: other(&row.run_id),
+        run_id: second_trial_id(&row.run_id),
         ..row
     });
     let cluster: Vec<ClusterRow> = cluster.collect();
@@ -179,25 +179,35 @@ fn a_directory_is_read_into_seconds_and_sums() {
         .expect("there is room");
 
     let data = Data::read(&[path]).expect("it is there");
-    let [one, two] = data.runs.as_slice() else {
+    let [first_run, second_run] = data.runs.as_slice() else {
         panic!("{:?}", data.runs);
     };
-    let timeline = one.timeline.as_ref().expect("it is the first trial");
+    let timeline = first_run.timeline.as_ref().expect("it is the first trial");
     let expected = |at, ok| OpSecond {
         missed: 6,
         ..second(at, ok)
     };
     assert_eq!(timeline.operations[SEND], [expected(0, 9), expected(1, 8)]);
     assert_eq!(timeline.replicas.keys().collect::<Vec<_>>(), [&1, &2]);
-    let seen = timeline.replicas[&2][1];
-    assert_eq!((seen.second, seen.role), (1, Some(ReplicaRole::Leader)));
-    assert_eq!((&one.stages, &two.stages), (&vec![stage], &vec![]));
-    assert_eq!((&one.events, &two.events), (&vec![], &vec![event]));
+    let sample = timeline.replicas[&2][1];
+    assert_eq!((sample.second, sample.role), (1, Some(ReplicaRole::Leader)));
+    assert_eq!(
+        (&first_run.stages, &second_run.stages),
+        (&vec![stage], &vec![])
+    );
+    assert_eq!(
+        (&first_run.events, &second_run.events),
+        (&vec![], &vec![event])
+    );
     // This run has no intervals, and is drawn because of its event.
-    let replicas = &two.timeline.as_ref().expect("it has an event").replicas;
+    let replicas = &second_run
+        .timeline
+        .as_ref()
+        .expect("it has an event")
+        .replicas;
     assert_eq!(replicas, &timeline.replicas);
-    assert_eq!(one.cluster, two.cluster);
-    let sums = one.cluster.as_ref().expect("it was watched");
+    assert_eq!(first_run.cluster, second_run.cluster);
+    let sums = first_run.cluster.as_ref().expect("it was watched");
     let follower = &sums.replicas[&1];
     assert_eq!(follower.seconds, 2);
     let rate = Some(crate::input::cluster::Rate {

@@ -30,7 +30,7 @@ const TITLES: [(&str, &str); 8] = [
 /// Returns the runs; there are none if the text has no summary.
 pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
     let mut summaries: Vec<ToolSummary> = Vec::new();
-    let mut stray = None;
+    let mut first_stray_line = None;
     for line in lines {
         if let Some(name) = summary_begun_by(line.text, summaries.last()) {
             check_limit(summaries.len(), MAX_RUNS, "summaries", line.number)?;
@@ -41,13 +41,14 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
             None => false,
         };
         if !is_known && looks_like_result(line.text) {
-            stray.get_or_insert(line.number);
+            first_stray_line.get_or_insert(line.number);
         }
     }
 
     let mut content = Content::default();
-    let stray = stray.map(|line| Gap::StrayResult(line).into());
-    content.warnings.extend(stray);
+    if let Some(line) = first_stray_line {
+        content.warnings.push(Gap::StrayResult(line).into());
+    }
     for summary in summaries.into_iter().filter(ToolSummary::has_results) {
         let name = summary.name;
         let part = outcome::to_run(summary)?;

@@ -8,7 +8,7 @@ use crate::compare::other_tools::tool::Tool;
 use crate::compare::other_tools::warning::{Gap, Warning, counts_agree};
 
 /// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
-const HEY_KEEPS: f64 = 1_000_000.0;
+const HEY_MAX_RESPONSES: f64 = 1_000_000.0;
 
 /// oha rounds its success rate to this step.
 const SUCCESS_RATE_STEP: f64 = 1e-4;
@@ -127,7 +127,7 @@ fn http_outcome(
     let stated = rate * total.us / US_PER_S;
     // The rounding of the printed time changes `stated` by at most this many requests.
     let rounding = 1.0 + rate * total.step_us / US_PER_S;
-    let is_sample = tool == Tool::Hey && (listed - HEY_KEEPS).abs() < 0.5;
+    let is_sample = tool == Tool::Hey && (listed - HEY_MAX_RESPONSES).abs() < 0.5;
     let answered = if is_sample && stated - unanswered > listed + rounding {
         stated - unanswered
     } else {
@@ -148,7 +148,7 @@ fn http_outcome(
     Ok(ToolOutcome {
         ok_per_s: Some(rate * succeeded / requests.max(1.0)),
         failed: failure_ratio(answered - succeeded + summary.errors, succeeded),
-        warning: (tool == Tool::Hey && answered > HEY_KEEPS)
+        warning: (tool == Tool::Hey && answered > HEY_MAX_RESPONSES)
             .then_some(Warning::FirstMillion(answered)),
     })
 }

@@ -31,7 +31,7 @@ fn trials(text: &str) -> Vec<Values> {
 
 fn values(run: &ToolRun) -> Values {
     let readings = run.operations.iter().flat_map(|op| op.readings(true));
-    let number = |reading: Reading| {
+    let rounded = |reading: Reading| {
         // Removes the rounding error of a sum of fractions.
         let value = reading
             .value
@@ -39,15 +39,18 @@ fn values(run: &ToolRun) -> Values {
             .map(|value| (value * 1e6).round() / 1e6);
         (reading.op, reading.measure, value)
     };
-    readings.map(number).collect()
+    readings.map(rounded).collect()
 }
 
 /// Returns the warnings about a file and its runs, one in each line.
 fn warnings(text: &str) -> String {
     let content = parse(text).unwrap();
-    let of_runs = content.runs.iter().flat_map(|run| &run.warnings);
-    let all = content.warnings.iter().chain(of_runs);
-    all.map(ToString::to_string).collect::<Vec<_>>().join("\n")
+    let run_warnings = content.runs.iter().flat_map(|run| &run.warnings);
+    let warnings = content.warnings.iter().chain(run_warnings);
+    warnings
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn entry(
@@ -77,15 +80,18 @@ fn cut_off_output_is_never_misread() {
             }
             let found = read_values(cut);
             for (op, measure, value) in &found {
-                let same =
+                let is_same =
                     |(other_op, other_measure, other_value): &(String, Statistic, Option<f64>)| {
-                        let near = match (*value, *other_value) {
+                        let is_close = match (*value, *other_value) {
                             (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
                             (value, other) => value == other,
                         };
-                        op == other_op && measure == other_measure && near
+                        op == other_op && measure == other_measure && is_close
                     };
-                assert!(whole.iter().any(same), "{op} {measure:?} {value:?}: {cut}");
+                assert!(
+                    whole.iter().any(is_same),
+                    "{op} {measure:?} {value:?}: {cut}"
+                );
             }
             let lacks_p99 = |value| !found.contains(value) && value.1 == Statistic::P99;
             assert!(

@@ -116,16 +116,16 @@ fn parses_hey() {
         assert_eq!(read(text), (Tool::Hey, expected.to_vec()));
         assert_eq!(warnings(text), "");
     }
-    let (_, why) = refused(&HEY[..HEY.find("Status").unwrap()]);
-    assert!(why.contains("hey has no status codes"), "{why}");
-    let (line, why) = refused(&HEY[..HEY.find("Error").unwrap()]);
+    let (_, message) = refused(&HEY[..HEY.find("Status").unwrap()]);
+    assert!(message.contains("hey has no status codes"), "{message}");
+    let (line, message) = refused(&HEY[..HEY.find("Error").unwrap()]);
     assert_eq!(line, Some(2));
     assert!(
-        why.contains("amount to 1,200 requests, but it lists 1,000"),
-        "{why}"
+        message.contains("amount to 1,200 requests, but it lists 1,000"),
+        "{message}"
     );
-    let few = HEY.replace("99% in 0.0251", "0% in 0.0000");
-    assert!(warnings(&few).starts_with("it has no p99 of `all`"));
+    let without_p99 = HEY.replace("99% in 0.0251", "0% in 0.0000");
+    assert!(warnings(&without_p99).starts_with("it has no p99 of `all`"));
 }
 
 #[test]

@@ -88,9 +88,9 @@ fn parses_the_units_of_ycsb() {
     for (text, expected) in [(text, 1_000.0), (&in_buckets, 1_000.0), (in_us, 1.0)] {
         assert!((step(text) - expected).abs() < 1e-9, "{text}");
     }
-    let (line, why) = refused("[READ], 99thPercentileLatency(days), 7\n");
+    let (line, message) = refused("[READ], 99thPercentileLatency(days), 7\n");
     assert_eq!(line, Some(1));
-    assert_eq!(why, "\"7 days\" is not a latency");
+    assert_eq!(message, "\"7 days\" is not a latency");
 }
 
 #[test]
@@ -125,16 +125,16 @@ fn overall(operations: u32) -> String {
 }
 
 /// Returns a section without statuses.
-fn timed(name: &str, count: u32, p99_us: u32) -> String {
+fn latency_section(name: &str, count: u32, p99_us: u32) -> String {
     format!("[{name}], Operations, {count}\n[{name}], 99thPercentileLatency(us), {p99_us}\n")
 }
 
 /// Returns the sections of a request.
 fn request(name: &str, ok: u32, failed: u32, p99_us: u32) -> String {
-    let mut text = timed(name, ok, p99_us) + &format!("[{name}], Return=OK, {ok}\n");
+    let mut text = latency_section(name, ok, p99_us) + &format!("[{name}], Return=OK, {ok}\n");
     if failed > 0 {
         text += &format!("[{name}], Return=ERROR, {failed}\n");
-        text += &timed(&format!("{name}-FAILED"), failed, 5);
+        text += &latency_section(&format!("{name}-FAILED"), failed, 5);
     }
     text
 }
@@ -149,11 +149,11 @@ fn runs_of_different_workloads_are_no_trials() {
     assert_eq!(trials(&text).len(), 2);
     assert!(warnings(&text).starts_with("its 2 runs are treated as trials"));
     for second in [run(950, "UPDATE"), run(500, "INSERT")] {
-        let (line, why) = refused(&(first.clone() + &second));
+        let (line, message) = refused(&(first.clone() + &second));
         assert_eq!(line, Some(9));
         assert!(
-            why.contains("a different operation mix than the one in line 1"),
-            "{why}"
+            message.contains("a different operation mix than the one in line 1"),
+            "{message}"
         );
     }
 }
@@ -165,7 +165,7 @@ fn a_read_modify_write_is_one_operation_and_fails_with_its_parts() {
         overall(1000)
             + &request("READ", 1000 - failed_reads, failed_reads, 90)
             + &request("UPDATE", 400 - failed_updates, failed_updates, 80)
-            + &timed("READ-MODIFY-WRITE", 400, 170)
+            + &latency_section("READ-MODIFY-WRITE", 400, 170)
     };
     for (text, p99, ok_per_s) in [
         (run(0, 0), Some(170.0), 1000.0),
@@ -185,11 +185,11 @@ fn a_read_modify_write_is_one_operation_and_fails_with_its_parts() {
 fn sections_that_repeat_operations_do_not_count_again() {
     let text = overall(1000)
         + &request("SCAN", 500, 500, 90)
-        + &timed("SCAN-LATENCY-PER-RECORD", 1000, 2)
-        + &timed("Intended-SCAN", 500, 7000)
-        + &timed("Intended-SCAN-FAILED", 500, 7000)
-        + &timed("Intended-CLEANUP", 4, 1)
-        + &timed("USED_MEM_MB", 10, 300);
+        + &latency_section("SCAN-LATENCY-PER-RECORD", 1000, 2)
+        + &latency_section("Intended-SCAN", 500, 7000)
+        + &latency_section("Intended-SCAN-FAILED", 500, 7000)
+        + &latency_section("Intended-CLEANUP", 4, 1)
+        + &latency_section("USED_MEM_MB", 10, 300);
     let expected = [
         entry("scan", Statistic::P99, None),
         entry("scan-latency-per-record", Statistic::P99, None),
@@ -204,7 +204,7 @@ fn sections_that_repeat_operations_do_not_count_again() {
 fn reads_with_wrong_values_have_failed() {
     let text = overall(1000)
         + &request("READ", 900, 100, 90)
-        + &timed("VERIFY", 1000, 3)
+        + &latency_section("VERIFY", 1000, 3)
         + "[VERIFY], Return=OK, 700\n[VERIFY], Return=ERROR, 100\n\
            [VERIFY], Return=UNEXPECTED_STATE, 200\n";
     let expected = [
@@ -245,8 +245,8 @@ fn every_measurement_type_is_read_or_has_a_warning() {
         entry("read", Statistic::P99, 90.0),
         entry("all", Statistic::OkPerS, 995.0),
     ];
-    for second in [raw("RawREAD"), timed("BucketREAD", 995, 0)] {
-        let text = hdr.clone() + &second + &timed("HdrCLEANUP", 1, 9);
+    for second in [raw("RawREAD"), latency_section("BucketREAD", 995, 0)] {
+        let text = hdr.clone() + &second + &latency_section("HdrCLEANUP", 1, 9);
         assert_eq!(read_values(&text), expected);
         assert_eq!(warnings(&text), "");
     }

@@ -18,14 +18,14 @@ const RESULT_MARKERS: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", 
 /// Returns the runs; there are none if YCSB did not write the text.
 pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
     let mut phases: Vec<YcsbPhase<'_>> = Vec::new();
-    let mut stray = None;
+    let mut first_stray_line = None;
     for line in lines {
         let Some((section, name, value)) = fields(line.text) else {
             if RESULT_MARKERS
                 .iter()
                 .any(|marker| line.text.contains(marker))
             {
-                stray.get_or_insert(line.number);
+                first_stray_line.get_or_insert(line.number);
             }
             continue;
         };
@@ -41,8 +41,9 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     }
     phases.retain(YcsbPhase::has_results);
     let mut content = trials(phases);
-    let stray = stray.map(|line| Gap::StrayResult(line).into());
-    content.warnings.extend(stray);
+    if let Some(line) = first_stray_line {
+        content.warnings.push(Gap::StrayResult(line).into());
+    }
     Ok(content)
 }
 

@@ -167,12 +167,12 @@ impl<'a> YcsbPhase<'a> {
         };
         // `VERIFY` counts the reads with wrong values, and the failed reads too, so take the larger
         // count of failures.
-        let wrong = match self.section(VERIFY) {
+        let failed_checks = match self.section(VERIFY) {
             Some(checks) if name == READ => checks.failures(),
             _ => 0.0,
         };
         let all = succeeded + failed;
-        let failed = failed.max(wrong).min(all);
+        let failed = failed.max(failed_checks).min(all);
         Counts { all, failed }
     }
 
@@ -200,15 +200,15 @@ impl<'a> YcsbPhase<'a> {
         };
         self.requests().fold(composites, |total, section| {
             let counts = self.counts(section.name);
-            let parts = if is_part(section.name) {
+            let in_composites = if is_part(section.name) {
                 composites.all
             } else {
                 0.0
             };
-            let alone = (counts.all - parts).max(0.0);
+            let standalone = (counts.all - in_composites).max(0.0);
             Counts {
-                all: total.all + alone,
-                failed: total.failed + alone * counts.failed_share(),
+                all: total.all + standalone,
+                failed: total.failed + standalone * counts.failed_share(),
             }
         })
     }
@@ -282,7 +282,7 @@ impl<'a> YcsbPhase<'a> {
         }
     }
 
-    /// Returns the rate of successful operations, and what is doubtful about it.
+    /// Returns the rate of successful operations, and a warning if the counts do not confirm it.
     fn ok_per_s(&self, total: Counts) -> (Option<f64>, Option<Warning>) {
         let Some(ops_per_s) = self.ops_per_s else {
             return (None, Some(Gap::Throughput.into()));
