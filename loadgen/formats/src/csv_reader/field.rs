@@ -20,7 +20,7 @@ impl<'de> Fields<'de> {
     pub(super) fn text(self, at: usize) -> &'de str {
         let text = self.record.field(at);
         match text.strip_prefix(' ') {
-            Some(rest) if at > 0 && self.head.spaced => rest,
+            Some(rest) if at > 0 && self.head.has_space_after_separator => rest,
             _ => text,
         }
     }
@@ -56,11 +56,11 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         seed: T,
     ) -> Result<Option<T::Value>, CsvError> {
         let head = self.fields.head;
-        let Some((column, place)) = head.places.get(self.column) else {
+        let Some((column, position)) = head.positions.get(self.column) else {
             return Ok(None);
         };
         self.column += 1;
-        let text = place.map_or("", |at| self.fields.text(at));
+        let text = position.map_or("", |at| self.fields.text(at));
         if is_formula_error(text) {
             return Err(CsvError {
                 column: Some(*column),
@@ -69,19 +69,19 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         }
         let value = seed.deserialize(Field {
             text,
-            lacking: place.is_none(),
+            is_column_missing: position.is_none(),
             decimal: head.decimal,
         });
-        value.map(Some).map_err(|wrong| CsvError {
-            column: wrong.column.or(Some(column)),
-            ..wrong
+        value.map(Some).map_err(|error| CsvError {
+            column: error.column.or(Some(column)),
+            ..error
         })
     }
 }
 
 /// Whether a spreadsheet has saved the error of a formula. In any language that is `#`, one word in
-/// capitals, and `!` or `?`: `#REF!`, `#¿NOMBRE?`, `#ДЕЛ/0!`. Only the names of a missing value may
-/// lack the last sign.
+/// capitals, and `!` or `?`: `#REF!`, `#¿NOMBRE?`, `#ДЕЛ/0!`. Only `#N/A` and its translations may
+/// lack the `!` or `?`.
 pub(crate) fn is_formula_error(text: &str) -> bool {
     const MISSING: [&str; 5] = ["NV", "YOK", "HIÁNYZIK", "NEDOSTUPNÝ", "NENÍ_K_DISPOZICI"];
     let Some(name) = text.strip_prefix('#') else {
@@ -105,13 +105,13 @@ pub(crate) fn is_formula_error(text: &str) -> bool {
 #[derive(Clone, Copy)]
 struct Field<'de> {
     text: &'de str,
-    lacking: bool,
+    is_column_missing: bool,
     decimal: DecimalMark,
 }
 
 impl Field<'_> {
     fn whole(self) -> Result<u64, CsvError> {
-        if self.lacking {
+        if self.is_column_missing {
             return Ok(0);
         }
         Ok(number::whole(self.text, self.decimal)?)
@@ -119,7 +119,7 @@ impl Field<'_> {
 }
 
 /// Deserializes the integer types that are smaller than `u64`.
-macro_rules! narrower {
+macro_rules! deserialize_narrow_integers {
     ($($method:ident $visit:ident $type:ty)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
             let number = <$type>::try_from(self.whole()?);
@@ -153,7 +153,7 @@ impl<'de> Deserializer<'de> for Field<'de> {
         visitor.visit_u64(self.whole()?)
     }
 
-    narrower! {
+    deserialize_narrow_integers! {
         deserialize_u8 visit_u8 u8
         deserialize_u16 visit_u16 u16
         deserialize_u32 visit_u32 u32

@@ -13,8 +13,7 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The most lines above the column names, such as a title and a date.
 const MAX_TITLE_LINES: usize = 10;
 
-/// Rates the cells of a line as a header: the number of known names, and a number that decides
-/// between equal lines.
+/// Scores a line as a header. Returns the number of known names, and a tie-breaker.
 pub(crate) type Score<'a> = dyn Fn(&[String]) -> (usize, usize) + 'a;
 
 /// The line with the column names, and the format of the rows below it.
@@ -23,15 +22,15 @@ pub(super) struct Head {
     pub(super) separator: u8,
     pub(super) decimal: DecimalMark,
     /// Whether a space follows each separator, as in files that people type.
-    pub(super) spaced: bool,
+    pub(super) has_space_after_separator: bool,
     /// The names of the file's columns, up to the last one that has a name.
     pub(super) names: Vec<String>,
     /// The number of columns in the file.
     pub(super) width: usize,
     /// Whether the header line ends with a line break.
-    closed: bool,
+    has_line_break: bool,
     /// The columns of the row type, each with its position in the file; none if the file lacks it.
-    pub(super) places: Vec<(&'static str, Option<usize>)>,
+    pub(super) positions: Vec<(&'static str, Option<usize>)>,
 }
 
 /// Returns a column's name as it is compared: in lower case, with `_` between words.
@@ -49,9 +48,10 @@ impl Head {
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
-        let best = candidates.min_by_key(|one| Reverse(score(&one.names)));
+        let best = candidates.min_by_key(|candidate| Reverse(score(&candidate.names)));
         let mut best = best.ok_or(Cause::Empty)?;
-        if score(&best.names).0 == 0 && sample.contains(&0) {
+        let (known_names, _) = score(&best.names);
+        if known_names == 0 && sample.contains(&0) {
             return Err(Cause::NulBytes);
         }
         best.decimal = decimal_mark(sample, &best);
@@ -62,27 +62,27 @@ impl Head {
     ///
     /// # Errors
     /// A column is there twice, or is missing and not `optional`.
-    pub(super) fn place(
+    pub(super) fn locate_columns(
         &mut self,
         columns: &[&'static str],
         optional: &[&str],
     ) -> Result<(), Cause> {
-        if count(&self.names, columns) == 0 {
+        if count_known_names(&self.names, columns) == 0 {
             return Err(Cause::NoHead(columns[0], columns.join(", ")));
         }
         let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
         for column in columns {
-            let mut positions = (0..names.len()).filter(|at| names[*at] == *column);
-            let place = positions.next();
-            if place.is_none() && !optional.contains(column) {
+            let mut occurrences = (0..names.len()).filter(|at| names[*at] == *column);
+            let position = occurrences.next();
+            if position.is_none() && !optional.contains(column) {
                 return Err(Cause::NoColumn(column));
             }
-            if positions.next().is_some() {
+            if occurrences.next().is_some() {
                 return Err(Cause::TwoColumns(column));
             }
-            self.places.push((column, place));
+            self.positions.push((column, position));
         }
-        if self.closed {
+        if self.has_line_break {
             Ok(())
         } else {
             Err(Cause::HalfWritten)
@@ -91,7 +91,7 @@ impl Head {
 }
 
 /// Counts the `known` names that a line has.
-pub(super) fn count(names: &[String], known: &[&str]) -> usize {
+pub(super) fn count_known_names(names: &[String], known: &[&str]) -> usize {
     let names: HashSet<String> = names.iter().map(|name| normal_name(name)).collect();
     known.iter().filter(|name| names.contains(**name)).count()
 }
@@ -112,11 +112,12 @@ fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
             line,
             separator,
             decimal: None,
-            spaced: fields.len() > 1 && fields[1..].iter().all(|field| field.starts_with(' ')),
+            has_space_after_separator: fields.len() > 1
+                && fields[1..].iter().all(|field| field.starts_with(' ')),
             names: named.iter().map(|name| name.trim().to_owned()).collect(),
             width: fields.len(),
-            closed: record.closed,
-            places: Vec::new(),
+            has_line_break: record.has_line_break,
+            positions: Vec::new(),
         });
     }
     found
@@ -125,10 +126,10 @@ fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
 /// What the fields of one column show about the decimal mark.
 #[derive(Clone, Default)]
 struct Evidence {
-    points: bool,
-    commas: bool,
+    has_point: bool,
+    has_comma: bool,
     /// The number of fields that begin like a number, minus the number of fields with other text.
-    numbers: i64,
+    numeric_balance: i64,
 }
 
 /// Returns the decimal mark that all numbers at the start of a file agree on. If no number shows
@@ -146,19 +147,19 @@ fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
         for (at, column) in columns.iter_mut().enumerate().take(record.len()) {
             let field = record.field(at);
             let mark = number::shown_mark(field);
-            column.points |= mark == Some('.');
-            column.commas |= mark == Some(',');
-            column.numbers += match field.trim_start().chars().next() {
+            column.has_point |= mark == Some('.');
+            column.has_comma |= mark == Some(',');
+            column.numeric_balance += match field.trim_start().chars().next() {
                 None => 0,
                 Some('0'..='9' | '-') => 1,
                 Some(_) => -1,
             };
         }
     }
-    columns.retain(|column| column.numbers >= 0);
-    let points = columns.iter().any(|column| column.points);
-    let commas = columns.iter().any(|column| column.commas);
-    match (points, commas) {
+    columns.retain(|column| column.numeric_balance >= 0);
+    let has_point = columns.iter().any(|column| column.has_point);
+    let has_comma = columns.iter().any(|column| column.has_comma);
+    match (has_point, has_comma) {
         (true, false) => Some('.'),
         (false, true) => Some(','),
         _ => (head.separator == b',').then_some('.'),

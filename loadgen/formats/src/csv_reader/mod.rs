@@ -86,10 +86,10 @@ pub(crate) fn open<R: Read>(
     columns: &'static [&'static str],
     optional: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
-    let mut sheet = open_any(input, columns)?;
-    let placed = sheet.head.place(columns, optional);
-    placed.map_err(|cause| Failure::Line(sheet.head.line, cause.into()))?;
-    Ok(sheet)
+    let mut file = open_any(input, columns)?;
+    let located = file.head.locate_columns(columns, optional);
+    located.map_err(|cause| Failure::Line(file.head.line, cause.into()))?;
+    Ok(file)
 }
 
 /// Opens a CSV file whose rows are read field by field. The header is the line that has the most of
@@ -101,7 +101,7 @@ pub(crate) fn open_any<R: Read>(
     input: R,
     known: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
-    open_by(input, &|names| (head::count(names, known), 0))
+    open_by(input, &|names| (head::count_known_names(names, known), 0))
 }
 
 /// Does the same as [`open_any`]. The header is the line with the highest `score`.
@@ -170,11 +170,11 @@ impl<'r> RawRow<'r> {
     /// The number of fields is wrong, or a value has the wrong type.
     pub(crate) fn read<T: Deserialize<'r>>(&self) -> Result<T, CsvError> {
         self.check_width()?;
-        T::deserialize(self.0).map_err(|wrong| {
+        T::deserialize(self.0).map_err(|error| {
             if self.may_be_cut_off() {
                 Cause::HalfWritten.into()
             } else {
-                wrong
+                error
             }
         })
     }
@@ -185,7 +185,7 @@ impl<'r> RawRow<'r> {
         let Fields { record, head } = self.0;
         let found = record.len();
         let named = head.names.len();
-        if found < named && !record.closed {
+        if found < named && !record.has_line_break {
             return Err(Cause::HalfWritten);
         }
         if found < named || !record.is_blank_from(head.width) {
@@ -196,14 +196,14 @@ impl<'r> RawRow<'r> {
 
     /// Whether the file ends with this row, without a line break.
     pub(crate) fn lacks_line_break(&self) -> bool {
-        !self.0.record.closed
+        !self.0.record.has_line_break
     }
 
     /// Whether the file ends within or before a value that [`RawRow::read`] uses.
     pub(crate) fn may_be_cut_off(&self) -> bool {
         let Fields { record, head } = self.0;
-        let mut places = head.places.iter().filter_map(|(_, place)| *place);
-        self.lacks_line_break() && places.any(|at| at + 1 >= record.len())
+        let mut positions = head.positions.iter().filter_map(|(_, position)| *position);
+        self.lacks_line_break() && positions.any(|at| at + 1 >= record.len())
     }
 
     /// Returns the field at a position in the file.
@@ -213,15 +213,11 @@ impl<'r> RawRow<'r> {
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.
     pub(crate) fn column(&self, name: &str) -> &'r str {
-        let found = self
-            .0
-            .head
-            .places
-            .iter()
-            .find(|(column, _)| *column == name);
-        found
-            .and_then(|(_, position)| *position)
-            .map_or("", |at| self.text(at))
+        let positions = &self.0.head.positions;
+        match positions.iter().find(|(column, _)| *column == name) {
+            Some((_, Some(position))) => self.text(*position),
+            _ => "",
+        }
     }
 
     /// Parses a text from this row as a number that may have a fraction.
@@ -237,16 +233,16 @@ impl<'r> RawRow<'r> {
     /// Whether the row has control characters other than tabs and line breaks. A crash can leave
     /// zeros in a file.
     pub(crate) fn has_control_characters(&self) -> bool {
-        let control = |byte: u8| byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
+        let is_control = |byte: u8| byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
         let bytes = self.0.record.text.bytes();
         // The compiler vectorizes `fold`, but not `any`, which stops early.
-        bytes.fold(false, |any, byte| any | control(byte))
+        bytes.fold(false, |any, byte| any | is_control(byte))
     }
 
     /// Returns the value of the first column, if it is a whole number.
     pub(crate) fn first_number(&self) -> Option<u64> {
-        let (_, place) = self.0.head.places.first()?;
-        self.whole((*place)?).ok()
+        let (_, position) = self.0.head.positions.first()?;
+        self.whole((*position)?).ok()
     }
 }
 

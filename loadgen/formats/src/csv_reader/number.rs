@@ -76,7 +76,7 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
 }
 
 /// Returns the number with a decimal point and without separators between thousands.
-fn plain(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
+fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
     if !text.contains(SEPARATORS) {
         return Ok(Cow::Borrowed(text));
     }
@@ -85,7 +85,8 @@ fn plain(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
     let first = groups.next().unwrap_or_default();
     let grouped = whole.len() > first.len();
     let first = first.trim_start_matches('-');
-    if grouped && !(is_thousands(first, "000") && groups.all(|group| group.len() == 3)) {
+    let has_valid_groups = is_thousands(first, "000") && groups.all(|group| group.len() == 3);
+    if grouped && !has_valid_groups {
         return Err(Cause::NoNumber(shown(text)));
     }
     let whole = whole.replace(SEPARATORS, "");
@@ -103,7 +104,7 @@ pub(crate) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     if text.is_empty() {
         return Err(Cause::Blank);
     }
-    let number = plain(text, decimal)?;
+    let number = normalized(text, decimal)?;
     number.parse().map_err(|_| Cause::NoNumber(shown(text)))
 }
 
@@ -113,7 +114,7 @@ pub(crate) fn whole(text: &str, decimal: DecimalMark) -> Result<u64, Cause> {
         return Ok(number);
     }
     let text = text.trim();
-    let number = plain(text, decimal)?;
+    let number = normalized(text, decimal)?;
     let (digits, fraction) = number.split_once('.').unwrap_or((&number, ""));
     if !digits.is_empty()
         && digits.bytes().all(|byte| byte.is_ascii_digit())

@@ -37,22 +37,22 @@ pub(super) struct Records<R> {
     /// The end of each field in `fields`, and later in `decoded`.
     ends: Vec<usize>,
     /// The bytes between two fields in `decoded`: 1 if it still has the separators, else 0.
-    gap: usize,
+    separator_bytes: usize,
     /// The number of fields.
     count: usize,
     /// Whether a line break ends the current record.
-    closed: bool,
+    has_line_break: bool,
 }
 
 /// The fields of a record.
 #[derive(Clone, Copy)]
 pub(super) struct Record<'r> {
-    /// All fields, with `gap` bytes between them.
+    /// All fields, with `separator_bytes` between them.
     pub(super) text: &'r str,
     ends: &'r [usize],
-    gap: usize,
+    separator_bytes: usize,
     /// Whether the record ends with a line break.
-    pub(super) closed: bool,
+    pub(super) has_line_break: bool,
 }
 
 impl<R: Read> Records<R> {
@@ -68,9 +68,9 @@ impl<R: Read> Records<R> {
             fields: Vec::new(),
             decoded: String::new(),
             ends: vec![0; MAX_FIELDS],
-            gap: 0,
+            separator_bytes: 0,
             count: 0,
-            closed: false,
+            has_line_break: false,
         }
     }
 
@@ -90,7 +90,7 @@ impl<R: Read> Records<R> {
             return Ok(None);
         }
         let line = self.line;
-        // The parser gets the first line, from which it strips a further byte-order mark.
+        // The first line needs the parser, which strips a repeated byte-order mark.
         if line > 1
             && let Some(bytes) = self.split_plain_line()
         {
@@ -116,8 +116,8 @@ impl<R: Read> Records<R> {
         Record {
             text: &self.decoded,
             ends: &self.ends[..self.count],
-            gap: self.gap,
-            closed: self.closed,
+            separator_bytes: self.separator_bytes,
+            has_line_break: self.has_line_break,
         }
     }
 
@@ -134,6 +134,7 @@ impl<R: Read> Records<R> {
                 *ends.get_mut(count)? = at;
                 count += 1;
             } else if byte > b'"' {
+                // Fast path: quotes and line breaks sort below nearly all other bytes.
                 continue;
             } else if byte == b'"' {
                 return None;
@@ -143,8 +144,8 @@ impl<R: Read> Records<R> {
                     .ok()?
                     .clone_into(&mut self.decoded);
                 self.count = count + 1;
-                self.gap = 1;
-                self.closed = true;
+                self.separator_bytes = 1;
+                self.has_line_break = true;
                 return Some(at);
             }
         }
@@ -157,7 +158,7 @@ impl<R: Read> Records<R> {
         let ends = &mut self.ends[..self.count];
         let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
         self.decoded.clear();
-        self.gap = 0;
+        self.separator_bytes = 0;
         if let Ok(text) = str::from_utf8(bytes)
             && ends.iter().all(|end| text.is_char_boundary(*end))
         {
@@ -204,7 +205,7 @@ impl<R: Read> Records<R> {
     /// Checks the quotation marks and the size of the record at `next`, which is `bytes` long.
     fn check(&mut self, bytes: usize) -> Result<(), Cause> {
         let raw = &self.text[self.next..self.next + bytes];
-        self.closed = raw.ends_with(b"\n") || raw.ends_with(b"\r");
+        self.has_line_break = raw.ends_with(b"\n") || raw.ends_with(b"\r");
         if raw.contains(&b'"') {
             check_quotes(raw, self.separator)?;
         }
@@ -238,12 +239,12 @@ impl<R: Read> Records<R> {
     fn skip_record(&mut self, bytes: usize) -> io::Result<()> {
         let raw = &self.text[self.next..self.next + bytes];
         // The last line break is skipped below.
-        let inside = &raw[..bytes - usize::from(self.closed)];
+        let inside = &raw[..bytes - usize::from(self.has_line_break)];
         if inside.contains(&b'"') {
             self.line += line_breaks(inside);
         }
         self.next += inside.len();
-        if self.closed {
+        if self.has_line_break {
             self.skip_line()?;
         }
         Ok(())
@@ -268,56 +269,59 @@ impl<R: Read> Records<R> {
 /// Checks that quotation marks are only around whole fields, or doubled inside of them. Programs
 /// disagree about other quotation marks: MySQL, for example, writes `\"`.
 fn check_quotes(raw: &[u8], separator: u8) -> Result<(), Cause> {
-    let is_break = |byte: u8| matches!(byte, b'\n' | b'\r');
     let mut rest = raw;
     loop {
-        match rest.strip_prefix(b"\"") {
-            Some(mut quoted) => loop {
-                let Some(mark) = quoted.iter().position(|byte| *byte == b'"') else {
-                    // Without a line break, this is the file's last line, and it was cut off.
-                    let cut = !raw.iter().any(|byte| is_break(*byte));
-                    return Err(if cut {
-                        Cause::HalfWritten
-                    } else {
-                        Cause::OpenQuote
-                    });
-                };
-                quoted = &quoted[mark + 1..];
-                match quoted.strip_prefix(b"\"") {
-                    Some(more) => quoted = more,
-                    None => {
-                        rest = quoted;
-                        break;
-                    }
+        if let Some(quoted) = rest.strip_prefix(b"\"") {
+            rest = match after_closing_quote(quoted) {
+                Some(after) => after,
+                None if raw.iter().any(|byte| is_line_break(*byte)) => {
+                    return Err(Cause::OpenQuote);
                 }
-            },
-            None => {
-                let end = rest
-                    .iter()
-                    .position(|byte| *byte == separator || is_break(*byte));
-                let (field, more) = rest.split_at(end.unwrap_or(rest.len()));
-                if field.contains(&b'"') {
-                    return Err(Cause::StrayQuote);
-                }
-                rest = more;
+                // Without a line break, this is the file's last line, and it was cut off.
+                None => return Err(Cause::HalfWritten),
+            };
+        } else {
+            let end = rest
+                .iter()
+                .position(|byte| *byte == separator || is_line_break(*byte));
+            let (field, after) = rest.split_at(end.unwrap_or(rest.len()));
+            if field.contains(&b'"') {
+                return Err(Cause::StrayQuote);
             }
+            rest = after;
         }
         match rest.split_first() {
-            Some((byte, more)) if *byte == separator => rest = more,
-            Some((byte, _)) if !is_break(*byte) => return Err(Cause::StrayQuote),
+            Some((byte, after)) if *byte == separator => rest = after,
+            Some((byte, _)) if !is_line_break(*byte) => return Err(Cause::StrayQuote),
             _ => return Ok(()),
         }
     }
 }
 
+/// Returns the bytes after the first quotation mark that is not doubled.
+fn after_closing_quote(mut quoted: &[u8]) -> Option<&[u8]> {
+    loop {
+        let quote = quoted.iter().position(|byte| *byte == b'"')?;
+        let after = &quoted[quote + 1..];
+        match after.strip_prefix(b"\"") {
+            Some(rest) => quoted = rest,
+            None => return Some(after),
+        }
+    }
+}
+
+fn is_line_break(byte: u8) -> bool {
+    matches!(byte, b'\n' | b'\r')
+}
+
 /// Returns the number of line breaks in a text.
 fn line_breaks(text: &[u8]) -> u64 {
-    let mut before = 0;
+    let mut previous = 0;
     let mut count = 0;
     for byte in text {
-        let ends = *byte == b'\r' || (*byte == b'\n' && before != b'\r');
-        count += u64::from(ends);
-        before = *byte;
+        let ends_line = *byte == b'\r' || (*byte == b'\n' && previous != b'\r');
+        count += u64::from(ends_line);
+        previous = *byte;
     }
     count
 }
@@ -335,7 +339,7 @@ impl<'r> Record<'r> {
         };
         let start = at
             .checked_sub(1)
-            .map_or(0, |before| self.ends[before] + self.gap);
+            .map_or(0, |before| self.ends[before] + self.separator_bytes);
         &self.text[start..*end]
     }
 

@@ -11,15 +11,15 @@ const COLUMNS: &[&str] = &["name", "count", "share", "note"];
 const SAMPLE: &str = "name,count,share,note\nada,120,0.5,\nbob,7,12.25,\"a, b\"\n";
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-struct Line {
+struct Row {
     name: String,
     count: u64,
     share: f64,
     note: String,
 }
 
-fn line(name: &str, count: u64, share: f64, note: &str) -> Line {
-    Line {
+fn new_row(name: &str, count: u64, share: f64, note: &str) -> Row {
+    Row {
         name: name.to_owned(),
         count,
         share,
@@ -28,41 +28,41 @@ fn line(name: &str, count: u64, share: f64, note: &str) -> Line {
 }
 
 /// Returns the good rows with their lines, and the errors of the others.
-fn read(bytes: &[u8]) -> (Vec<(u64, Line)>, Vec<String>) {
+fn read(bytes: &[u8]) -> (Vec<(u64, Row)>, Vec<String>) {
     let mut rows = Vec::new();
-    let mut wrong = Vec::new();
-    let mut sheet = match open(bytes, COLUMNS, &["note"]) {
-        Ok(sheet) => sheet,
+    let mut errors = Vec::new();
+    let mut file = match open(bytes, COLUMNS, &["note"]) {
+        Ok(file) => file,
         Err(Failure::Line(line, cause)) => return (rows, vec![format!("{line}: {cause}")]),
         Err(Failure::Io(error)) => panic!("{error}"),
     };
-    while let Some((line, row)) = sheet.next().expect("memory is read") {
+    while let Some((line, row)) = file.next().expect("memory is read") {
         match row.and_then(|row| row.read()) {
             Ok(row) => rows.push((line, row)),
-            Err(cause) => wrong.push(format!("{line}: {cause}")),
+            Err(cause) => errors.push(format!("{line}: {cause}")),
         }
     }
-    (rows, wrong)
+    (rows, errors)
 }
 
 /// Returns the rows of a file without errors.
-fn rows(bytes: impl AsRef<[u8]>) -> Vec<(u64, Line)> {
-    let (rows, wrong) = read(bytes.as_ref());
-    assert_eq!(wrong, [""; 0]);
+fn rows(bytes: impl AsRef<[u8]>) -> Vec<(u64, Row)> {
+    let (rows, errors) = read(bytes.as_ref());
+    assert_eq!(errors, [""; 0]);
     rows
 }
 
 /// Returns the error of the only bad row.
-fn wrong(text: &str) -> String {
-    let (rows, wrong) = read(text.as_bytes());
-    assert_eq!(wrong.len(), 1, "{rows:?} {wrong:?}");
-    wrong.concat()
+fn only_error(text: &str) -> String {
+    let (rows, errors) = read(text.as_bytes());
+    assert_eq!(errors.len(), 1, "{rows:?} {errors:?}");
+    errors.concat()
 }
 
-fn sample() -> Vec<(u64, Line)> {
+fn sample() -> Vec<(u64, Row)> {
     vec![
-        (2, line("ada", 120, 0.5, "")),
-        (3, line("bob", 7, 12.25, "a, b")),
+        (2, new_row("ada", 120, 0.5, "")),
+        (3, new_row("bob", 7, 12.25, "a, b")),
     ]
 }
 
@@ -90,17 +90,20 @@ fn the_byte_order_mark_determines_the_encoding() {
 #[test]
 fn a_field_that_is_not_utf8_is_windows_1252() {
     let text = b"name,count,share,note\nZo\xeb,1,1,5 \x80\nZo\xc3\xab,1,1,cut \xc3\n";
-    let expected = [line("Zoë", 1, 1.0, "5 €"), line("Zoë", 1, 1.0, "cut Ã")];
+    let expected = [
+        new_row("Zoë", 1, 1.0, "5 €"),
+        new_row("Zoë", 1, 1.0, "cut Ã"),
+    ];
     assert!(rows(text).iter().map(|(_, row)| row).eq(&expected));
     // The end of one field and the start of the next would be a letter in UTF-8.
     let text = b"name,note,count,share\n\xc3,\xa9,1,1\n";
-    assert_eq!(rows(text), [(2, line("Ã", 1, 1.0, "©"))]);
+    assert_eq!(rows(text), [(2, new_row("Ã", 1, 1.0, "©"))]);
 }
 
 #[test]
 fn a_number_in_a_column_of_text_does_not_set_the_decimal_mark() {
     let text = "name,count,share,note\na,1,1.250,how much\nb,1,2,\"1,5\"\na,1,3,thanks\n";
-    assert_eq!(rows(text)[0].1, line("a", 1, 1.25, "how much"));
+    assert_eq!(rows(text)[0].1, new_row("a", 1, 1.25, "how much"));
 }
 
 #[test]
@@ -108,10 +111,10 @@ fn all_line_breaks_are_accepted() {
     let quoted = "name,count,share,note\nada,1,1,\"two\nlines\"\n\nbob,x,1,\n";
     for end in ["\n", "\r\n", "\r"] {
         assert_eq!(rows(SAMPLE.replace('\n', end)), sample());
-        let (rows, wrong) = read(quoted.replace('\n', end).as_bytes());
+        let (rows, errors) = read(quoted.replace('\n', end).as_bytes());
         let note = format!("two{end}lines");
-        assert_eq!(rows, [(2, line("ada", 1, 1.0, &note))]);
-        assert_eq!(wrong, ["5: column count: \"x\" is not a number"]);
+        assert_eq!(rows, [(2, new_row("ada", 1, 1.0, &note))]);
+        assert_eq!(errors, ["5: column count: \"x\" is not a number"]);
     }
 }
 
@@ -125,12 +128,12 @@ fn separators_and_decimal_marks_are_found() {
         sample()
     );
     // The separator does not show what `1,234` means, but another number does.
-    let message = wrong("name;count;share\nada;1;1,234\n");
+    let message = only_error("name;count;share\nada;1;1,234\n");
     assert!(
         message.starts_with("2: column share: \"1,234\" is ambiguous"),
         "{message}"
     );
-    let message = wrong("name\tcount\tshare\nada\t1\t1.234\n");
+    let message = only_error("name\tcount\tshare\nada\t1\t1.234\n");
     assert!(message.contains("\"1.234\" is ambiguous"), "{message}");
     for (text, share) in [
         ("name;count;share\nada;1;1,234\nbob;1;0,5\n", 1.234),
@@ -155,16 +158,16 @@ fn columns_are_found_by_name_in_any_order() {
     );
     let text = "extra,share,count,name,\nx,0.5,120,ada,\ny,12.25,7,bob\n";
     let found = [
-        (2, line("ada", 120, 0.5, "")),
-        (3, line("bob", 7, 12.25, "")),
+        (2, new_row("ada", 120, 0.5, "")),
+        (3, new_row("bob", 7, 12.25, "")),
     ];
     assert_eq!(rows(text), found);
 
     let typed = "Name, Count, Share, Note\nada, 120, 0.5, some text\n";
-    assert_eq!(rows(typed), [(2, line("ada", 120, 0.5, "some text"))]);
+    assert_eq!(rows(typed), [(2, new_row("ada", 120, 0.5, "some text"))]);
 
     let titled = format!("Our day,,,\nmade on Monday,,,\n\n{SAMPLE}");
-    let expected: Vec<(u64, Line)> = sample()
+    let expected: Vec<(u64, Row)> = sample()
         .into_iter()
         .map(|(at, row)| (at + 3, row))
         .collect();
@@ -188,7 +191,7 @@ fn columns_are_found_by_name_in_any_order() {
             "1: the last line is half-written, or lacks the line break at its end",
         ),
     ] {
-        assert_eq!(wrong(text), message);
+        assert_eq!(only_error(text), message);
     }
 }
 
@@ -201,7 +204,10 @@ fn empty_rows_and_columns_of_a_spreadsheet_are_ignored() {
     assert_eq!(rows(wide), sample());
     for (row, found) in [("ada,120,0.5,,x", 5), ("ada,120,0.5", 3)] {
         let message = format!("2: it has {found} fields, but the header has 4");
-        assert_eq!(wrong(&format!("name,count,share,note\n{row}\n")), message);
+        assert_eq!(
+            only_error(&format!("name,count,share,note\n{row}\n")),
+            message
+        );
     }
 }
 
@@ -210,16 +216,16 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
     // MySQL writes `\"`. The mark would end the field, and the next fields would become a part of
     // it.
     let mysql = "name,count,share,note\n\"Jo\\\"\",1,1,a\nada,2,1,a\n\"Al\\\"\",3,1,a\n";
-    let (rows, wrong) = read(mysql.as_bytes());
-    assert_eq!(rows, [(3, line("ada", 2, 1.0, "a"))]);
-    assert_eq!(wrong.len(), 2, "{wrong:?}");
+    let (rows, errors) = read(mysql.as_bytes());
+    assert_eq!(rows, [(3, new_row("ada", 2, 1.0, "a"))]);
+    assert_eq!(errors.len(), 2, "{errors:?}");
     assert!(
-        wrong[0].starts_with("2: stray quote inside a field"),
-        "{wrong:?}"
+        errors[0].starts_with("2: stray quote inside a field"),
+        "{errors:?}"
     );
     assert!(
-        wrong[1].starts_with("4: a quote is not closed"),
-        "{wrong:?}"
+        errors[1].starts_with("4: a quote is not closed"),
+        "{errors:?}"
     );
 
     for (bad, message) in [
@@ -228,23 +234,31 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
         ("\"ada\" ,1,1,", "inside a field"),
         ("\"ada,1,1,", "is not closed"),
     ] {
-        let (rows, wrong) =
+        let (rows, errors) =
             read(format!("name,count,share,note\n{bad}\nbob,7,12.25,\n").as_bytes());
-        assert_eq!(rows, [(3, line("bob", 7, 12.25, ""))], "{bad}");
-        assert!(wrong.concat().contains(message), "{wrong:?}");
+        assert_eq!(rows, [(3, new_row("bob", 7, 12.25, ""))], "{bad}");
+        assert!(errors.concat().contains(message), "{errors:?}");
     }
 }
 
 #[test]
 fn a_last_line_without_a_line_break_is_read_if_it_has_all_fields() {
-    let half = "2: the last line is half-written, or lacks the line break at its end";
+    let half_written = "2: the last line is half-written, or lacks the line break at its end";
     let whole = "name,count,share,note\nada,120,0.5,";
     for cut in 23..whole.len() {
-        assert_eq!(wrong(&whole[..cut]), half, "{}", &whole[22..cut]);
+        assert_eq!(
+            only_error(&whole[..cut]),
+            half_written,
+            "{}",
+            &whole[22..cut]
+        );
     }
     assert_eq!(rows(SAMPLE.trim_end()), sample());
-    assert_eq!(wrong("name,count,share,note\nada,120,0.5,\"some "), half);
-    assert_eq!(wrong("name,count,share\nada,120,4e-"), half);
+    assert_eq!(
+        only_error("name,count,share,note\nada,120,0.5,\"some "),
+        half_written
+    );
+    assert_eq!(only_error("name,count,share\nada,120,4e-"), half_written);
     for text in [
         "note,name,share,count,\nx,ada,0.5,120,",
         "name,count,share,more\nada,120,0.5,mo",
@@ -256,10 +270,11 @@ fn a_last_line_without_a_line_break_is_read_if_it_has_all_fields() {
 #[test]
 fn numbers_of_programs_and_spreadsheets_are_read() {
     let share = |text: &str| {
-        let (rows, wrong) = read(format!("name,share,count\nx,0.5,1\na,\"{text}\",1\n").as_bytes());
+        let (rows, errors) =
+            read(format!("name,share,count\nx,0.5,1\na,\"{text}\",1\n").as_bytes());
         rows.get(1)
             .map(|(_, row)| row.share)
-            .ok_or_else(|| wrong.concat())
+            .ok_or_else(|| errors.concat())
     };
     for (text, number) in [
         ("4e-05", 0.00004),
@@ -289,10 +304,10 @@ fn numbers_of_programs_and_spreadsheets_are_read() {
     }
 
     let count = |text: &str| {
-        let (rows, wrong) = read(format!("name,share,count\na,1,\"{text}\"\n").as_bytes());
+        let (rows, errors) = read(format!("name,share,count\na,1,\"{text}\"\n").as_bytes());
         rows.first()
             .map(|(_, row)| row.count)
-            .ok_or_else(|| wrong.concat())
+            .ok_or_else(|| errors.concat())
     };
     for (text, number) in [
         ("78,781", 78_781),
@@ -333,13 +348,13 @@ fn a_line_that_is_too_long_does_not_affect_the_others() {
         format!("\"{long},1,1,"),
         ",".repeat(20_000),
     ] {
-        let (rows, wrong) =
+        let (rows, errors) =
             read(format!("name,count,share,note\n{bad}\nbob,7,12.25,\n").as_bytes());
-        assert_eq!(rows, [(3, line("bob", 7, 12.25, ""))]);
-        assert_eq!(wrong.len(), 1);
+        assert_eq!(rows, [(3, new_row("bob", 7, 12.25, ""))]);
+        assert_eq!(errors.len(), 1);
         assert!(
-            wrong[0].starts_with("2: ") && wrong[0].len() < 200,
-            "{wrong:?}"
+            errors[0].starts_with("2: ") && errors[0].len() < 200,
+            "{errors:?}"
         );
     }
 }
@@ -351,10 +366,10 @@ fn only_the_errors_of_formulas_are_refused_as_such() {
                   #DĚLENÍ_NULOU! #HIÁNYZIK #AD?";
     for error in errors.split(' ') {
         let expected = format!("2: column note: {error:?} is a spreadsheet formula error");
-        assert_eq!(wrong(&file(error)), expected);
+        assert_eq!(only_error(&file(error)), expected);
     }
     for text in "#1 again!,#!,#?,#A!,#10!,#why?,#GO TEAM!,#RUST,#1/2,#a/b,REF!".split(',') {
-        assert_eq!(rows(file(text)), [(2, line("ada", 1, 1.0, text))]);
+        assert_eq!(rows(file(text)), [(2, new_row("ada", 1, 1.0, text))]);
     }
 }
 
@@ -391,8 +406,8 @@ proptest! {
         if in_utf16 {
             bytes = utf16(&String::from_utf8(bytes).expect("it is text"), u16::to_le_bytes);
         }
-        let found: Vec<Line> = rows(bytes).into_iter().map(|(_, row)| row).collect();
-        let expected: Vec<Line> = texts.iter().map(|(name, note)| line(name, 7, 0.5, note)).collect();
+        let found: Vec<Row> = rows(bytes).into_iter().map(|(_, row)| row).collect();
+        let expected: Vec<Row> = texts.iter().map(|(name, note)| new_row(name, 7, 0.5, note)).collect();
         prop_assert_eq!(found, expected);
     }
 

@@ -20,7 +20,7 @@ pub struct Even {
 }
 
 impl Places {
-    fn to_leader(&self, id: NodeId, delays: Even) -> Duration {
+    fn rtt_to_leader(&self, id: NodeId, delays: Even) -> Duration {
         if id == self.leader {
             return Duration::ZERO;
         }
@@ -29,8 +29,11 @@ impl Places {
 
     /// Returns the time until the leader knows that a replica has stored an entry.
     fn time_to_store(&self, id: NodeId, delays: Even) -> Duration {
-        let slow = self.slow_disk.filter(|(slow, _)| *slow == id);
-        self.to_leader(id, delays) + slow.map_or(delays.sync, |(_, time)| time.max(delays.sync))
+        let sync_time = match self.slow_disk {
+            Some((slow_id, slow_time)) if slow_id == id => slow_time.max(delays.sync),
+            _ => delays.sync,
+        };
+        self.rtt_to_leader(id, delays) + sync_time
     }
 
     /// Returns the time by which the fastest majority is done, given each replica's `time`. The
@@ -52,7 +55,7 @@ impl Places {
     pub fn send_floor(&self, targets: Targets, delays: Even) -> Option<Duration> {
         let (entry, client_to_entry) = self.entry(targets)?;
         let commit = self.majority_time(|id| self.time_to_store(id, delays));
-        Some(delays.client_rtt + client_to_entry + self.to_leader(entry, delays) + commit)
+        Some(delays.client_rtt + client_to_entry + self.rtt_to_leader(entry, delays) + commit)
     }
 
     /// Returns the least possible latency of a read. A follower asks the leader for a read index,
@@ -69,7 +72,8 @@ impl Places {
             Consistency::Local => Duration::ZERO,
             Consistency::Lease if entry == self.leader => Duration::ZERO,
             _ => {
-                self.to_leader(entry, delays) + self.majority_time(|id| self.to_leader(id, delays))
+                self.rtt_to_leader(entry, delays)
+                    + self.majority_time(|id| self.rtt_to_leader(id, delays))
             }
         };
         Some(delays.client_rtt + client_to_entry + confirmation)

@@ -10,7 +10,7 @@ use crate::csv_reader::shown;
 /// tells a list from a matrix.
 const DESTINATIONS: [&str; 5] = ["to", "dst", "dest", "destination", "target"];
 
-/// The words, besides a unit, of a heading that names the usual round trip.
+/// The words, besides a unit, of a heading for the mean or median RTT.
 const RTT_WORDS: &str = "rtt round trip latency ping delay avg average mean median p50";
 
 /// Returns the cells of a table in list form; none if the lines have another form.
@@ -20,9 +20,10 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     let separator = find_separator(&lines)?;
     let rows: Vec<_> = lines.iter().map(|line| cells(line, separator)).collect();
     let is_number = |cell: &&str| cell.starts_with(char::is_numeric);
-    let pairs = || rows.iter().filter(|row| row.iter().skip(2).any(is_number));
+    let numeric_rows = || rows.iter().filter(|row| row.iter().skip(2).any(is_number));
     // In a list the second cell is a site's name, while in a matrix it is a round trip.
-    let has_names = pairs().filter(|row| is_word(row[1])).count() * 2 > pairs().count();
+    let has_names =
+        numeric_rows().filter(|row| is_word(row[1])).count() * 2 > numeric_rows().count();
     let comment = labels.last().map(|line| cells(line, separator));
     let has_list_header = rows.iter().chain(&comment).any(|row| is_list_header(row));
     if !has_names && !has_list_header {
@@ -30,7 +31,7 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     }
     // A line that names a site is a pair even if its round trip is damaged, so that it causes an
     // error.
-    let sites: HashSet<&str> = pairs().flat_map(|row| [row[0], row[1]]).collect();
+    let sites: HashSet<&str> = numeric_rows().flat_map(|row| [row[0], row[1]]).collect();
     let names_site = |row: &Vec<&str>| row.iter().take(2).any(|cell| sites.contains(cell));
     let first_pair = rows.iter().position(names_site)?;
     // The header is the last line above the pairs, and may be a comment.
@@ -39,9 +40,9 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
         .last()
         .map(|line| cells(line.trim_start_matches('#'), separator));
     let headings = headings.unwrap_or_default();
-    let is_wide = headings.len() == rows[first_pair].len()
+    let has_extra_columns = headings.len() == rows[first_pair].len()
         && headings.iter().skip(3).any(|heading| !heading.is_empty());
-    let column = if is_wide {
+    let column = if has_extra_columns {
         round_trip_column(&headings)
     } else {
         None
@@ -56,13 +57,13 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     let mut values = Vec::new();
     for (row, line) in rows.iter().zip(&lines).skip(first_pair) {
         // Without a heading, a further number may be the fraction after a decimal comma.
-        let fits = match column {
+        let has_valid_width = match column {
             Some(_) => row.len() == headings.len(),
             None => row.len() > 2 && !row[3..].iter().any(is_number),
         };
-        let is_pair = fits
+        let is_pair = has_valid_width
             && !row[..2].contains(&"")
-            && (2..row.len()).all(|index| index == rtt_column || is_neutral(row[index]));
+            && (2..row.len()).all(|index| index == rtt_column || is_ignorable(row[index]));
         if !is_pair {
             return Some(Err(MatrixError::NoPair(shown(line.trim()))));
         }
@@ -100,8 +101,8 @@ fn round_trip_column(headings: &[&str]) -> Option<usize> {
     let [column] = candidates[..] else {
         return None;
     };
-    let is_unit_clear =
-        words(headings[column]).any(is_unit) || headings.iter().all(|heading| is_neutral(heading));
+    let is_unit_clear = words(headings[column]).any(is_unit)
+        || headings.iter().all(|heading| is_ignorable(heading));
     is_unit_clear.then_some(column)
 }
 
@@ -127,6 +128,6 @@ fn is_rtt_word(word: &str) -> bool {
 
 /// Whether a further cell can be ignored: it names neither a one-way delay nor another unit than
 /// milliseconds.
-fn is_neutral(cell: &str) -> bool {
+fn is_ignorable(cell: &str) -> bool {
     matches!(unit::named_in([cell].into_iter()), BareUnit::Known("ms")) && !unit::is_one_way(cell)
 }

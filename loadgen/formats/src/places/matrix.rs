@@ -22,7 +22,7 @@ use crate::workload::units::parse_duration;
 pub(super) const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 
 /// The texts that tables use for a missing round trip.
-const GAPS: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
+const MISSING_VALUES: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
 
 /// The most lines above the line of sites, such as a title, a date and a source.
 const MAX_CAPTION_LINES: usize = 5;
@@ -87,8 +87,8 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
         separator,
         labels,
         mut values,
-    } = list::read(&lines).unwrap_or_else(|| grid(&lines))?;
-    values.retain(|(_, text)| !is_gap(text));
+    } = list::read(&lines).unwrap_or_else(|| read_grid(&lines))?;
+    values.retain(|(_, text)| !is_missing(text));
     if let Some(label) = labels.iter().find(|label| unit::is_one_way(label)) {
         return Err(MatrixError::OneWay(shown(label.trim())));
     }
@@ -97,11 +97,11 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
     // A point is the decimal mark, unless other numbers use a decimal comma. But in a table with
     // semicolons whose unit is µs or ns, a spreadsheet may have written points as thousands
     // separators.
-    let is_grouped = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
+    let may_group_thousands = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
     let mut round_trips = Vec::new();
     for (sites, text) in values {
-        let default_mark = (!is_grouped && !text.contains(',')).then_some('.');
-        let rtt = time(sites, text, &unit, shown_mark.or(default_mark))?;
+        let default_mark = (!may_group_thousands && !text.contains(',')).then_some('.');
+        let rtt = parse_rtt(sites, text, &unit, shown_mark.or(default_mark))?;
         round_trips.push((sites, rtt));
     }
     Ok(round_trips)
@@ -117,7 +117,7 @@ pub(super) struct Cells<'a> {
 }
 
 /// Returns the cells of a table with a row and a column for each site.
-fn grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
+fn read_grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
     // The header is a line that names sites while the next line does not, because a caption may
     // name sites too.
     let is_header = |index: &usize| {
@@ -209,9 +209,9 @@ impl<'a> Matrix<'a> {
         // onto the diagonal.
         let has_first_row =
             self.header[0].is_empty() && diagonals.iter().any(|&(_, index)| index == 1);
-        let is_triangle = end_before_diagonal
-            || (end_on_diagonal
-                && (has_first_row || diagonals.iter().all(|&(row, index)| is_zero(row[index]))));
+        let has_zero_diagonal = || diagonals.iter().all(|&(row, index)| is_zero(row[index]));
+        let includes_diagonal = end_on_diagonal && (has_first_row || has_zero_diagonal());
+        let is_triangle = end_before_diagonal || includes_diagonal;
         // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still
         // in their columns.
         let may_be_trimmed = self.separator == '\t'
@@ -271,15 +271,17 @@ pub(super) fn cells(line: &str, separator: char) -> Vec<&str> {
 }
 
 pub(super) fn is_word(cell: &str) -> bool {
-    cell.starts_with(char::is_alphabetic) && !is_gap(cell)
+    cell.starts_with(char::is_alphabetic) && !is_missing(cell)
 }
 
-fn is_gap(cell: &str) -> bool {
-    GAPS.iter().any(|gap| gap.eq_ignore_ascii_case(cell))
+fn is_missing(cell: &str) -> bool {
+    MISSING_VALUES
+        .iter()
+        .any(|missing| missing.eq_ignore_ascii_case(cell))
 }
 
 fn is_zero(cell: &str) -> bool {
-    is_gap(cell) || cell.trim_matches(['0', '.', ',']).is_empty()
+    is_missing(cell) || cell.trim_matches(['0', '.', ',']).is_empty()
 }
 
 fn without_unit(cell: &str) -> &str {
@@ -287,7 +289,7 @@ fn without_unit(cell: &str) -> &str {
 }
 
 /// Reads a cell, rounded to nanoseconds.
-fn time(
+fn parse_rtt(
     [from, to]: [&str; 2],
     text: &str,
     bare_unit: &BareUnit,
@@ -307,7 +309,7 @@ fn time(
             return Err(MatrixError::Unit(words.clone(), shown(text)));
         }
         ("", BareUnit::Known(unit)) => unit,
-        (own, _) => unit::symbol(own).unwrap_or(own),
+        (cell_unit, _) => unit::symbol(cell_unit).unwrap_or(cell_unit),
     };
     let unit = parse_duration(&format!("1{unit}")).map_err(|_| no_time())?;
     let nanos = (number * unit.as_nanos() as f64).round();

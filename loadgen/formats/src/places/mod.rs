@@ -189,10 +189,10 @@ impl Places {
         let Some((leader, _)) = (1..).zip(&sites).find(|(_, site)| **site == leader_site) else {
             return Err(PlaceError::LeaderAlone(leader_site, sites.join("-")));
         };
-        let slow =
-            [Setting::SlowReplica, Setting::SlowSyncTime].map(|setting| added.value(setting));
-        let slow_disk = match slow {
-            [Some(Value::Count(id)), Some(Value::Time(time))] if !time.is_zero() => {
+        let slow_replica = added.value(Setting::SlowReplica);
+        let slow_sync_time = added.value(Setting::SlowSyncTime);
+        let slow_disk = match (slow_replica, slow_sync_time) {
+            (Some(Value::Count(id)), Some(Value::Time(time))) if !time.is_zero() => {
                 if id > replicas {
                     return Err(PlaceError::NoSuchReplica(id, replicas));
                 }
@@ -268,14 +268,14 @@ impl Places {
         let pairs = self.round_trips.pairs.iter();
         pairs.filter_map(|&([from, to], there)| {
             let back = self.round_trips.directed(to, from)?;
-            let differs = differ_much(there, back);
+            if !differ_much(there, back) {
+                return None;
+            }
             let mean = self.round_trips.between(from, to)?;
             let [there, back, mean] = [there, back, mean].map(|time| time.as_micros() as f64 / 1e3);
-            differs.then(|| {
-                format!(
-                    "the RTT is {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
-                )
-            })
+            Some(format!(
+                "the RTT is {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
+            ))
         })
     }
 

@@ -53,11 +53,8 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
         let lower = text.to_lowercase();
         let is_about_time = TIME_WORDS.iter().any(|word| lower.contains(word));
         let ends_with_us = text.ends_with("_us") || text.ends_with("Us");
-        if text == "us"
-            || text.contains("(us)")
-            || text.contains("[us]")
-            || (ends_with_us && is_about_time)
-        {
+        let has_bracketed_us = text.contains("(us)") || text.contains("[us]");
+        if text == "us" || has_bracketed_us || (ends_with_us && is_about_time) {
             certain.insert("us");
         }
         let words = text.split(|c: char| !c.is_alphanumeric() && !"'’".contains(c));
@@ -66,11 +63,11 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
             let before = if index == 0 { "" } else { words[index - 1] };
             let is_last = index + 1 == words.len();
             // `With microsecond precision` and `Mean of 60 seconds` say nothing about the cells.
-            let is_label = before.eq_ignore_ascii_case("in")
-                || ['(', '[']
-                    .iter()
-                    .any(|bracket| text.contains(&format!("{bracket}{word}")))
-                || (is_last && index < 3 && !before.ends_with(char::is_numeric));
+            let is_bracketed = ['(', '[']
+                .iter()
+                .any(|bracket| text.contains(&format!("{bracket}{word}")));
+            let ends_short_heading = is_last && index < 3 && !before.ends_with(char::is_numeric);
+            let is_label = before.eq_ignore_ascii_case("in") || is_bracketed || ends_short_heading;
             // A unit's symbol before a number is part of a name, as in `in ns-3` and `in Sec. 5`.
             let is_name = words
                 .get(index + 1)

@@ -15,13 +15,13 @@ pub const MAX_BUSY: f64 = 0.95;
 /// The machine's CPUs count as contended from this utilisation on.
 pub const SCARCE: f64 = 0.7;
 /// CPU steal above this fraction of the CPU time disturbs a run.
-const MUCH_STOLEN: f64 = 0.1;
+const STEAL_THRESHOLD: f64 = 0.1;
 /// Background load disturbs a run if it takes this fraction of the time of contended CPUs. Kernel
 /// threads alone take up to a tenth.
-const MUCH_OF_OTHERS: f64 = 0.2;
+const BACKGROUND_LOAD_THRESHOLD: f64 = 0.2;
 /// The fraction by which a replica may exceed its CPU limit without a warning. A short trial can
 /// end while the limiter has the replica paused.
-const MUCH_EXCESS: f64 = 0.2;
+const CPU_LIMIT_TOLERANCE: f64 = 0.2;
 /// TCP retries a connection after this time if the server's listen queue was full.
 const RECONNECT_US: u64 = 1_000_000;
 /// A wait for a connection matters from this time on, if it is also a tenth of the response time.
@@ -113,10 +113,10 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
 /// operations together.
 pub fn causes(line: &RunLine) -> Vec<Cause> {
     let measured = |measure| line.measures.value(measure).filter(|value| *value > 0.0);
-    let has_reconnected =
+    let may_have_reconnected =
         !matches!(line.response_max_us, LatencyUs::Known(us) if us < RECONNECT_US);
-    let is_scarce = processors_used(line).is_some_and(|share| share >= SCARCE);
-    let listen_queue = if has_reconnected {
+    let is_contended = processors_used(line).is_some_and(|share| share >= SCARCE);
+    let listen_queue = if may_have_reconnected {
         measured(Measurement::ListenOverflows).map(Cause::ListenQueue)
     } else {
         None
@@ -130,24 +130,24 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
             .filter(|share| *share > MAX_BUSY)
             .map(Cause::Generator),
         measured(Measurement::MachineOthers)
-            .filter(|share| is_scarce && *share >= MUCH_OF_OTHERS)
+            .filter(|share| is_contended && *share >= BACKGROUND_LOAD_THRESHOLD)
             .map(Cause::OtherPrograms),
         measured(Measurement::CpusExceeded)
-            .filter(|excess| *excess > MUCH_EXCESS)
+            .filter(|excess| *excess > CPU_LIMIT_TOLERANCE)
             .map(Cause::OverShare),
         line.machine_stolen
-            .filter(|share| *share > MUCH_STOLEN)
+            .filter(|share| *share > STEAL_THRESHOLD)
             .map(Cause::Host),
     ];
     let mut found: Vec<Cause> = found.into_iter().flatten().collect();
     found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
     // A pause of the generator also makes operations wait. Blame the cluster's backlog only if
     // there is no other cause.
-    let is_alone = found.len() == 1;
+    let has_one_cause = found.len() == 1;
     let has_paused = measured(Measurement::PausedMs).is_some();
     found.retain(|cause| match cause {
         Cause::Connections(..) | Cause::Opening(_) => !has_paused,
-        Cause::Backlog(..) => is_alone,
+        Cause::Backlog(..) => has_one_cause,
         _ => true,
     });
     found
@@ -186,8 +186,8 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     };
     let lacking = line.measures.value(Measurement::ConnectionsLacking);
     let allowed = line.measures.value(Measurement::ConnectionsAllowed);
-    // `lacking` is the shortfall of connections at four times the idle response time. If at least
-    // half of the connections needed then were allowed, the queue was in the cluster.
+    // `lacking` is how many more connections the rate would need at four times the idle response
+    // time. If at least half of that total was allowed, the queue was in the cluster.
     let had_enough = lacking.is_some_and(|lacking| lacking <= allowed.unwrap_or(0.0));
     match overload(line) {
         // The overload explains the wait.
@@ -201,13 +201,13 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
 /// Says why the generator was late; none if the line does not show it.
 pub fn why_late(line: &RunLine) -> Option<Cause> {
     let mut causes = causes(line).into_iter();
-    let delays = |cause: &Cause| {
+    let delays_generator = |cause: &Cause| {
         matches!(
             cause,
             Cause::Pause(_) | Cause::Generator(_) | Cause::OtherPrograms(_) | Cause::Host(_)
         )
     };
-    causes.find(delays).or_else(|| {
+    causes.find(delays_generator).or_else(|| {
         let used = processors_used(line)?.max(line.generator_busy?);
         Some(if used >= SCARCE {
             Cause::FullMachine(used.min(1.0))
@@ -388,7 +388,7 @@ mod tests {
         line
     }
 
-    fn waits(row: &mut RunRow) {
+    fn add_long_waits(row: &mut RunRow) {
         row.queue_p99_us = Some(2_000_000);
         row.response_p99_us = LatencyUs::Known(2_200_000);
     }
@@ -396,18 +396,18 @@ mod tests {
     #[test]
     fn waits_are_the_generators_fault_only_if_it_lacked_connections() {
         assert_eq!(causes(&line(|_| {}, &[])), []);
-        let of_an_earlier_version = |row: &mut RunRow| {
-            waits(row);
+        let with_fixed_connections = |row: &mut RunRow| {
+            add_long_waits(row);
             row.connections = 64;
         };
-        let fixed = line(of_an_earlier_version, &[]);
+        let fixed = line(with_fixed_connections, &[]);
         assert_eq!(causes(&fixed), [Cause::Connections(2_000_000, 64)]);
         let with_lacking = |lacking| {
             let measures = [
                 (Measurement::ConnectionsUsed, 100.0),
                 (Measurement::ConnectionsLacking, lacking),
             ];
-            causes(&line(waits, &measures))
+            causes(&line(add_long_waits, &measures))
         };
         assert_eq!(with_lacking(220.0), [Cause::Connections(2_000_000, 100)]);
         assert_eq!(with_lacking(0.0), [Cause::Backlog(2_000_000, 100)]);
@@ -415,14 +415,14 @@ mod tests {
             (Measurement::ConnectionsLacking, 0.0),
             (Measurement::PausedMs, 2_000.0),
         ];
-        assert_eq!(causes(&line(waits, &paused)), [Cause::Pause(2.0)]);
+        assert_eq!(causes(&line(add_long_waits, &paused)), [Cause::Pause(2.0)]);
     }
 
     #[test]
     fn an_overload_gives_both_rates_and_names_its_bottleneck_beside_other_causes() {
         let causes_with = |busy, allowed, lacking| {
             let change = |row: &mut RunRow| {
-                waits(row);
+                add_long_waits(row);
                 row.duration_s = 2.0;
                 row.generator_busy = Some(busy);
                 row.machine_stolen = Some(0.5);
@@ -453,7 +453,7 @@ mod tests {
     fn a_burst_waits_for_connections_and_a_stall_or_a_fail_over_for_the_cluster() {
         let causes_with = |slowest_us, failover_ms| {
             let change = |row: &mut RunRow| {
-                waits(row);
+                add_long_waits(row);
                 row.connections = 64;
                 row.failover_ms = failover_ms;
                 row.service_p50_us = LatencyUs::Known(2_000);

@@ -142,14 +142,14 @@ impl ResultDir {
     #[doc(hidden)]
     pub fn write_probed(&self, probed: &Probed) -> Result<(), ResultsError> {
         #[derive(Serialize)]
-        struct Written<'a> {
+        struct EnvironmentFile<'a> {
             #[serde(flatten)]
             probed: &'a Probed,
             /// The architecture of this program. All hosts have the same one, because they run a
             /// copy of the program.
             architecture: &'a str,
         }
-        let written = Written {
+        let written = EnvironmentFile {
             probed,
             architecture: ARCH,
         };
@@ -339,13 +339,17 @@ mod tests {
 
     #[test]
     fn a_cpu_without_a_model_name_is_named_by_its_vendor() {
-        let numbers =
+        let arm_cpuinfo =
             |vendor| format!("processor\t: 0\nCPU implementer\t: {vendor}\nCPU part\t: 0x022\n");
         let model = "model\t\t: 1\nmodel name\t: Example CPU\n".to_owned();
         for (cpuinfo, architecture, name) in [
-            (numbers("0x61"), "aarch64", "Apple, part 0x022 (aarch64)"),
             (
-                numbers("0x48"),
+                arm_cpuinfo("0x61"),
+                "aarch64",
+                "Apple, part 0x022 (aarch64)",
+            ),
+            (
+                arm_cpuinfo("0x48"),
                 "aarch64",
                 "ARM of maker 0x48, part 0x022 (aarch64)",
             ),

@@ -163,11 +163,11 @@ impl Testbed {
     pub fn links(&self, count: usize) -> impl Iterator<Item = ([&str; 2], Duration)> {
         let hosts = &self.hosts[..count.min(self.hosts.len())];
         hosts.iter().enumerate().flat_map(move |(index, to)| {
-            let earlier = hosts[..index]
+            let from_generator = to.link(GENERATOR, &self.round_trips_us);
+            let from_earlier_hosts = hosts[..index]
                 .iter()
-                .map(|host| (&*host.name, &host.round_trips_us));
-            let sources = once((GENERATOR, &self.round_trips_us)).chain(earlier);
-            sources.map(|(from, round_trips_us)| to.link(from, round_trips_us))
+                .map(move |from| to.link(&from.name, &from.round_trips_us));
+            once(from_generator).chain(from_earlier_hosts)
         })
     }
 

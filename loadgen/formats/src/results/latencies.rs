@@ -27,7 +27,7 @@ impl Latencies {
             max_us: histogram.max(),
             ..Latencies::default()
         };
-        let mut writer = Writer::default();
+        let mut encoder = BucketEncoder::default();
         for step in histogram.iter_recorded() {
             let value = step.value_iterated_to();
             let count = step.count_at_value();
@@ -35,9 +35,9 @@ impl Latencies {
             let sum = u128::from(middle) * u128::from(count);
             latencies.sum_us = latencies.sum_us.saturating_add(sum);
             latencies.count = latencies.count.saturating_add(count);
-            writer.put(histogram.highest_equivalent(value), count);
+            encoder.put(histogram.highest_equivalent(value), count);
         }
-        latencies.buckets = writer.finish();
+        latencies.buckets = encoder.finish();
         latencies
     }
 
@@ -72,7 +72,7 @@ impl Latencies {
             self.clone_from(more);
             return;
         }
-        let mut writer = Writer {
+        let mut encoder = BucketEncoder {
             bytes: Vec::with_capacity(self.buckets.len() + more.buckets.len()),
             value: 0,
         };
@@ -99,10 +99,10 @@ impl Latencies {
                 }
                 (_, None) => break,
             };
-            writer.put(value, count);
+            encoder.put(value, count);
         }
         drop((ours, theirs));
-        self.buckets = writer.finish();
+        self.buckets = encoder.finish();
         self.count = self.count.saturating_add(more.count);
         self.sum_us = self.sum_us.saturating_add(more.sum_us);
         self.max_us = self.max_us.max(more.max_us);
@@ -135,12 +135,12 @@ impl Latencies {
 
 /// Encodes buckets in ascending order.
 #[derive(Default)]
-struct Writer {
+struct BucketEncoder {
     bytes: Vec<u8>,
     value: u64,
 }
 
-impl Writer {
+impl BucketEncoder {
     fn put(&mut self, value: u64, count: u64) {
         for mut number in [value.saturating_sub(self.value), count] {
             while number >= 0x80 {

@@ -33,11 +33,11 @@ impl DirectoryLock {
     /// Another process holds the lock, or the directory cannot be written to.
     pub(super) fn take(directory: &Path) -> Result<DirectoryLock, ResultsError> {
         let path = directory.join(FILE);
-        let failed = || ResultsError::io("lock", &path);
+        let lock_error = || ResultsError::io("lock", &path);
         loop {
             let mut options = File::options();
             let options = options.read(true).write(true).create(true).truncate(false);
-            let mut file = options.open(&path).map_err(failed())?;
+            let mut file = options.open(&path).map_err(lock_error())?;
             match file.try_lock() {
                 Ok(()) => {}
                 Err(TryLockError::WouldBlock) => {
@@ -50,11 +50,11 @@ impl DirectoryLock {
                      there meanwhile.",
                     directory.display()
                 ),
-                Err(TryLockError::Error(error)) => return Err(failed()(error)),
+                Err(TryLockError::Error(error)) => return Err(lock_error()(error)),
             }
             // The last holder may have removed the file after this process opened it. Then another
             // process can lock a new file.
-            if is_at(&file, &path).map_err(failed())? {
+            if is_at(&file, &path).map_err(lock_error())? {
                 // The holder's name serves only another process's error message, so a failed write
                 // is ignored.
                 let _ = file.set_len(0);

@@ -68,7 +68,7 @@ impl FromStr for Percentile {
         let number = text.trim().trim_start_matches('p').trim_end_matches('%');
         let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
         match format!("{whole}{decimals:0<4}").parse() {
-            // Whoever writes 0.95 means the p95.
+            // Refuse values below 1, because 0.95 probably means the p95.
             Ok(per_million @ 10_000..=1_000_000) if decimals.len() <= 4 => {
                 Ok(Percentile { per_million })
             }

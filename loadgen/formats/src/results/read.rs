@@ -139,11 +139,12 @@ fn read_and_check<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
     if row.has_control_characters() {
         return Err(Cause::ControlCharacter.into());
     }
-    let read: T = row.read()?;
-    read.check()
+    let parsed: T = row.read()?;
+    parsed
+        .check()
         .map_err(|error| Cause::Other(error.to_string()))?;
-    sanity::check(&read, row)?;
-    Ok(read)
+    sanity::check(&parsed, row)?;
+    Ok(parsed)
 }
 
 /// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.

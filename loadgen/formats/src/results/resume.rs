@@ -42,8 +42,14 @@ pub struct Recorded {
     directory: ResultDir,
     /// The finished runs.
     finished: BTreeSet<String>,
-    /// The CSV files that must change, with their new contents.
-    changed: Vec<(&'static str, Vec<u8>)>,
+    changed: Vec<ChangedFile>,
+}
+
+/// A CSV file that must be rewritten before rows are appended.
+#[derive(Debug)]
+struct ChangedFile {
+    name: &'static str,
+    contents: Vec<u8>,
 }
 
 impl Recorded {
@@ -112,8 +118,8 @@ impl Recorded {
             let _ = fs::remove_dir_all(&backup);
             return Err(error);
         }
-        for (file, bytes) in &self.changed {
-            self.directory.write(file, bytes)?;
+        for file in &self.changed {
+            self.directory.write(file.name, &file.contents)?;
         }
         for name in &leftovers {
             let from = self.directory.path().join(name);
@@ -162,9 +168,9 @@ impl Recorded {
     }
 
     fn copy_to(&self, backup: &Path) -> Result<(), ResultsError> {
-        for (file, _) in &self.changed {
-            let copy = backup.join(file);
-            fs::copy(self.directory.path().join(file), &copy)
+        for file in &self.changed {
+            let copy = backup.join(file.name);
+            fs::copy(self.directory.path().join(file.name), &copy)
                 .and_then(|_| File::open(&copy)?.sync_all())
                 .map_err(ResultsError::io("write", &copy))?;
         }
@@ -190,7 +196,7 @@ struct RecordedReader<'a> {
     directory: &'a ResultDir,
     planned: &'a BTreeSet<String>,
     finished: BTreeSet<String>,
-    changed: Vec<(&'static str, Vec<u8>)>,
+    changed: Vec<ChangedFile>,
     problems: Vec<Problem>,
 }
 
@@ -199,27 +205,27 @@ impl RecordedReader<'_> {
     /// known to exist.
     fn read<T: Row>(&mut self, run_of: impl Fn(&T) -> &str) {
         let path = self.directory.path().join(T::FILE);
-        let old = match fs::read(&path) {
-            Ok(old) => old,
+        let old_contents = match fs::read(&path) {
+            Ok(old_contents) => old_contents,
             Err(error) if error.kind() == ErrorKind::NotFound => return,
             Err(error) => {
                 let error = ResultsError::io("read", &path)(error);
                 return self.problems.push(error.into());
             }
         };
-        let mut new = csv::WriterBuilder::new()
+        let mut writer = csv::WriterBuilder::new()
             .has_headers(false)
             .from_writer(Vec::new());
         let infallible = "a vector takes every byte, and every row has a CSV form";
-        new.write_record(T::columns()).expect(infallible);
-        new.flush().expect(infallible);
+        writer.write_record(T::columns()).expect(infallible);
+        writer.flush().expect(infallible);
         // Skip a file that has only the header, or the part of the header that a crash has left.
-        if !new.get_ref().starts_with(&old) {
+        if !writer.get_ref().starts_with(&old_contents) {
             let mut unplanned = BTreeSet::new();
             let read = self.directory.for_each(|line, row: T| {
                 let run = run_of(&row);
                 if self.finished.contains(run) {
-                    new.serialize(&row).expect(infallible);
+                    writer.serialize(&row).expect(infallible);
                 }
                 if !self.planned.contains(run) && unplanned.insert(run.to_owned()) {
                     self.problems.push(Problem {
@@ -235,7 +241,7 @@ impl RecordedReader<'_> {
                     // file has the line break.
                     let no_line_break = Reason::from(CsvError::from(Cause::NoLineBreak));
                     problems.retain(|problem| problem.reason != no_line_break);
-                    if ends_in_unfinished_run::<T>(&old, &self.finished) {
+                    if ends_in_unfinished_run::<T>(&old_contents, &self.finished) {
                         problems.retain(|problem| !problem.is_half_written_line());
                     }
                     self.problems.extend(problems);
@@ -243,9 +249,12 @@ impl RecordedReader<'_> {
                 Err(error) => self.problems.push(error.into()),
             }
         }
-        let new = new.into_inner().expect(infallible);
-        if new != old {
-            self.changed.push((T::FILE, new));
+        let contents = writer.into_inner().expect(infallible);
+        if contents != old_contents {
+            self.changed.push(ChangedFile {
+                name: T::FILE,
+                contents,
+            });
         }
     }
 }

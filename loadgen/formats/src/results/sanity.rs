@@ -6,8 +6,9 @@
 //!
 //! The reader also leaves out a row with descending percentiles, a formula's error or a long cell
 //! that is cut off. A report then ignores the whole file if it is `elections.csv`, `events.csv`,
-//! `stages.csv` or `find-max.csv`, because the rest would be a biased sample. A likely bound can
-//! refuse a true number that was saved without its `.0`, such as an `at_s` of 1200.
+//! `stages.csv` or `find-max.csv`, because the rest would be a biased sample.
+//! [`SanityCheck::Likely`] can refuse a correct number that was saved without its `.0`, such as an
+//! `at_s` of 1200.
 
 use super::table::Row;
 use crate::csv_reader::{Cause, CsvError, RawRow};
@@ -16,7 +17,7 @@ use crate::csv_reader::{Cause, CsvError, RawRow};
 /// for a lost decimal point.
 pub(super) const SLACK: f64 = 8.0;
 
-/// A wider factor, for bounds that the row only makes likely.
+/// Replaces [`SLACK`] in a [`SanityCheck::Likely`], whose bound is only an estimate.
 pub(super) const WIDE_SLACK: f64 = 100.0;
 
 /// A whole number above this is suspect: a number with three decimals has four digits or more once

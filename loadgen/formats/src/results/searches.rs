@@ -51,11 +51,11 @@ pub fn split(probes: &[ProbeRow]) -> Vec<Search<'_>> {
     let mut search = Search::default();
     for probe in probes {
         let rate = probe.rate_per_s;
-        if rate <= search.rate_per_s
-            || search
-                .above
-                .is_some_and(|failing| rate >= failing.rate_per_s)
-        {
+        let is_known_to_pass = rate <= search.rate_per_s;
+        let is_known_to_fail = search
+            .above
+            .is_some_and(|failing| rate >= failing.rate_per_s);
+        if is_known_to_pass || is_known_to_fail {
             searches.push(std::mem::take(&mut search));
         }
         search.probes.push(probe);

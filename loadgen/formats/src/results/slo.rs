@@ -103,9 +103,9 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     let mut misses = Vec::new();
     for (what, latency, bound) in latencies {
         if let Some(bound) = bound
-            && let Some((text, bound_text, factor)) = latency_miss(latency, bound)
+            && let Some(excess) = latency_excess(latency, bound)
         {
-            misses.push(miss(what, text, bound_text, factor));
+            misses.push(miss(what, excess.measured, excess.bound, excess.factor));
         }
     }
     let failed_fraction = measured.missed as f64 / measured.due as f64;
@@ -126,27 +126,38 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     misses
 }
 
-/// Returns the texts of a percentile and its bound, and the factor between them, if the percentile
-/// is above the bound, beyond the time-out, or was not measured.
-fn latency_miss(latency: LatencyUs, bound: Duration) -> Option<(String, String, Option<f64>)> {
+/// How a percentile misses its bound. The fields are those of [`Miss`].
+struct LatencyExcess {
+    measured: String,
+    bound: String,
+    factor: Option<f64>,
+}
+
+/// Returns `None` if the percentile was measured and is within the bound.
+fn latency_excess(latency: LatencyUs, bound: Duration) -> Option<LatencyExcess> {
     let bound_us = bound.as_secs_f64() * 1e6;
-    let bound_text = latency_text(bound_us);
-    match latency {
-        LatencyUs::Known(us) if Duration::from_micros(us) <= bound => None,
-        LatencyUs::Known(us) => {
-            let us = us as f64;
-            let text = latency_text(us);
-            let factor = (bound_us > 0.0).then(|| us / bound_us);
-            Some(if text == bound_text {
-                // Both round to the same text: show all microseconds.
-                (format!("{us} µs"), format!("{bound_us} µs"), factor)
-            } else {
-                (text, bound_text, factor)
-            })
-        }
-        LatencyUs::BeyondTimeout => Some(("beyond the time-out".to_owned(), bound_text, None)),
-        LatencyUs::None => Some(("not measured".to_owned(), bound_text, None)),
+    let without_value = |reason: &str| LatencyExcess {
+        measured: reason.to_owned(),
+        bound: latency_text(bound_us),
+        factor: None,
+    };
+    let us = match latency {
+        LatencyUs::Known(us) if Duration::from_micros(us) <= bound => return None,
+        LatencyUs::Known(us) => us as f64,
+        LatencyUs::BeyondTimeout => return Some(without_value("beyond the time-out")),
+        LatencyUs::None => return Some(without_value("not measured")),
+    };
+    let mut excess = LatencyExcess {
+        measured: latency_text(us),
+        bound: latency_text(bound_us),
+        factor: (bound_us > 0.0).then(|| us / bound_us),
+    };
+    if excess.measured == excess.bound {
+        // Both round to the same text: show all microseconds.
+        excess.measured = format!("{us} µs");
+        excess.bound = format!("{bound_us} µs");
     }
+    Some(excess)
 }
 
 /// Returns a latency as text with three digits: `850 µs`, `31.2 ms`, `1.5 s`.
@@ -162,15 +173,14 @@ pub fn latency_text(us: f64) -> String {
 /// Returns two different numbers as text, with enough digits that the texts differ, and at least
 /// three.
 fn distinct_texts(one: f64, other: f64) -> (String, String) {
-    (3..=MAX_DIGITS)
-        .map(|count| {
-            (
-                with_significant_digits(one, count),
-                with_significant_digits(other, count),
-            )
-        })
-        .find(|(one, other)| one != other)
-        .unwrap_or_else(|| (one.to_string(), other.to_string()))
+    for digits in 3..=MAX_DIGITS {
+        let one_text = with_significant_digits(one, digits);
+        let other_text = with_significant_digits(other, digits);
+        if one_text != other_text {
+            return (one_text, other_text);
+        }
+    }
+    (one.to_string(), other.to_string())
 }
 
 /// The maximum number of significant digits in an `f64`.
@@ -329,7 +339,7 @@ mod tests {
 
     #[test]
     fn latencies_have_three_digits_and_a_fitting_unit() {
-        let texts = [
+        let latencies_us = [
             0.0,
             7.0,
             850.0,
@@ -340,7 +350,7 @@ mod tests {
             12_345_678.0,
         ];
         assert_eq!(
-            texts.map(latency_text),
+            latencies_us.map(latency_text),
             [
                 "0 µs", "7 µs", "850 µs", "1 ms", "31.2 ms", "100 ms", "1 s", "12.3 s"
             ]

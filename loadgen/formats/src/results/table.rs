@@ -180,11 +180,11 @@ fn append_to(
     rows: &[impl Serialize],
 ) -> Result<(), ResultsError> {
     let path = directory.join(name);
-    let failed = |action| ResultsError::io(action, &path);
+    let io_error = |action| ResultsError::io(action, &path);
     let mut options = OpenOptions::new();
     let options = options.read(true).append(true).create(true);
-    let mut file = options.open(&path).map_err(failed("open"))?;
-    let length = file.seek(SeekFrom::End(0)).map_err(failed("read"))?;
+    let mut file = options.open(&path).map_err(io_error("open"))?;
+    let length = file.seek(SeekFrom::End(0)).map_err(io_error("read"))?;
 
     let mut writer = csv::WriterBuilder::new()
         .has_headers(false)
@@ -194,7 +194,7 @@ fn append_to(
             .write_record(columns)
             .expect("a vector takes every byte");
     } else if let Some(AppendObstacle { line, reason }) =
-        why_cannot_append(&mut file, length, columns).map_err(failed("read"))?
+        why_cannot_append(&mut file, length, columns).map_err(io_error("read"))?
     {
         return Err(ResultsError::unreadable(name, line, reason));
     }
@@ -209,7 +209,7 @@ fn append_to(
         .map_err(|error| {
             // Cut off the partial write, so that later rows do not follow half a line.
             let _ = file.set_len(length);
-            failed("write")(error)
+            io_error("write")(error)
         })
 }
 

@@ -54,7 +54,7 @@ impl Setting {
         })
     }
 
-    fn usual(self) -> Option<SettingValue> {
+    fn shown_default(self) -> Option<SettingValue> {
         self.definition().usual.map(|value| self.shown(value))
     }
 
@@ -77,7 +77,7 @@ impl Setting {
             Setting::Bandwidth => match row.bandwidth_bytes_per_s {
                 Some(rate) => Some(SettingValue::Number(rate as f64 / 1e6)),
                 // A run with a simulated network always records `rtt_us`.
-                None if row.rtt_us.is_some() => self.usual(),
+                None if row.rtt_us.is_some() => self.shown_default(),
                 None => None,
             },
             Setting::SyncTime => time(row.sync_time_us),
@@ -92,12 +92,16 @@ impl Setting {
                     let promises = row.promises();
                     let speaks_http =
                         !promises.has(Promise::Stores) || promises.has(Promise::Numbers);
-                    if speaks_http { self.usual() } else { None }
+                    if speaks_http {
+                        self.shown_default()
+                    } else {
+                        None
+                    }
                 }
             },
             Setting::Tls => match &row.tls {
                 Some(tls) => word(tls.as_str()),
-                None => self.usual(),
+                None => self.shown_default(),
             },
             _ => {
                 let text = row.added.text(self);
@@ -132,10 +136,10 @@ impl Setting {
 
     /// Whether a row's value differs from the default.
     pub fn is_unusual(self, row: &RunLine) -> bool {
-        let Some((value, usual)) = self.of(row).zip(self.usual()) else {
+        let (Some(value), Some(default)) = (self.of(row), self.shown_default()) else {
             return false;
         };
-        if value == usual {
+        if value == default {
             return false;
         }
         match self {
@@ -218,8 +222,8 @@ impl Setting {
 
     /// Whether `text`, as [`text`](Self::text) returns it, shows the setting's default value.
     pub fn is_usual_text(self, text: &str) -> bool {
-        let usual = self.usual();
-        usual.is_some_and(|usual| text == self.value_text(&usual))
+        self.shown_default()
+            .is_some_and(|default| text == self.value_text(&default))
     }
 
     /// Names the setting with a row's value: `8 clients`, `added rtt 20 ms`.

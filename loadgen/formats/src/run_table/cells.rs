@@ -7,7 +7,7 @@ use super::files::{Line, Skipped, Source};
 use super::long_form;
 use super::names::{Meaning, unit};
 
-/// The most rows. All stay in memory.
+/// The row limit. All rows stay in memory.
 const MAX_ROWS: usize = 10_000;
 
 /// The most columns. A harness that writes all its options has about 100.
@@ -54,7 +54,7 @@ pub(super) fn read(
     let mut rows = 0;
     let mut bytes = 0;
     for source in sources {
-        let first = rows;
+        let first_row = rows;
         source.for_each_row(&mut cells.skipped, |row, line| {
             for (column, text) in cells.columns.iter_mut().zip(row) {
                 column.push(text, line);
@@ -72,8 +72,8 @@ pub(super) fn read(
                 .any(|word| word.eq_ignore_ascii_case(cell))
         };
         let ends_with_total = |column: &Column| {
-            let total = column.texts[first..].iter().position(is_total);
-            total.is_some_and(|at| at > 0 && first + at + 1 == rows)
+            let total = column.texts[first_row..].iter().position(is_total);
+            total.is_some_and(|at| at > 0 && first_row + at + 1 == rows)
                 && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
         };
         if cells.columns.iter().any(ends_with_total) {

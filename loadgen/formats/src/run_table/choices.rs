@@ -19,11 +19,11 @@ pub enum RowKind {
 /// How to read a table. It is parsed from the value of `--columns`, such as `rate=tps,unit=ms`.
 #[derive(Clone, Debug, Default)]
 pub struct Choices {
-    /// The names are normalized. An empty one says that no column has the meaning.
+    /// Each meaning with its normalized column name. An empty name says that no column has it.
     pub(super) names: Vec<(Meaning, String)>,
     /// The unit of the latencies that have none.
     pub(super) unit: Option<Unit>,
-    /// Without it, rows are trials, and a likely request log is refused.
+    /// If `None`, rows are trials, and a likely request log is refused.
     pub each_row: Option<RowKind>,
     /// The decimal mark. Without it, the numbers of each file must reveal it.
     pub decimal: Option<char>,
@@ -45,14 +45,16 @@ impl FromStr for Choices {
         }
         let mut choices = Choices::default();
         for pair in pairs {
-            let bad = || Refusal::NoPair(pair.clone());
-            let (key, name) = pair.split_once('=').ok_or_else(bad)?;
+            let invalid_pair = || Refusal::NoPair(pair.clone());
+            let (key, name) = pair.split_once('=').ok_or_else(invalid_pair)?;
             match (key.trim(), normal_name(name)) {
-                ("unit", name) => choices.unit = Some(unit(&name).ok_or_else(bad)?),
+                ("unit", name) => choices.unit = Some(unit(&name).ok_or_else(invalid_pair)?),
                 (_, name) if choices.explicit_meaning(&name).is_some() => {
                     Err(Refusal::SameName(name))?
                 }
-                (key, name) => choices.names.push((key.parse().map_err(|_| bad())?, name)),
+                (key, name) => choices
+                    .names
+                    .push((key.parse().map_err(|_| invalid_pair())?, name)),
             }
         }
         Ok(choices)
@@ -107,7 +109,7 @@ impl Choices {
     }
 }
 
-/// Returns the option that gives a column a meaning. A shell takes the name as text.
+/// Returns the `--columns` option that gives a column a meaning, quoted for a shell.
 pub fn option(meaning: Meaning, name: &str) -> String {
     let name = printable(name);
     if name.contains(['$', '`', '!', '"', '\\']) {

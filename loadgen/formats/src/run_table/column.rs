@@ -28,7 +28,7 @@ pub enum Basis {
     Guessed,
     /// Its numbers look planned, and change only where other settings do.
     Follows,
-    /// It is a name that other columns spell out.
+    /// Its cells only repeat the values of other columns, as `n3-cache-on` does.
     Repeats,
     /// It is a statistic of the latencies in a request log.
     Computed,
@@ -43,7 +43,7 @@ pub struct Column {
     pub meaning: Meaning,
     /// Why it has this meaning.
     pub basis: Basis,
-    /// What tells a figure from others with its meaning, such as `read`. May be empty.
+    /// The words that distinguish metrics with one meaning, such as `read`. May be empty.
     pub series: String,
     /// The text of each row.
     pub texts: Vec<String>,
@@ -61,7 +61,7 @@ pub struct Column {
     pub(super) unit: Option<Unit>,
     /// Whether the file has this column as rows of `metric,value`.
     pub(super) is_metric: bool,
-    /// Whether the file has a value for each metric, of which this column has only one.
+    /// Whether a long-form file has a cell for each metric of a run, and only the first is kept.
     pub(super) is_partial: bool,
     /// Whether its cells are reduced to `yes` and `no`, as the error messages of requests are.
     pub(super) is_flag: bool,
@@ -147,9 +147,8 @@ impl Column {
         // Versions and timestamps under an unknown name have a point, and only grow.
         let may_be_label =
             self.numbers.is_sorted() && self.texts.iter().any(|text| text.contains('.'));
-        self.is_result()
-            || is_statistic
-            || self.is_other_metric() && !may_be_label && !words.is_clock()
+        let is_other_measurement = self.is_other_metric() && !may_be_label && !words.is_clock();
+        self.is_result() || is_statistic || is_other_measurement
     }
 
     pub(super) fn words(&self) -> Words {
@@ -191,7 +190,8 @@ impl Column {
         neighbours.any(|pair| self.texts[pair[0]] != self.texts[pair[1]])
     }
 
-    /// Whether several rows have the same value, which is neither a figure nor a failure.
+    /// Whether the column is a constant of the experiment: the same in all rows, and neither a
+    /// metric nor a count of failures.
     pub fn is_condition(&self) -> bool {
         let is_candidate = match self.meaning {
             Meaning::Errors => self.numbers.first() == Some(&Some(0.0)),
@@ -213,16 +213,16 @@ impl Column {
         self.meaning == Meaning::Ignore && self.basis != Basis::Chosen
     }
 
-    /// Whether it has unknown numbers that vary, and is neither a row index nor a timestamp.
+    /// Whether the column has varying numbers with no known meaning, and is no index or timestamp.
     pub fn is_other_metric(&self) -> bool {
         /// Unix times are greater, and the duration of a run is smaller.
         const FIRST_TIMESTAMP: f64 = 1e9;
         let words = self.words();
         let is_index = self.name.starts_with(UNNAMED) || words.has("id index");
         let is_timestamp = words.is_clock() && self.numbers[0] > Some(FIRST_TIMESTAMP);
-        let is_free =
+        let is_unassigned =
             self.meaning == Meaning::Ignore && self.basis == Basis::Usual && !self.is_partial;
-        is_free && self.varies() && !self.has_text() && !is_index && !is_timestamp
+        is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
     }
 
     /// Whether a cell says that its run or request failed: by a word, a truth value or an HTTP
@@ -236,12 +236,12 @@ impl Column {
             "success successful ok passed valid",
             &self.name.to_lowercase(),
         );
-        is_in("fail failed error crashed timeout", &text)
-            || is_verdict && !self.is_flag && is_in("false no 0", &text)
-            || counts_errors && is_in("true yes", &text)
-            || words.has("status code")
-                && !self.name.contains(char::is_numeric)
-                && matches!(text.parse(), Ok(400..600_u16))
+        let is_failure_word = is_in("fail failed error crashed timeout", &text);
+        let denies_success = is_verdict && !self.is_flag && is_in("false no 0", &text);
+        let confirms_error = counts_errors && is_in("true yes", &text);
+        let is_status_column = words.has("status code") && !self.name.contains(char::is_numeric);
+        let is_http_error = is_status_column && matches!(text.parse(), Ok(400..600_u16));
+        is_failure_word || denies_success || confirms_error || is_http_error
     }
 
     /// Whether it varies in multiples of 5.
@@ -258,16 +258,15 @@ impl Column {
         self.words().has_other_scale()
     }
 
-    /// Whether the column is not used, although it may be the rate or a latency, whichever
-    /// `meaning` is.
+    /// Whether this unused column could have `meaning`, which is the rate or a latency.
     pub fn may_be(&self, meaning: Meaning) -> bool {
         let words = self.words();
         // Seconds may be those of a rate, or the length of a run.
-        let is_short_time = words.unit().is_some_and(|unit| unit != Unit::S);
+        let has_subsecond_unit = words.unit().is_some_and(|unit| unit != Unit::S);
         let is_possible = if meaning.is_latency() {
-            is_short_time
+            has_subsecond_unit
         } else {
-            !is_short_time && words.percentile().is_none() && !words.is_clock()
+            !has_subsecond_unit && words.percentile().is_none() && !words.is_clock()
         };
         let has_numbers =
             !self.has_text() && (self.varies() || matches!(self.numbers[..], [Some(_)]));
@@ -299,21 +298,24 @@ impl Column {
     /// error.
     pub(super) fn parse(&mut self) -> Result<(), Refusal> {
         let mut first_error = None;
-        let number = |(text, line): (&String, &Line)| {
-            let number = self.number(text, line);
-            number.unwrap_or_else(|error| {
-                first_error.get_or_insert(error);
-                None
-            })
-        };
-        self.numbers = zip(&self.texts, &self.lines).map(number).collect();
+        let mut numbers = Vec::with_capacity(self.texts.len());
+        for (text, line) in zip(&self.texts, &self.lines) {
+            match self.number(text, line) {
+                Ok(number) => numbers.push(number),
+                Err(error) => {
+                    first_error.get_or_insert(error);
+                    numbers.push(None);
+                }
+            }
+        }
+        self.numbers = numbers;
         self.texts = zip(&self.texts, &self.lines)
             .map(|(text, line)| self.normal_text(text, line.decimal).into_owned())
             .collect();
         first_error.map_or(Ok(()), Err)
     }
 
-    /// `3.0` replicas are `3`, but the label `1.10` is not `1.1`.
+    /// Normalizes flags and counts: `3.0` replicas become `3`, but the label `1.10` stays.
     pub(super) fn normal_text<'t>(&self, text: &'t str, decimal: DecimalMark) -> Cow<'t, str> {
         if self.is_flag {
             return if means_no(text) { "no" } else { "yes" }.into();
@@ -327,8 +329,8 @@ impl Column {
         text.into()
     }
 
-    /// Returns the number in a cell. Only a count, a load and a figure must be one, and a figure
-    /// may be missing.
+    /// Parses a cell. Counts must be numbers, and loads, rates and latencies numbers or missing.
+    /// Other columns may hold any text.
     fn number(&self, text: &str, line: &Line) -> Result<Option<f64>, Refusal> {
         let decimal = if self.is_from_path {
             Some('.')
@@ -339,7 +341,7 @@ impl Column {
         Ok(match self.meaning {
             Meaning::Replicas | Meaning::Clients => Some(whole(text, decimal).map_err(bad)? as f64),
             _ if is_missing(text) => None,
-            Meaning::Load | Meaning::Rate => Some(amount(text, decimal).map_err(bad)?),
+            Meaning::Load | Meaning::Rate => Some(parse_amount(text, decimal).map_err(bad)?),
             other if other.is_latency() => Some(self.latency_ms(text, line, decimal)?),
             _ => {
                 let number = real(text.trim_end_matches('%').trim_end(), decimal);
@@ -369,9 +371,9 @@ impl Column {
     }
 
     fn latency_ms(&self, text: &str, line: &Line, decimal: DecimalMark) -> Result<f64, Refusal> {
-        let (digits, own_unit) = split_unit(text);
-        let number = amount(digits, decimal).map_err(|cause| self.bad_cell(cause, line))?;
-        match own_unit.or(self.unit) {
+        let (digits, cell_unit) = split_unit(text);
+        let number = parse_amount(digits, decimal).map_err(|cause| self.bad_cell(cause, line))?;
+        match cell_unit.or(self.unit) {
             Some(unit) => Ok(unit.to_ms(number)),
             None => Err(Refusal::NoUnit(line.clone(), self.name.clone())),
         }
@@ -386,7 +388,7 @@ impl Column {
 }
 
 /// Parses a rate or a time. The result has no sign, even if the text is `-0`.
-fn amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
+fn parse_amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     match real(text, decimal)? {
         number if (0.0..TOO_LARGE).contains(&number) => Ok(number.abs()),
         _ => Err(Cause::OutOfRange(shown(text))),

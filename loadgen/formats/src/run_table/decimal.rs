@@ -45,7 +45,8 @@ impl Evidence {
         }
     }
 
-    /// Returns the mark of the column with this evidence, beside that of all `measured` columns.
+    /// Returns this column's decimal mark. If its own cells do not show the mark, the evidence of
+    /// the file's `measured` columns decides.
     pub(super) fn decide(self, measured: Evidence, source: &Source<'_>) -> DecimalMark {
         let is_undecided = !self.needs_point && !self.needs_comma;
         let deciding = if is_undecided { measured } else { self };
@@ -80,12 +81,12 @@ pub(super) fn settle(
         add_column(&mut measured, column);
     }
     for column in columns {
-        let mut own = vec![Evidence::default(); sources.len()];
-        add_column(&mut own, column);
+        let mut in_column = vec![Evidence::default(); sources.len()];
+        add_column(&mut in_column, column);
         let may_be_setting = !is_measured(column);
         for line in &mut column.lines {
             let source = &sources[line.source];
-            line.decimal = own[line.source].decide(measured[line.source], source);
+            line.decimal = in_column[line.source].decide(measured[line.source], source);
             if may_be_setting {
                 line.decimal = line.decimal.or(source.usual_mark());
             }

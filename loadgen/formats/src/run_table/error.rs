@@ -1,4 +1,4 @@
-//! Why a table cannot be read. Each message names the cure.
+//! Why a table cannot be read. Each message says how to fix the problem.
 
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use super::files::Line;
 use super::names::{Meaning, Unit};
 use crate::csv_reader::Cause;
 
-const READS: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
+const EXPECTED_FORMAT: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
 
 /// Why a table or the value of `--columns` is refused.
 #[derive(Debug, thiserror::Error)]
@@ -61,11 +61,11 @@ pub(super) enum Refusal {
     )]
     NoHeader(Line),
     #[error(
-        "the metric names are in column {0:?}, so rows and columns seem to be swapped. {READS}"
+        "the metric names are in column {0:?}, so rows and columns seem to be swapped. {EXPECTED_FORMAT}"
     )]
     Transposed(String),
     #[error(
-        "found no throughput or latency column. {READS}, saved as CSV. Name others with --columns rate=NAME,latency=NAME. The columns are: {0}"
+        "found no throughput or latency column. {EXPECTED_FORMAT}, saved as CSV. Name others with --columns rate=NAME,latency=NAME. The columns are: {0}"
     )]
     NoFigure(String),
     #[error(
@@ -116,14 +116,14 @@ pub(super) enum Refusal {
     )]
     TooManySkipped(usize, Line),
     #[error(
-        "this looks like a time series. {READS}. If each row is a run, say so with {option}",
+        "this looks like a time series. {EXPECTED_FORMAT}. If each row is a run, say so with {option}",
         option = option(Meaning::Ignore, .0)
     )]
     TimeSeries(String),
-    #[error("no row has a throughput or a latency. {READS}")]
+    #[error("no row has a throughput or a latency. {EXPECTED_FORMAT}")]
     NoRows,
     #[error(
-        "it has more than {0} {1}. If each row is one request, add --each-row request. Otherwise, {READS}"
+        "it has more than {0} {1}. If each row is one request, add --each-row request. Otherwise, {EXPECTED_FORMAT}"
     )]
     TooMany(usize, &'static str),
     #[error("it has more than {0} {1}. Remove the columns that the report does not need")]

@@ -89,7 +89,7 @@ pub(super) fn open<'a>(
     let mut sources = Vec::new();
     let mut columns = Vec::new();
     let mut seen = HashSet::new();
-    let find = |columns: &[Column], name: &str| {
+    let position_of = |columns: &[Column], name: &str| {
         columns
             .iter()
             .position(|column| normal_name(&column.name) == normal_name(name))
@@ -116,7 +116,7 @@ pub(super) fn open<'a>(
             } else {
                 name.clone()
             };
-            let position = find(&columns, &name).unwrap_or(columns.len());
+            let position = position_of(&columns, &name).unwrap_or(columns.len());
             if positions.contains(&position) {
                 return Err(Refusal::SameName(name));
             } else if position == columns.len() {
@@ -139,10 +139,10 @@ pub(super) fn open<'a>(
         source.blank_row = vec![String::new(); columns.len()];
         source
             .blank_row
-            .extend(from_paths.iter().map(|(_, values)| values[at].clone()));
+            .extend(from_paths.iter().map(|column| column.values[at].clone()));
     }
-    for (mut name, _) in from_paths {
-        while find(&columns, &name).is_some() {
+    for paths::PathColumn { mut name, .. } in from_paths {
+        while position_of(&columns, &name).is_some() {
             name.insert_str(0, PATH_PREFIX);
         }
         columns.push(Column {
@@ -219,13 +219,13 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     }
     // Below `metric,value`, a row without a value has no number, and all its other cells may be
     // known names.
-    let least = if long_form::value_column(cells, choices).is_some() {
+    let min_known_names = if long_form::value_column(cells, choices).is_some() {
         cells.len() - 1
     } else {
         0
     };
     (
-        cells.iter().filter(is_known).count().max(least),
+        cells.iter().filter(is_known).count().max(min_known_names),
         cells.len(),
     )
 }
@@ -249,7 +249,8 @@ impl Source<'_> {
         self.read_rows(true, skipped, visit)
     }
 
-    /// Repeats `for_each_row`. Only a file in which that has `skipped` remarks is searched again.
+    /// Like `for_each_row`, for the second pass. It looks for remarks only if the first pass has
+    /// `skipped` some in this file.
     pub(super) fn for_each_row_again(
         &self,
         skipped: &Skipped,
@@ -350,9 +351,9 @@ struct RemarkFinder<'s> {
     header: Vec<String>,
     is_long_form: bool,
     /// The positions of the columns in which `sum` is a total, and not a label.
-    may_have_totals: Vec<usize>,
+    total_positions: Vec<usize>,
     /// The positions of the rates and latencies.
-    figures: Vec<usize>,
+    metric_positions: Vec<usize>,
 }
 
 impl<'s> RemarkFinder<'s> {
@@ -361,15 +362,15 @@ impl<'s> RemarkFinder<'s> {
             source,
             header: header.to_vec(),
             is_long_form: long_form::value_column(header, source.choices).is_some(),
-            may_have_totals: Vec::new(),
-            figures: Vec::new(),
+            total_positions: Vec::new(),
+            metric_positions: Vec::new(),
         };
         for (name, &position) in zip(header, &source.positions) {
             if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
-                finder.may_have_totals.push(position);
+                finder.total_positions.push(position);
             }
             if names_figure(name, source.choices) {
-                finder.figures.push(position);
+                finder.metric_positions.push(position);
             }
         }
         finder
@@ -386,33 +387,34 @@ impl<'s> RemarkFinder<'s> {
             && !first.starts_with('#');
         let is_comment = !is_request && !begins_number(first) && in_file.all(str::is_empty);
         // A row such as `overhead,+3%,-5%` compares other rows.
-        let is_relative = self.figures.len() > 1
+        let is_relative = self.metric_positions.len() > 1
             && self
-                .figures
+                .metric_positions
                 .iter()
                 .all(|at| cells[*at].ends_with(['%', 'x', '×']));
         is_header
             || is_comment
             || is_relative
             || self
-                .may_have_totals
+                .total_positions
                 .iter()
                 .any(|at| is_total(cells[*at], self.is_long_form))
     }
 }
 
-/// In a table of `metric,value`, `mean` names a figure.
+/// Whether a cell marks a row of totals. In a `metric,value` table, `mean` is a metric instead.
 fn is_total(cell: &str, is_long_form: bool) -> bool {
     // These two tests are cheap, and nearly all cells fail one.
     if cell.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;
     }
-    let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
-    if !pieces.any(|piece| {
+    let is_total_word = |piece: &[u8]| {
         TOTALS
             .iter()
             .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
-    }) {
+    };
+    let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
+    if !pieces.any(is_total_word) {
         return false;
     }
     let words = Words::split(cell);

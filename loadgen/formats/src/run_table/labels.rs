@@ -9,8 +9,8 @@
 //! 4. A column that halves the trials of every configuration, or splits them into other equal
 //!    parts, is a label. Numbers do not split trials whose numbering starts again in each
 //!    configuration.
-//! 5. A column that changes only where the settings do is a label too, so that no effect is given
-//!    to the wrong one.
+//! 5. A column that changes only where the settings do is a label too, because it is confounded
+//!    with them.
 
 use std::collections::BTreeSet;
 
@@ -42,8 +42,8 @@ const COUNTS_APART: f64 = 2.0;
 struct Candidate {
     position: usize,
     is_text: bool,
-    /// Whether it names a file, or spells out other columns.
-    is_name: bool,
+    /// Whether it names the run, by a file name or by the values of other columns.
+    is_run_name: bool,
     /// Whether its numbers may be a person's choice.
     is_planned: bool,
     distinct_values: usize,
@@ -77,38 +77,41 @@ fn label_distinguishing_columns(
     candidates: &[Candidate],
 ) -> Result<Vec<usize>, Refusal> {
     let rows = columns[0].texts.len();
-    let numbering = columns.iter().position(is_restarting_trial_number);
-    let has_running_number = columns.iter().any(is_trial_number) && numbering.is_none();
+    let trial_position = columns.iter().position(is_restarting_trial_number);
+    let has_running_number = columns.iter().any(is_trial_number) && trial_position.is_none();
     let known: Vec<&Column> = columns
         .iter()
         .filter(|column| column.meaning.is_setting() || is_restarting_trial_number(column))
         .collect();
-    let grouped = |labels: &[&Candidate]| {
+    let group_with = |labels: &[&Candidate]| {
         let labels = labels.iter().map(|candidate| &columns[candidate.position]);
         groups(rows, labels.chain(known.iter().copied()))
     };
     let mut needed = Vec::new();
-    let mut runs = grouped(&[]);
+    let mut runs = group_with(&[]);
     for candidate in candidates {
         let column = &columns[candidate.position];
         // A counter is often small, and so looks round.
-        let may_split = match numbering {
-            _ if candidate.is_text => !has_running_number || recurs(column) || !candidate.is_name,
+        let may_split = match trial_position {
+            _ if candidate.is_text => {
+                !has_running_number || recurs(column) || !candidate.is_run_name
+            }
             _ if column.words().suggests_setting() => true,
             Some(trial) => recurs(column) || starts_with_first_trial(column, &columns[trial]),
             None => !has_running_number || is_designed(column, &runs),
         };
-        let is_apart = |rows: &Vec<usize>| column.spread_in(rows) >= COUNTS_APART;
-        let is_likely = candidate.is_text || candidate.is_planned || runs.iter().any(is_apart);
-        if is_likely && may_split && column.varies_in(&runs) {
+        let has_wide_spread = |rows: &Vec<usize>| column.spread_in(rows) >= COUNTS_APART;
+        let is_likely_setting =
+            candidate.is_text || candidate.is_planned || runs.iter().any(has_wide_spread);
+        if is_likely_setting && may_split && column.varies_in(&runs) {
             needed.push(candidate);
             check_settings(needed.len())?;
-            runs = grouped(&needed);
+            runs = group_with(&needed);
         }
     }
     for nth in (0..needed.len()).rev() {
         let others = [&needed[..nth], &needed[nth + 1..]].concat();
-        if grouped(&others).len() == runs.len() {
+        if group_with(&others).len() == runs.len() {
             needed = others;
         }
     }
@@ -117,13 +120,12 @@ fn label_distinguishing_columns(
         .filter(|label| !label.is_text)
         .map(|label| label.distinct_values)
         .collect();
-    let has_several = needed.len() + known.iter().filter(|column| column.varies()).count() > 1;
+    let varying_known = known.iter().filter(|column| column.varies()).count();
+    let has_several_settings = needed.len() + varying_known > 1;
     for candidate in needed {
         columns[candidate.position].meaning = Meaning::Label;
-        if !candidate.is_text
-            || candidate.is_name
-            || has_several && candidate.distinct_values == rows
-        {
+        let may_be_row_id = has_several_settings && candidate.distinct_values == rows;
+        if !candidate.is_text || candidate.is_run_name || may_be_row_id {
             columns[candidate.position].basis = Basis::Guessed;
         }
     }
@@ -144,17 +146,14 @@ fn label_even_splits(
             && is_round(&columns[*position])
     };
     let faults: Vec<usize> = (0..columns.len()).filter(may_be_faults).collect();
-    for position in candidates
-        .iter()
-        .map(|candidate| candidate.position)
-        .chain(faults)
-    {
+    let candidate_positions = candidates.iter().map(|candidate| candidate.position);
+    for position in candidate_positions.chain(faults) {
+        let column = &columns[position];
         let may_split = !has_trial_numbers
-            || columns[position].has_text()
-            || columns[position].words().suggests_setting()
-            || columns[position]
-                .varies_in(&groups_by(columns, |meaning| meaning <= Meaning::Trial));
-        if may_split && splits_evenly(&columns[position], &configurations) {
+            || column.has_text()
+            || column.words().suggests_setting()
+            || column.varies_in(&groups_by(columns, |meaning| meaning <= Meaning::Trial));
+        if may_split && splits_evenly(column, &configurations) {
             columns[position].meaning = Meaning::Label;
             columns[position].basis = Basis::Guessed;
             configurations = groups_by(columns, Meaning::is_setting);
@@ -175,7 +174,7 @@ fn label_dependent_columns(
         let column = &mut columns[candidate.position];
         if column.meaning == Meaning::Label {
             continue;
-        } else if candidate.is_name
+        } else if candidate.is_run_name
             && column.varies()
             && !(recurs(column) && column.varies_in(configurations))
         {
@@ -214,26 +213,27 @@ fn is_designed(column: &Column, runs: &[Vec<usize>]) -> bool {
 /// Whether the values count up without a gap, as those of requests and clients do: `0, 1, 2, 3` or
 /// `c1, c2, c3, c4`.
 pub(super) fn is_counter(column: &Column) -> bool {
-    let number = |text: &String| {
+    let trailing_number = |text: &String| {
         text.rsplit(|c: char| !c.is_ascii_digit())
             .next()?
             .parse()
             .ok()
     };
-    let numbers: Option<BTreeSet<u64>> = column.texts.iter().map(number).collect();
+    let numbers: Option<BTreeSet<u64>> = column.texts.iter().map(trailing_number).collect();
     let numbers = numbers.unwrap_or_default();
     let ends = numbers.first().zip(numbers.last());
     numbers.len() > 3 && ends.is_some_and(|(first, last)| last - first < numbers.len() as u64)
 }
 
-/// A label from the paths is no axis if the settings in the files already tell the files apart.
+/// Marks a label from the paths as dependent if the settings in the files already determine it.
 pub(super) fn mark_following_paths(columns: &mut [Column]) {
     let in_files = columns.iter().filter(|column| {
         column.meaning.is_setting() && !column.is_from_path && column.basis != Basis::Follows
     });
     let configurations = groups(columns[0].texts.len(), in_files);
     for column in columns.iter_mut().filter(|column| column.is_from_path) {
-        if (column.meaning, column.basis) == (Meaning::Label, Basis::Usual)
+        if column.meaning == Meaning::Label
+            && column.basis == Basis::Usual
             && !column.varies_in(&configurations)
         {
             column.basis = Basis::Follows;
@@ -250,7 +250,7 @@ fn check_settings(count: usize) -> Result<(), Refusal> {
 
 fn classify_by_name(column: &mut Column) {
     if column.meaning == Meaning::Trial && column.basis != Basis::Chosen && column.has_text() {
-        // A column `run` may name the runs. `run1` and `run2` number them if they come again.
+        // A column `run` may hold names. `run1` and `run2` are trial numbers only if they recur.
         let first = letters(&column.texts[0]);
         if !recurs(column) || column.texts.iter().any(|text| letters(text) != first) {
             column.meaning = Meaning::Ignore;
@@ -290,8 +290,8 @@ fn may_be_setting(column: &Column) -> bool {
     let words = column.words();
     let is_word = |text: &String| text.starts_with(char::is_alphabetic) && !is_missing(text);
     let has_words = column.texts.iter().any(is_word) && !(words.has("id") && is_serial(column));
-    let is_free = column.is_unknown() && column.basis == Basis::Usual && !column.is_metric;
-    is_free && has_setting_values(column, has_words) && !words.is_incidental(has_words)
+    let is_unassigned = column.is_unknown() && column.basis == Basis::Usual && !column.is_metric;
+    is_unassigned && has_setting_values(column, has_words) && !words.is_incidental(has_words)
 }
 
 /// Returns the columns that may be settings, the most likely first.
@@ -305,26 +305,28 @@ fn candidates(columns: &[Column]) -> Vec<Candidate> {
         found.push(Candidate {
             position,
             is_text,
-            is_name: is_text && (is_file_name(column) || is_composed_of_others(column, columns)),
+            is_run_name: is_text
+                && (is_file_name(column) || is_composed_of_others(column, columns)),
             is_planned: is_planned(column),
             distinct_values: column.frequencies().len(),
         });
     }
     found.sort_by_cached_key(|candidate| {
         let column = &columns[candidate.position];
-        let signs = [
+        let signs_of_setting = [
             candidate.is_text,
             candidate.is_planned,
             column.words().suggests_setting(),
             is_round(column),
             is_sweep(column),
         ];
-        let length: usize = column.texts.iter().map(String::len).sum();
+        let text_bytes: usize = column.texts.iter().map(String::len).sum();
+        // `false` sorts first: run names come last, and each sign of a setting breaks a tie.
         (
-            candidate.is_name,
+            candidate.is_run_name,
             candidate.distinct_values,
-            signs.map(|is_present| !is_present),
-            length,
+            signs_of_setting.map(|is_present| !is_present),
+            text_bytes,
             &column.name,
         )
     });
@@ -359,7 +361,7 @@ fn is_file_name(column: &Column) -> bool {
 /// Whether the cells have the values of other columns, and otherwise the same letters, as
 /// `n3-cache-on` has.
 fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
-    /// So many rows, from all parts of the table, are compared.
+    /// The number of rows to compare, spread evenly over the table.
     const SAMPLE: usize = 200;
     let rows = || (0..column.texts.len()).step_by(column.texts.len().div_ceil(SAMPLE).max(1));
     let is_part = |other: &&Column| {
@@ -371,16 +373,17 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
         other.meaning <= Meaning::Ignore && rows().all(is_inside) && other.varies()
     };
     let parts: Vec<&Column> = columns.iter().filter(is_part).take(MAX_SETTINGS).collect();
-    let rest = |row: usize| {
-        let words = parts
-            .iter()
-            .map(|part| &part.texts[row])
-            .filter(|word| !is_number(word));
-        letters(&words.fold(column.texts[row].clone(), |rest, word| {
-            rest.replacen(word, "", 1)
-        }))
+    let remaining_letters = |row: usize| {
+        let mut text = column.texts[row].clone();
+        for part in &parts {
+            let value = part.texts[row].as_str();
+            if !is_number(value) {
+                text = text.replacen(value, "", 1);
+            }
+        }
+        letters(&text)
     };
-    !parts.is_empty() && rows().all(|row| rest(row) == rest(0))
+    !parts.is_empty() && rows().all(|row| remaining_letters(row) == remaining_letters(0))
 }
 
 /// Whether the numbers may be a person's choice.
@@ -447,13 +450,13 @@ fn spread(column: &Column) -> f64 {
 
 /// Whether the cells begin with numbers that nobody would choose, as `1.23MB` and time stamps do.
 fn is_measured_text(column: &Column) -> bool {
-    let number = |text: &String| {
+    let leading_number = |text: &String| {
         text.split(|character: char| !character.is_ascii_digit() && character != '.')
             .next()?
             .parse()
             .ok()
     };
-    let numbers: Option<Vec<f64>> = column.texts.iter().map(number).collect();
+    let numbers: Option<Vec<f64>> = column.texts.iter().map(leading_number).collect();
     numbers.is_some_and(|all| !all.into_iter().all(is_round_number))
 }
 
@@ -478,8 +481,7 @@ fn is_ordered(mut numbers: Vec<f64>) -> bool {
     numbers.len() > 2 && (numbers.is_sorted() || numbers.iter().rev().is_sorted())
 }
 
-/// Makes a setting of the rate, if the rows of a configuration are a curve of latency over
-/// throughput.
+/// Treats the rate as the offered load, if a configuration's rows form a latency-throughput curve.
 pub(super) fn find_load(columns: &mut [Column]) {
     let rates: Vec<usize> = (0..columns.len())
         .filter(|at| columns[*at].meaning == Meaning::Rate)
@@ -496,8 +498,11 @@ pub(super) fn find_load(columns: &mut [Column]) {
             let is_steep = is_planned
                 && spread >= STEEP_RATES_APART
                 && latency.spread_in(rows) >= LATENCIES_APART;
-            !times.is_empty()
-                && (is_steep || spread >= RATES_APART && (is_planned || is_ordered(times)))
+            if times.is_empty() {
+                return false;
+            }
+            let is_rate_sweep = spread >= RATES_APART && (is_planned || is_ordered(times));
+            is_steep || is_rate_sweep
         })
     };
     let mut runs = groups_by(columns, |meaning| meaning <= Meaning::Trial);
@@ -505,7 +510,7 @@ pub(super) fn find_load(columns: &mut [Column]) {
     let curves = runs.iter().filter(is_curve).count();
     let may_be_load = rate.basis == Basis::Usual && !rate.numbers.contains(&Some(0.0));
     let has_load = columns.iter().any(|column| column.meaning == Meaning::Load);
-    // One configuration with an outlier makes no curves of the others.
+    // Require curves in half of the groups, because one outlier can look like a curve.
     if may_be_load && !has_load && curves > 0 && 2 * curves >= runs.len() {
         columns[at].meaning = Meaning::Load;
         columns[at].basis = Basis::Guessed;

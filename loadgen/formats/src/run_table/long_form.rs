@@ -1,5 +1,4 @@
-//! Turns a table with one figure in each row (`setup,metric,value`) into one with a column for each
-//! metric.
+//! Pivots a long-form table (`setup,metric,value`) into a wide one, with a column for each metric.
 
 use std::collections::HashMap;
 
@@ -49,10 +48,9 @@ pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usi
             .filter(|cell| !is_too_long(cell))
             .filter_map(|cell| choices.meaning(cell));
         let is_named = METRICS.contains(&&*normal_name(&columns[*at].name));
-        (
-            is_named,
-            meanings.filter(|meaning| meaning.is_figure()).count(),
-        )
+        let metric_cells = meanings.filter(|meaning| meaning.is_figure()).count();
+        // The column's name outweighs any number of cells.
+        (is_named, metric_cells)
     };
     let best = (0..columns.len()).max_by_key(evidence);
     best.filter(|at| evidence(at) > (false, 0))
@@ -79,19 +77,21 @@ fn is_statistic_column(column: &Column, choices: &Choices) -> bool {
         && column.texts.iter().take(SAMPLE).any(is_usual)
 }
 
-/// Gathers the rows that agree in all but their metric. A metric that comes again begins a further
-/// row.
+/// Merges the rows that differ only in their metric. A repeated metric begins a new row.
 pub(super) fn widen(
     columns: Vec<Column>,
-    value: usize,
+    value_position: usize,
     choices: &Choices,
 ) -> Result<Vec<Column>, Refusal> {
-    let Some(metric) = metric_column(&columns, choices).filter(|at| *at != value) else {
+    let Some(metric_position) = metric_column(&columns, choices).filter(|at| *at != value_position)
+    else {
         return Ok(columns);
     };
     let is_unit = |column: &Column| UNITS.contains(&&*normal_name(&column.name));
-    let unit = columns.iter().position(is_unit);
-    let is_kept = |at: &usize| ![Some(value), Some(metric), unit].contains(&Some(*at));
+    let unit_position = columns.iter().position(is_unit);
+    let is_kept = |at: &usize| {
+        ![Some(value_position), Some(metric_position), unit_position].contains(&Some(*at))
+    };
     let kept: Vec<&Column> = (0..columns.len())
         .filter(is_kept)
         .map(|at| &columns[at])
@@ -104,7 +104,7 @@ pub(super) fn widen(
         .iter()
         .map(|column| is_statistic_column(column, choices))
         .collect();
-    let mut targets: HashMap<String, usize> = HashMap::new();
+    let mut position_by_metric: HashMap<String, usize> = HashMap::new();
     let mut wide: Vec<Column> = kept
         .iter()
         .map(|column| Column {
@@ -119,12 +119,12 @@ pub(super) fn widen(
     let mut rows_of_key: HashMap<Vec<&str>, Vec<usize>> = HashMap::new();
     let mut occurrences: HashMap<(Vec<&str>, usize), usize> = HashMap::new();
     let mut first_lines: Vec<&Line> = Vec::new();
-    for (row, line) in columns[value].lines.iter().enumerate() {
-        let mut name = columns[metric].texts[row].clone();
+    for (row, line) in columns[value_position].lines.iter().enumerate() {
+        let mut name = columns[metric_position].texts[row].clone();
         if name.is_empty() {
             return Err(Refusal::Cell(
                 line.clone(),
-                columns[metric].name.clone(),
+                columns[metric_position].name.clone(),
                 Cause::Blank,
             ));
         }
@@ -137,8 +137,8 @@ pub(super) fn widen(
                 name += &format!(" {}", std::mem::take(cell));
             }
         }
-        let mut text = columns[value].texts[row].clone();
-        let unit = unit.map_or("", |at| &columns[at].texts[row]);
+        let mut text = columns[value_position].texts[row].clone();
+        let unit = unit_position.map_or("", |at| &columns[at].texts[row]);
         let mut metric = name.clone();
         if !unit.is_empty() {
             name += &format!(" ({unit})");
@@ -149,7 +149,7 @@ pub(super) fn widen(
         } else if is_number(&text) {
             text += unit;
         }
-        let target = *targets.entry(metric).or_insert(wide.len());
+        let target = *position_by_metric.entry(metric).or_insert(wide.len());
         if target == wide.len() {
             let mut column = Column::new(name);
             first_lines.iter().for_each(|line| column.push("", line));
@@ -162,9 +162,9 @@ pub(super) fn widen(
             .filter(|(_, is_key)| **is_key)
             .map(|(cell, _)| *cell)
             .collect();
-        let nth = occurrences.entry((key.clone(), target)).or_default();
+        let occurrence = occurrences.entry((key.clone(), target)).or_default();
         let rows = rows_of_key.entry(key).or_default();
-        if *nth == rows.len() {
+        if *occurrence == rows.len() {
             rows.push(first_lines.len());
             first_lines.push(line);
             for (at, column) in wide.iter_mut().enumerate() {
@@ -172,9 +172,9 @@ pub(super) fn widen(
             }
         }
         check_size(wide.len(), first_lines.len())?;
-        wide[target].texts[rows[*nth]] = text;
-        wide[target].lines[rows[*nth]] = line.clone();
-        *nth += 1;
+        wide[target].texts[rows[*occurrence]] = text;
+        wide[target].lines[rows[*occurrence]] = line.clone();
+        *occurrence += 1;
     }
     Ok(if wide.is_empty() { columns } else { wide })
 }

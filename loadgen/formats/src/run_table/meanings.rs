@@ -14,8 +14,8 @@ use super::paths::are_trial_numbers;
 use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
-/// The most rates with further words that are series, such as those of reads and writes. More are
-/// variants of one rate.
+/// Up to this many qualified rates, such as `read_tps` and `write_tps`, are reported side by side.
+/// With more, the user must choose one.
 const MAX_RATES: usize = 3;
 
 pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal> {
@@ -78,14 +78,14 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
     let words = column.words();
     column.meaning = choices.meaning(&column.name).unwrap_or(Meaning::Ignore);
     column.unit = words.unit().or(choices.unit);
-    let mut given = column
+    let mut present_cells = column
         .texts
         .iter()
         .filter(|text| !is_missing(text))
         .peekable();
-    let is_blank = given.peek().is_none() && !column.texts.is_empty();
-    let has_only_words =
-        given.peek().is_some() && given.all(|text| text.starts_with(char::is_alphabetic));
+    let is_blank = present_cells.peek().is_none() && !column.texts.is_empty();
+    let has_only_words = present_cells.peek().is_some()
+        && present_cells.all(|text| text.starts_with(char::is_alphabetic));
     if choices.explicit_meaning(&column.name).is_some() {
         column.basis = Basis::Chosen;
     } else if column.is_from_path {
@@ -174,19 +174,19 @@ fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
             column.basis = Basis::Usual;
         }
     }
-    let (plain, longer): (Vec<_>, Vec<_>) = rates
+    let (plain, qualified): (Vec<_>, Vec<_>) = rates
         .into_iter()
         .partition(|column| column.series.is_empty());
-    match (&plain[..], &longer[..]) {
+    match (&plain[..], &qualified[..]) {
         ([one, other, ..], _) if one.basis != Basis::Chosen => {
             Err(Refusal::TwoRates(one.name.clone(), other.name.clone()))
         }
-        ([], [first, .., last]) if longer.len() > MAX_RATES => {
+        ([], [first, .., last]) if qualified.len() > MAX_RATES => {
             Err(Refusal::TwoRates(last.name.clone(), first.name.clone()))
         }
         ([], _) => Ok(()),
         _ => {
-            for column in longer {
+            for column in qualified {
                 column.meaning = Meaning::Ignore;
             }
             Ok(())
@@ -196,14 +196,14 @@ fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
 
 /// Ignores columns that are named like latencies, but are copies, added delays or not times.
 fn settle_latencies(columns: &mut [Column]) {
-    let has_plain = columns
+    let has_unqualified_metric = columns
         .iter()
         .any(|column| column.meaning.is_figure() && column.series.is_empty());
     let mut latencies = with_meaning(columns, Meaning::is_latency);
     let is_plain_statistic =
         |column: &&mut Column| column.meaning > Meaning::Latency && column.series.is_empty();
     let has_statistic = latencies.iter().any(is_plain_statistic);
-    let names_units = latencies
+    let header_has_units = latencies
         .iter()
         .any(|column| column.words().unit().is_some());
     for at in 0..latencies.len() {
@@ -217,23 +217,27 @@ fn settle_latencies(columns: &mut [Column]) {
                 column.has_round_steps()
             };
         // Beside `p99_ms`, `queue_p99` is not a time.
-        let is_bare = column
+        let cells_lack_units = column
             .texts
             .iter()
             .all(|text| is_number(text) || !begins_number(text));
-        let is_optional = names_units || has_plain && column.meaning == Meaning::Mean;
+        let needs_unit =
+            header_has_units || has_unqualified_metric && column.meaning == Meaning::Mean;
         let lacks_unit =
-            is_optional && !column.series.is_empty() && column.unit.is_none() && is_bare;
+            needs_unit && !column.series.is_empty() && column.unit.is_none() && cells_lack_units;
         let is_copy = latencies[..at].iter().any(|other| {
             (other.meaning, other.unit, &other.series, &other.texts)
                 == (column.meaning, column.unit, &column.series, &column.texts)
         });
-        if column.basis != Basis::Chosen && is_copy {
-            latencies[at].basis = Basis::Repeats;
-        } else if column.basis == Basis::Chosen || !may_be_delay && !lacks_unit {
+        if column.basis == Basis::Chosen {
             continue;
         }
-        latencies[at].meaning = Meaning::Ignore;
+        if is_copy {
+            latencies[at].basis = Basis::Repeats;
+        }
+        if is_copy || may_be_delay || lacks_unit {
+            latencies[at].meaning = Meaning::Ignore;
+        }
     }
 }
 
@@ -241,16 +245,18 @@ fn settle_latencies(columns: &mut [Column]) {
 /// `50%`, which a tool may round differently, the percentile remains the p50.
 fn name_series(columns: &mut [Column]) {
     let is_percentile = |column: &Column| column.words().percentile().is_some();
-    let has_rival = |column: &Column| {
-        columns.iter().any(|other| {
-            other.name != column.name
-                && other.meaning == column.meaning
-                && other.series == column.series
-                && (column.meaning != Meaning::P50
-                    || is_percentile(other)
-                    || !is_percentile(column))
-        })
+    let are_rivals = |column: &Column, other: &Column| {
+        let collides = other.name != column.name
+            && other.meaning == column.meaning
+            && other.series == column.series;
+        if !collides {
+            return false;
+        }
+        let remains_p50 =
+            column.meaning == Meaning::P50 && is_percentile(column) && !is_percentile(other);
+        !remains_p50
     };
+    let has_rival = |column: &Column| columns.iter().any(|other| are_rivals(column, other));
     let renamed: Vec<usize> = (0..columns.len())
         .filter(|at| columns[*at].meaning.is_figure() && has_rival(&columns[*at]))
         .collect();
@@ -259,22 +265,22 @@ fn name_series(columns: &mut [Column]) {
     }
 }
 
-/// Refuses a column of units that contradicts how a figure is read. It does not say which figure it
-/// belongs to.
+/// Refuses a column of units that contradicts how a metric is read. Its units cannot be applied,
+/// because the table does not say which metric they belong to.
 fn check_units(columns: &[Column]) -> Result<(), Refusal> {
     let has_rate = columns.iter().any(|column| column.meaning == Meaning::Rate);
     let latencies: Vec<&Column> = columns
         .iter()
         .filter(|column| column.meaning.is_latency())
         .collect();
-    let bare = latencies
+    let without_unit = latencies
         .iter()
         .find(|column| column.words().unit().is_none());
-    let chosen = bare.and_then(|column| column.unit);
+    let chosen_unit = without_unit.and_then(|column| column.unit);
     let contradicts = |cell: &&String| {
         let words = Words::split(cell);
         if unit(cell).is_some() || cell.ends_with("/op") {
-            has_rate && latencies.is_empty() || chosen.is_some() && chosen != words.unit()
+            has_rate && latencies.is_empty() || chosen_unit.is_some() && chosen_unit != words.unit()
         } else {
             has_rate && words.has_other_scale()
         }

@@ -21,7 +21,7 @@ pub(super) struct MetricRows<'c> {
     values: &'c Column,
 }
 
-/// The rows that have this metric in the column at this position.
+/// The metric that `--where` selects, and the position of the column with the metric names.
 pub(super) struct SelectedMetric {
     pub(super) position: usize,
     pub(super) name: String,
@@ -40,9 +40,10 @@ impl<'c> MetricRows<'c> {
             return None;
         }
         let position = columns.iter().position(|column| {
-            let has_metrics = METRICS.contains(&&*normal_name(&column.name))
-                && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
-                || is_value(&values) && has_metric_names(column, choices);
+            let is_metric_header = METRICS.contains(&&*normal_name(&column.name))
+                && choices.explicit_meaning(&column.name) != Some(Meaning::Label);
+            let has_metrics =
+                is_metric_header || (is_value(&values) && has_metric_names(column, choices));
             column.name != values.name && column.varies() && has_metrics
         })?;
         Some(MetricRows {
@@ -69,18 +70,18 @@ impl<'c> MetricRows<'c> {
     pub(super) fn refusal(&self, sources: &[Source<'_>], choices: &Choices) -> Refusal {
         let metrics = &self.names.texts;
         let metric = self.selected(choices).map(|selected| selected.name);
-        let likely = metrics.iter().find(|name| names_time(name));
-        let metric = metric.as_ref().or(likely).unwrap_or(&metrics[0]);
+        let first_time_metric = metrics.iter().find(|name| names_time(name));
+        let metric = metric.as_ref().or(first_time_metric).unwrap_or(&metrics[0]);
         let unit = Words::split(metric)
             .unit()
             .or(choices.unit)
             .unwrap_or(Unit::Ms);
 
         let mut suggested = choices.clone();
-        let own = [&self.names.name, &self.values.name].map(|name| normal_name(name));
+        let reassigned = [&self.names.name, &self.values.name].map(|name| normal_name(name));
         suggested
             .names
-            .retain(|(meaning, name)| !meaning.is_figure() && !own.contains(name));
+            .retain(|(meaning, name)| !meaning.is_figure() && !reassigned.contains(name));
         suggested
             .names
             .push((Meaning::Latency, self.values.name.clone()));
@@ -114,8 +115,8 @@ impl<'c> MetricRows<'c> {
     }
 }
 
-/// Returns the position of a guessed label whose words may name metrics, if the latencies are only
-/// called values. Nothing tells `waiting` and `sent` from the operations `put` and `get`.
+/// Returns the position of a guessed label that may name metrics, if the latency column has a
+/// generic name such as `value`. The metrics `waiting` and `sent` look like operation names.
 pub(super) fn find_doubtful_label(columns: &[Column]) -> Option<usize> {
     let values = columns
         .iter()
@@ -137,7 +138,7 @@ fn has_metric_names(column: &Column, choices: &Choices) -> bool {
             .any(|text| is_identifier(text) && names_time(text))
 }
 
-/// A URL or an error message may mention a time too.
+/// Whether a text can be a metric's name. This excludes URLs and error messages.
 fn is_identifier(text: &str) -> bool {
     text.starts_with(char::is_alphabetic) && !text.contains([' ', '/']) && !is_too_long(text)
 }

@@ -52,8 +52,8 @@ pub use requests::Requests;
 /// The most configurations. Each is drawn once for each of its settings.
 const MAX_CONFIGURATIONS: usize = 1_000;
 
-/// The most columns with figures or errors. Each is in every format of the report's table.
-const MAX_FIGURES: usize = 64;
+/// The most columns with rates, latencies or errors. The report's table shows all of them.
+const MAX_METRICS: usize = 64;
 
 /// More bare latencies than this in one configuration are likely to be single requests.
 const MAX_TRIALS: usize = 30;
@@ -69,8 +69,7 @@ pub struct RunTable {
     pub skipped: Skipped,
     /// Present if the files are request logs. The table then has one row per configuration.
     pub requests: Option<Requests>,
-    /// Whether the rows are read as trials, although they have bare latencies and the user has not
-    /// said so.
+    /// Whether the rows look like single requests, but were read as trials by default.
     pub may_be_requests: bool,
 }
 
@@ -102,8 +101,8 @@ impl RunTable {
         let metrics = columns
             .iter()
             .filter(|column| column.meaning > Meaning::Ignore);
-        if metrics.count() > MAX_FIGURES {
-            return Err(Refusal::TooWide(MAX_FIGURES, "metrics"));
+        if metrics.count() > MAX_METRICS {
+            return Err(Refusal::TooWide(MAX_METRICS, "metrics"));
         }
         let configurations = groups_by(&columns, Meaning::is_setting);
         let figures = columns.iter().filter(|column| column.meaning.is_figure());
@@ -158,8 +157,11 @@ impl RunTable {
             .columns
             .iter()
             .any(|column| column.meaning == Meaning::Trial && !column.is_from_path);
+        if !is_numbered {
+            return Vec::new();
+        }
         let mut runs = groups_by(&self.columns, |meaning| meaning <= Meaning::Trial);
-        runs.retain(|rows| is_numbered && rows.len() > 1);
+        runs.retain(|rows| rows.len() > 1);
         runs
     }
 
@@ -203,7 +205,7 @@ fn read_trials(
         return Err(Refusal::NoRows);
     }
     labels::find(&mut columns)?;
-    // Nobody should mend the cells of a file that is then refused as a whole.
+    // Refuse the wrong kind of file first, so that the user does not fix its cells in vain.
     if choices.each_row.is_none() {
         refuse_request_log(&columns)?;
         refuse_time_series(&columns)?;
@@ -217,31 +219,30 @@ fn read_trials(
     }
     labels::find_load(&mut columns);
     let mut table = RunTable::new(columns, cells.skipped, None)?;
-    let mut figures = table
-        .columns
-        .iter()
-        .filter(|column| column.meaning.is_figure());
-    let is_bare = figures.all(|column| column.meaning == Meaning::Latency)
-        && table.configurations.len().min(MAX_TRIALS) < table.runs();
-    // A log may have a running mean or rate beside its latencies.
-    let is_long = table
-        .configurations
-        .iter()
-        .any(|rows| rows.len() > MAX_TRIALS)
-        && table
-            .columns
-            .iter()
-            .any(|column| choices.meaning(&column.name) == Some(Meaning::Latency));
-    table.may_be_requests = choices.each_row.is_none() && (is_bare || is_long);
+    table.may_be_requests = choices.each_row.is_none() && resembles_request_log(&table, choices);
     Ok(table)
+}
+
+fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool {
+    let columns = &table.columns;
+    let configurations = &table.configurations;
+    let mut metrics = columns.iter().filter(|column| column.meaning.is_figure());
+    let has_only_raw_latencies = metrics.all(|column| column.meaning == Meaning::Latency);
+    if has_only_raw_latencies && table.runs() > configurations.len().min(MAX_TRIALS) {
+        return true;
+    }
+    // A log may have a running mean or rate beside its latencies.
+    let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
+    let has_many_rows = configurations.iter().any(|rows| rows.len() > MAX_TRIALS);
+    has_many_rows && columns.iter().any(is_latency)
 }
 
 /// Refuses a likely request log. The geometric mean of its rows would hide the tail.
 fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
-    let figures = columns.iter().filter(|column| column.meaning.is_figure());
-    let (bare, others): (Vec<_>, Vec<_>) =
-        figures.partition(|column| column.meaning == Meaning::Latency);
-    let Some(latency) = bare.first() else {
+    let metrics = columns.iter().filter(|column| column.meaning.is_figure());
+    let (raw_latencies, aggregates): (Vec<_>, Vec<_>) =
+        metrics.partition(|column| column.meaning == Meaning::Latency);
+    let Some(latency) = raw_latencies.first() else {
         return Ok(());
     };
     let is_chosen = latency.basis == Basis::Chosen;
@@ -260,14 +261,17 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         .iter()
         .filter(|column| column.meaning.is_setting() && !is_id(column));
     // A measured rate differs between trials. A log can only repeat it in each row.
-    let alike = groups(latency.texts.len(), settings.chain(others.iter().copied()));
+    let row_groups = groups(
+        latency.texts.len(),
+        settings.chain(aggregates.iter().copied()),
+    );
     let is_per_request =
         |name: Words| name.is_clock() || name.has("request status code outcome id");
-    let has_log_column = bare.len() == 1
-        && others.is_empty()
+    let has_log_column = raw_latencies.len() == 1
+        && aggregates.is_empty()
         && !is_chosen
         && columns.iter().map(Column::words).any(is_per_request);
-    if has_log_column || alike.iter().any(|rows| rows.len() > MAX_TRIALS) {
+    if has_log_column || row_groups.iter().any(|rows| rows.len() > MAX_TRIALS) {
         return Err(Refusal::Requests(latency.name.clone()));
     }
     Ok(())

@@ -1,6 +1,6 @@
-//! What the names of columns usually mean. A figure's name may have further words, as in
-//! `p99_read_ms`, unless one of them makes something else of it: neither `target_tps` nor
-//! `throughput (MB/s)` is the rate.
+//! Infers a column's meaning from its name. A metric's name may have qualifiers, as in
+//! `p99_read_ms`. Some qualifiers change the meaning: neither `target_tps` nor `throughput (MB/s)`
+//! is the rate.
 
 use strum::{Display, EnumString, VariantNames};
 
@@ -76,26 +76,26 @@ const SETTINGS: &str = "threads thread connections connection conns vus users vi
 const TRIALS: &str = "trial run rep repeat repetition replicate attempt try iteration round sample seed runid trialid";
 const NUMBER_OF: &str = "n no nr num number of";
 const RATES: &str = "throughput thru tput tps qps rps rendimiento durchsatz débit vazão";
-const COUNTED: &str =
+const OPERATIONS: &str =
     "op ops operations req reqs requests msg msgs messages tx txn txns transactions commits";
-const DIVIDED: &str =
+const RATE_NUMERATORS: &str =
     "per ops operations req reqs requests msgs messages txns transactions commits";
 const MEANS: &str = "avg mean average media média promedio moyenne mittelwert durchschnitt";
 const MEDIANS: &str = "median med mediana médiane";
 const LATENCIES: &str = "latency lat response";
 const FILLERS: &str = "time in percentile pct line";
-const ERRORS: &str = "errors errs failures fails timeouts";
-const ERROR: &str = "error err fail failed failure dropped";
+const ERROR_COUNTS: &str = "errors errs failures fails timeouts";
+const FAILURE_WORDS: &str = "error err fail failed failure dropped";
 pub(super) const SHARES: &str = "rate ratio pct percent percentage %";
 
 /// Words for what the experimenter has asked for.
 const TARGETS: &str = "target offered requested desired slo sla";
 
 /// Words for what the experimenter has added, such as a delay.
-const ADDED: &str = "network net link delay added injected artificial simulated emulated";
+const INJECTED: &str = "network net link delay added injected artificial simulated emulated";
 
 /// Words that make a setting of a name such as `max_batch`.
-const CHOSEN: &str = "batch size limit type nodes replicas";
+const SETTING_HINTS: &str = "batch size limit type nodes replicas";
 
 /// Words for a number that is derived from a figure.
 const DERIVED: &str = "min max std stdev stddev sd dev deviation var variance ci cv sem low high lo hi lower upper spread \
@@ -105,10 +105,10 @@ const DERIVED: &str = "min max std stdev stddev sd dev deviation var variance ci
 const SCALES: &str = "k m thousand thousands million millions kops ktps kqps krps kreq mops tpm rpm kb kib mb mib gb gib \
     kbps mbps gbps kbit mbit gbit bits byte bytes kbits mbits gbits kbytes mbytes gbytes bps x1000 normalized relative";
 
-/// Words for what has a mean and percentiles, and is not a latency.
-const NO_TIMES: &str = "cpu mem memory rss heap size length depth count per";
+/// Quantities other than latency that have a mean and percentiles.
+const NON_LATENCIES: &str = "cpu mem memory rss heap size length depth count per";
 
-/// Words for what one experiment sets, and another measures or counts.
+/// Quantities that are a setting in some experiments, and a measurement in others.
 const AMOUNTS: &str = "operations ops requests messages duration second seconds cpu memory id";
 
 /// Words for what differs from trial to trial.
@@ -130,10 +130,10 @@ impl Words {
         let mut spaced = String::new();
         let name = name.replace("99.9", "999").replace("99_9", "999");
         for c in name.replace('/', " per ").chars() {
-            let begins_word = c.is_uppercase()
-                && spaced.ends_with(|last: char| last.is_ascii_lowercase())
-                || c.is_alphabetic() && spaced.ends_with(char::is_numeric);
-            if begins_word {
+            let is_camel_case =
+                c.is_uppercase() && spaced.ends_with(|last: char| last.is_ascii_lowercase());
+            let follows_number = c.is_alphabetic() && spaced.ends_with(char::is_numeric);
+            if is_camel_case || follows_number {
                 spaced.push(' ');
             }
             spaced.push(c);
@@ -197,7 +197,7 @@ impl Words {
 
     /// Whether a word suggests a setting.
     pub(super) fn suggests_setting(&self) -> bool {
-        self.has(TARGETS) || self.has(ADDED) || self.has(CHOSEN)
+        self.has(TARGETS) || self.has(INJECTED) || self.has(SETTING_HINTS)
     }
 
     /// Whether the column is a setting only if its numbers are clearly planned.
@@ -236,51 +236,51 @@ impl Words {
     }
 
     pub(super) fn meaning(&self) -> Option<Meaning> {
-        let with_further_words = || self.outcome().or_else(|| self.longer_figure());
-        self.plain_meaning().or_else(with_further_words)
+        let qualified_meaning = || self.outcome().or_else(|| self.qualified_metric());
+        self.plain_meaning().or_else(qualified_meaning)
     }
 
-    /// Returns the further words in the name of a figure: `read` for `p99_read_ms`.
+    /// Returns the qualifiers in a metric's name: `read` for `p99_read_ms`.
     pub(super) fn series(&self) -> String {
         if self.plain_meaning().is_some() {
             return String::new();
         }
         let percentile_position = self.percentile().map(|(position, _)| position);
         let lists = [LATENCIES, FILLERS, MEANS, MEDIANS, "th %"];
-        let mut further = Vec::new();
+        let mut qualifiers = Vec::new();
         for (position, word) in self.0.iter().enumerate() {
             let is_usual = unit(word).is_some() || lists.iter().any(|list| is_in(list, word));
             if !is_usual && percentile_position != Some(position) {
-                further.push(word.as_str());
+                qualifiers.push(word.as_str());
             }
         }
-        further.join(" ")
+        qualifiers.join(" ")
     }
 
-    /// Whether a word of the list `first` is followed by the unit of seconds. `ops_s` is a rate,
+    /// Whether one of the `numerators` is followed by the unit of seconds. `ops_s` is a rate,
     /// but `op_s` and `s/op` are times.
-    pub(super) fn has_per_second(&self, first: &str) -> bool {
+    pub(super) fn has_per_second(&self, numerators: &str) -> bool {
         let is_divided =
-            |pair: &[String]| is_in(first, &pair[0]) && unit(&pair[1]) == Some(Unit::S);
+            |pair: &[String]| is_in(numerators, &pair[0]) && unit(&pair[1]) == Some(Unit::S);
         self.0.windows(2).any(is_divided)
     }
 
     /// Whether a word says that it counts operations. Any other `per_s` may count aborts or syncs.
     pub(super) fn is_rate(&self) -> bool {
         self.has(RATES) && !self.has_other_scale()
-            || self.has(COUNTED) && self.has_per_second(DIVIDED)
+            || self.has(OPERATIONS) && self.has_per_second(RATE_NUMERATORS)
     }
 
     /// Returns the meaning that fits all words.
     fn plain_meaning(&self) -> Option<Meaning> {
-        let counted = self.without(&[NUMBER_OF]);
-        let rest = self.without(&[RATES, COUNTED, "per in total achieved actual", MEANS]);
+        let counted_noun = self.without(&[NUMBER_OF]);
+        let rest = self.without(&[RATES, OPERATIONS, "per in total achieved actual", MEANS]);
         let statistic = self.without(&[LATENCIES, FILLERS]);
         match statistic.as_str() {
             _ if self.is_rate() && rest.is_empty() => Some(Meaning::Rate),
-            _ if is_in(REPLICAS, &counted) => Some(Meaning::Replicas),
-            _ if is_in(CLIENTS, &counted) => Some(Meaning::Clients),
-            _ if is_in(TRIALS, &counted) && self.unit().is_none() => Some(Meaning::Trial),
+            _ if is_in(REPLICAS, &counted_noun) => Some(Meaning::Replicas),
+            _ if is_in(CLIENTS, &counted_noun) => Some(Meaning::Clients),
+            _ if is_in(TRIALS, &counted_noun) && self.unit().is_none() => Some(Meaning::Trial),
             "" => self.has(LATENCIES).then_some(Meaning::Latency),
             other if is_in(MEANS, other) => Some(Meaning::Mean),
             other if is_in(MEDIANS, other) => Some(Meaning::P50),
@@ -300,14 +300,13 @@ impl Words {
 
     fn outcome(&self) -> Option<Meaning> {
         // `failed_nodes` is a setting, and `failure_time` a time.
-        let is_of_operations = self.has(SHARES)
-            || self
-                .without(&[ERROR, COUNTED, NUMBER_OF, "count total http per"])
-                .is_empty()
-                && (self.unit().is_none() || self.has("per"));
-        if self.is_secondary() || self.has(CHOSEN) || self.has("injected simulated") {
+        let other_words =
+            self.without(&[FAILURE_WORDS, OPERATIONS, NUMBER_OF, "count total http per"]);
+        let is_time = self.unit().is_some() && !self.has("per");
+        let is_of_operations = self.has(SHARES) || (other_words.is_empty() && !is_time);
+        if self.is_secondary() || self.has(SETTING_HINTS) || self.has("injected simulated") {
             None
-        } else if self.has(ERRORS) || self.has(ERROR) && is_of_operations {
+        } else if self.has(ERROR_COUNTS) || self.has(FAILURE_WORDS) && is_of_operations {
             Some(Meaning::Errors)
         } else {
             (self.has("success") && self.has(SHARES)).then_some(Meaning::Successes)
@@ -325,15 +324,17 @@ impl Words {
         })
     }
 
-    /// Returns the meaning of a figure whose name has further words.
-    fn longer_figure(&self) -> Option<Meaning> {
+    /// Returns the meaning of a rate or latency whose name has qualifiers.
+    fn qualified_metric(&self) -> Option<Meaning> {
         if self.is_secondary() || self.has(SCALES) {
             return None;
         } else if self.is_rate() || self.has_per_second("per") {
-            let is_other = [LATENCIES, "time duration cpu ratio pct percent %"];
-            let is_other = is_other.iter().any(|list| self.has(list)) || self.has(ERROR);
-            return (!is_other && self.percentile().is_none()).then_some(Meaning::Rate);
-        } else if self.has(RATES) || self.has(NO_TIMES) {
+            let is_other_quantity = self.has(LATENCIES)
+                || self.has("time duration cpu ratio pct percent %")
+                || self.has(FAILURE_WORDS)
+                || self.percentile().is_some();
+            return (!is_other_quantity).then_some(Meaning::Rate);
+        } else if self.has(RATES) || self.has(NON_LATENCIES) {
             return None;
         }
         // `writes_s` may be a rate.
@@ -351,7 +352,7 @@ impl Words {
             Some((at, digits)) if is_time || self.0[at].starts_with('p') => {
                 format!("p{digits}").parse().ok()
             }
-            _ if !is_time || self.has(ADDED) => None,
+            _ if !is_time || self.has(INJECTED) => None,
             _ if self.has(MEDIANS) => Some(Meaning::P50),
             _ if self.has(MEANS) => Some(Meaning::Mean),
             _ => (has_unit && self.has(LATENCIES)).then_some(Meaning::Latency),

@@ -11,8 +11,14 @@ const SEPARATORS: [char; 4] = ['_', '-', ' ', '='];
 #[derive(PartialEq)]
 pub(super) struct Field {
     pub(super) text: String,
-    /// The name and the number.
-    pub(super) setting: Option<(String, String)>,
+    pub(super) setting: Option<NamedNumber>,
+}
+
+/// A setting in a path, such as `nodes3`.
+#[derive(Clone, PartialEq)]
+pub(super) struct NamedNumber {
+    pub(super) name: String,
+    pub(super) number: String,
 }
 
 struct Token<'p> {
@@ -42,19 +48,19 @@ pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
         // In `10_write_threads_2_read_threads`, a name of several words follows its number.
         let mut may_be_in_name = false;
         while !rest.is_empty() {
-            let (chain, more) = rest.split_at(chain_length(rest));
-            if may_have_fraction(chain, more) {
-                fields.push(plain(&rest[..=chain.len()]));
-                rest = &more[1..];
+            let (chain, after_chain) = rest.split_at(chain_length(rest));
+            if may_have_fraction(chain, after_chain) {
+                fields.push(text_field(&rest[..=chain.len()]));
+                rest = &after_chain[1..];
                 continue;
             } else if may_be_in_name && chain[0].is_word() && !chain[0].claims_next() {
-                fields.push(plain(chain));
+                fields.push(text_field(chain));
             } else {
                 fields.extend(read_chain(chain, numbering));
             }
             may_be_in_name |=
                 matches!(chain, [first, .., last] if last.is_word() && !first.is_setting());
-            rest = more;
+            rest = after_chain;
         }
     }
     fields
@@ -71,14 +77,15 @@ fn may_have_fraction(chain: &[Token<'_>], after: &[Token<'_>]) -> bool {
         && !name.is_trial()
 }
 
-/// Returns for how many tokens words and numbers alternate, so that a number may have two names.
+/// Returns the length of the leading chain: the tokens in which words and numbers alternate.
 fn chain_length(tokens: &[Token<'_>]) -> usize {
     let continues = |at: usize| {
         let begins_pair =
             tokens.get(at + 1).is_some_and(Token::is_number) && tokens[at].claims_next();
         let follows_pair = at == 2 && tokens[0].separator == "=";
-        tokens[at - 1].is_word() && tokens[at].is_number()
-            || tokens[at - 1].is_number() && tokens[at].is_word() && !begins_pair && !follows_pair
+        let number_follows_word = tokens[at - 1].is_word() && tokens[at].is_number();
+        let word_follows_number = tokens[at - 1].is_number() && tokens[at].is_word();
+        number_follows_word || (word_follows_number && !begins_pair && !follows_pair)
     };
     (1..tokens.len())
         .find(|at| !continues(*at))
@@ -88,26 +95,26 @@ fn chain_length(tokens: &[Token<'_>]) -> usize {
 fn read_chain(chain: &[Token<'_>], numbering: Numbering) -> Vec<Field> {
     let last = chain.len() - 1;
     if chain.len() <= 2 || chain.len().is_multiple_of(2) && is_in_pairs(chain, numbering) {
-        return chain.chunks(2).map(named).collect();
+        return chain.chunks(2).map(setting_field).collect();
     }
     if chain[0].is_word() && chain[last].is_word() {
         // One word is left over, at the start or at the end.
         if has_only_settings(&chain[1..]) && !chain[0].is_setting() {
-            return [plain(&chain[..1])]
+            return [text_field(&chain[..1])]
                 .into_iter()
-                .chain(chain[1..].chunks(2).map(named))
+                .chain(chain[1..].chunks(2).map(setting_field))
                 .collect();
         } else if has_only_settings(&chain[..last]) && !chain[last].may_name_number() {
-            return chain.chunks(2).map(named).collect();
+            return chain.chunks(2).map(setting_field).collect();
         }
     }
-    vec![plain(chain)]
+    vec![text_field(chain)]
 }
 
 /// Whether equally many words and numbers are pairs. In `raft_10_writers_1` they may not be,
 /// because a trial's number needs no name.
 fn is_in_pairs(chain: &[Token<'_>], numbering: Numbering) -> bool {
-    let outer = if chain[0].is_word() {
+    let outer_word = if chain[0].is_word() {
         &chain[0]
     } else {
         &chain[chain.len() - 1]
@@ -115,9 +122,9 @@ fn is_in_pairs(chain: &[Token<'_>], numbering: Numbering) -> bool {
     let is_punctuated = chain.chunks(2).all(|pair| {
         pair[0].separator == chain[0].separator && pair[1].separator != chain[0].separator
     });
-    if is_punctuated || outer.is_setting() {
+    if is_punctuated || outer_word.is_setting() {
         true
-    } else if outer.is_trial() {
+    } else if outer_word.is_trial() {
         numbering.after_trial_word
     } else {
         chain[0].is_word() && !chain[2].is_setting() && !numbering.at_end
@@ -130,7 +137,7 @@ fn has_only_settings(tokens: &[Token<'_>]) -> bool {
         .all(|token| token.is_number() || token.is_setting())
 }
 
-fn plain(tokens: &[Token<'_>]) -> Field {
+fn text_field(tokens: &[Token<'_>]) -> Field {
     let texts: Vec<&str> = tokens.iter().map(|token| token.text).collect();
     Field {
         text: texts.join("-"),
@@ -139,7 +146,7 @@ fn plain(tokens: &[Token<'_>]) -> Field {
 }
 
 /// Reads tokens with one number, such as `3nodes` or `rtt_20ms`, whose letters are its name.
-fn named(tokens: &[Token<'_>]) -> Field {
+fn setting_field(tokens: &[Token<'_>]) -> Field {
     let text: String = tokens
         .iter()
         .map(|token| token.text.to_lowercase())
@@ -148,8 +155,11 @@ fn named(tokens: &[Token<'_>]) -> Field {
     let name = text.replacen(number, "_", 1).trim_matches('_').to_owned();
     let is_setting = is_plain_number(number) && !name.is_empty();
     Field {
-        setting: is_setting.then(|| (name, number.to_owned())),
-        ..plain(tokens)
+        setting: is_setting.then(|| NamedNumber {
+            name,
+            number: number.to_owned(),
+        }),
+        ..text_field(tokens)
     }
 }
 
@@ -167,7 +177,7 @@ impl<'p> Token<'p> {
         !self.text.is_empty() && self.text.chars().all(char::is_alphabetic)
     }
 
-    /// It may have a unit of time.
+    /// Whether the token is a number, with or without a unit of time.
     fn is_number(&self) -> bool {
         let digits = self.text.trim_end_matches(char::is_alphabetic);
         let letters = &self.text[digits.len()..];

@@ -7,54 +7,86 @@ use std::path::{Path, PathBuf};
 use super::names::{Meaning, Words};
 use super::path_fields::{self, Field, Numbering};
 
-/// The name of the column for what no word in the paths names.
-const REST: &str = "file";
+/// The name of the column for the parts of a path that are not named numbers.
+const FILE_COLUMN: &str = "file";
 
-/// Returns the name of each column, with its value for each path. No two paths get the same values.
-pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
-    let mut rests: Vec<Vec<Field>> = split_all(paths);
-    let settings = rests[0].iter().filter_map(|field| field.setting.clone());
-    let names: Vec<String> = settings.map(|(name, _)| name).collect();
-    let mut columns = Vec::new();
-    for name in names {
-        let value = |field: &Field| setting_value(field, &name);
-        let occurs_once = |fields: &Vec<Field>| fields.iter().filter_map(value).count() == 1;
-        if name != REST && rests.iter().all(occurs_once) {
-            columns.push((
-                name.clone(),
-                rests.iter().flatten().filter_map(value).collect(),
-            ));
-            for fields in &mut rests {
-                fields.retain(|field| value(field).is_none());
-            }
+/// A column that is derived from the paths.
+pub(super) struct PathColumn {
+    pub(super) name: String,
+    /// One value for each path.
+    pub(super) values: Vec<String>,
+}
+
+impl PathColumn {
+    fn new(name: &str, values: Vec<String>) -> PathColumn {
+        PathColumn {
+            name: name.to_owned(),
+            values,
         }
     }
-    remove_common_ends(&mut rests);
-    let rests: Vec<String> = rests.iter().map(|rest| join_fields(rest)).collect();
-    match rests
-        .iter()
-        .map(|rest| split_trailing_number(rest))
-        .collect::<Option<(Vec<_>, Vec<_>)>>()
-    {
-        Some((words, numbers)) => columns.extend([
-            (REST.to_owned(), words),
-            (format!("{REST}_number"), numbers),
-        ]),
-        None => columns.push((REST.to_owned(), rests)),
+
+    fn varies(&self) -> bool {
+        self.values.iter().any(|value| *value != self.values[0])
     }
-    columns.retain(|(_, values)| values.iter().any(|value| *value != values[0]));
-    let row = |at: usize| columns.iter().map(|(_, values)| &values[at]).collect();
-    let rows: HashSet<Vec<&String>> = (0..paths.len()).map(row).collect();
-    if rows.len() < paths.len() {
-        let whole = paths.iter().map(|path| path.display().to_string());
-        return vec![(REST.to_owned(), whole.collect())];
+}
+
+/// Returns the columns in which the paths differ. No two paths get the same values.
+pub(super) fn columns(paths: &[PathBuf]) -> Vec<PathColumn> {
+    let mut fields_by_path = split_all(paths);
+    let mut columns = extract_settings(&mut fields_by_path);
+    remove_common_ends(&mut fields_by_path);
+    columns.extend(file_columns(&fields_by_path));
+    columns.retain(PathColumn::varies);
+
+    let row = |at: usize| columns.iter().map(|column| &column.values[at]).collect();
+    let distinct_rows: HashSet<Vec<&String>> = (0..paths.len()).map(row).collect();
+    if distinct_rows.len() < paths.len() {
+        let full_paths = paths.iter().map(|path| path.display().to_string());
+        return vec![PathColumn::new(FILE_COLUMN, full_paths.collect())];
     }
     columns
 }
 
+/// Moves each setting that every path has exactly once into a column.
+fn extract_settings(paths: &mut [Vec<Field>]) -> Vec<PathColumn> {
+    let settings = paths[0].iter().filter_map(|field| field.setting.clone());
+    let names: Vec<String> = settings.map(|setting| setting.name).collect();
+    let mut columns = Vec::new();
+    for name in names {
+        let value = |field: &Field| setting_value(field, &name);
+        let occurs_once = |fields: &Vec<Field>| fields.iter().filter_map(value).count() == 1;
+        if name != FILE_COLUMN && paths.iter().all(occurs_once) {
+            let values = paths.iter().flatten().filter_map(value).collect();
+            columns.push(PathColumn::new(&name, values));
+            for fields in paths.iter_mut() {
+                fields.retain(|field| value(field).is_none());
+            }
+        }
+    }
+    columns
+}
+
+/// Joins the fields into the column `file`. If all paths end with a number, that gets a column too.
+fn file_columns(paths: &[Vec<Field>]) -> Vec<PathColumn> {
+    let labels: Vec<String> = paths.iter().map(|fields| join_fields(fields)).collect();
+    let mut words = Vec::new();
+    let mut numbers = Vec::new();
+    for label in &labels {
+        let Some((word, number)) = split_trailing_number(label) else {
+            return vec![PathColumn::new(FILE_COLUMN, labels)];
+        };
+        words.push(word);
+        numbers.push(number);
+    }
+    vec![
+        PathColumn::new(FILE_COLUMN, words),
+        PathColumn::new(&format!("{FILE_COLUMN}_number"), numbers),
+    ]
+}
+
 fn setting_value(field: &Field, name: &str) -> Option<String> {
-    let (setting, value) = field.setting.as_ref()?;
-    (setting == name).then(|| value.clone())
+    let setting = field.setting.as_ref()?;
+    (setting.name == name).then(|| setting.number.clone())
 }
 
 /// Removes the common suffix, and then the common prefix. No path loses its last field.
@@ -85,7 +117,7 @@ fn join_fields(fields: &[Field]) -> String {
     texts.join("-")
 }
 
-/// Splits `raft-1` into a word and a number. Beside `paxos-1`, the word does not name the number.
+/// Splits `raft-1` into `raft` and `1`.
 fn split_trailing_number(text: &str) -> Option<(String, String)> {
     let (word, number) = text.rsplit_once('-')?;
     let is_numbered = !word.contains(char::is_numeric) && number.parse::<u64>().is_ok();
@@ -95,23 +127,27 @@ fn split_trailing_number(text: &str) -> Option<(String, String)> {
 /// Splits each path. `run_1_nodes_3` has 3 nodes only if the runs are numbered like trials.
 fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
     let last_numbers: Vec<String> = paths.iter().filter_map(|path| last_number(path)).collect();
-    let at_end = are_trial_numbers(&last_numbers);
-    let split = |after_trial_word| {
-        let numbering = Numbering {
-            after_trial_word,
-            at_end,
-        };
-        paths
-            .iter()
-            .map(move |path| path_fields::split(path, numbering))
+    // Assume that `run` is followed by a trial number, and then check the numbers that this gives.
+    let mut numbering = Numbering {
+        after_trial_word: true,
+        at_end: are_trial_numbers(&last_numbers),
     };
-    let trials: Vec<String> = split(true)
-        .flatten()
-        .filter_map(|field| field.setting)
-        .filter(|(name, _)| Words::split(name).meaning() == Some(Meaning::Trial))
-        .map(|(_, number)| number)
-        .collect();
-    split(are_trial_numbers(&trials)).collect()
+    let mut trials = Vec::new();
+    for field in paths
+        .iter()
+        .flat_map(|path| path_fields::split(path, numbering))
+    {
+        if let Some(setting) = field.setting
+            && Words::split(&setting.name).meaning() == Some(Meaning::Trial)
+        {
+            trials.push(setting.number);
+        }
+    }
+    numbering.after_trial_word = are_trial_numbers(&trials);
+    paths
+        .iter()
+        .map(|path| path_fields::split(path, numbering))
+        .collect()
 }
 
 fn last_number(path: &Path) -> Option<String> {
@@ -196,7 +232,7 @@ mod tests {
             let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
             let found = columns(&paths).into_iter();
             let found: Vec<_> = found
-                .map(|(name, values)| format!("{name}={}", values.join(",")))
+                .map(|column| format!("{}={}", column.name, column.values.join(",")))
                 .collect();
             assert_eq!(found.join(" "), expected);
         }

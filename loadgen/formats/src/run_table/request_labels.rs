@@ -10,12 +10,12 @@ use super::survey::Tally;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
 use crate::csv_reader::normal_name;
 
-/// Finds the labels among columns that hold their distinct values. Returns the positions of the
-/// pooled columns, the most likely setting first.
+/// Finds the labels. Each column holds only its distinct values, from the first pass. Returns the
+/// positions of the pooled columns, the most likely setting first.
 pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices) -> Vec<usize> {
     let mut pooled = Vec::new();
     for (at, (column, tally)) in zip(columns, tallies).enumerate() {
-        let is_numbered = column.meaning == Meaning::Trial
+        let is_trial_number = column.meaning == Meaning::Trial
             && (column.basis == Basis::Chosen || labels::is_serial(column));
         // An injected delay has a few round values.
         if column.meaning == Meaning::Latency
@@ -25,17 +25,18 @@ pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices)
         {
             column.meaning = Meaning::Ignore;
         }
-        let named = choices.meaning(&column.name);
+        let meaning_by_name = choices.meaning(&column.name);
         let has_failures = column.is_unknown()
             && column.texts.len() <= MAX_TRIALS
             && (0..column.texts.len()).any(|row| column.says_failed(row));
-        if has_failures || named.is_some_and(Meaning::is_outcome) && !column.is_from_path {
+        if has_failures || meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path
+        {
             // Failed requests are often quick, so they get their own rows.
-            column.is_flag = named == Some(Meaning::Errors)
+            column.is_flag = meaning_by_name == Some(Meaning::Errors)
                 && can_be_flag(column)
                 && !is_selected_as_typed(column, choices);
             column.meaning = Meaning::Label;
-        } else if is_numbered {
+        } else if is_trial_number {
             if column.varies() {
                 pooled.push(at);
             }
@@ -78,11 +79,15 @@ fn is_selected_as_typed(column: &Column, choices: &Choices) -> bool {
 fn may_be_outcome(column: &Column) -> bool {
     let mut values = column.texts.iter().filter(|text| !is_missing(text));
     let count = values.clone().count();
-    count <= 2
-        || count <= MAX_TRIALS
-            && (column.words().has("status code outcome success ok")
-                || has_error_numbers(column)
-                || values.all(|text| is_status_code(text)))
+    if count <= 2 {
+        return true;
+    }
+    if count > MAX_TRIALS {
+        return false;
+    }
+    column.words().has("status code outcome success ok")
+        || has_error_numbers(column)
+        || values.all(|text| is_status_code(text))
 }
 
 /// Whether a column is 0 or empty, or has a small code, as with gRPC and `errno`. A counter such as
@@ -112,12 +117,9 @@ fn is_setting(column: &Column, tally: &Tally) -> bool {
     let distinct = tally.counts.len();
     let rows: usize = tally.counts.iter().sum();
     let words = column.words();
-    if distinct > MAX_CONFIGURATIONS
-        || distinct > MAX_TRIALS && labels::is_counter(column)
-        || words.is_clock()
-        || words.has("id")
-        || column.texts.iter().any(|text| is_too_long(text))
-    {
+    let is_id = words.has("id") || (distinct > MAX_TRIALS && labels::is_counter(column));
+    let has_long_text = column.texts.iter().any(|text| is_too_long(text));
+    if distinct > MAX_CONFIGURATIONS || is_id || words.is_clock() || has_long_text {
         return false;
     }
     let rarest = tally.counts.iter().copied().min().unwrap_or(0);

@@ -35,7 +35,7 @@ const PERCENTILES: [(Meaning, Percentile); 5] = [
     (Meaning::P999, Percentile::per_mille(999)),
 ];
 
-/// What the reduced table does not say about its request log.
+/// Request counts and caveats of a log that was reduced to one row per configuration.
 #[derive(Clone, Debug)]
 pub struct Requests {
     /// The number of requests in each configuration.
@@ -63,13 +63,13 @@ struct Grouping {
     /// The output columns, with one row for each group.
     columns: Vec<Column>,
     /// Whether a column has the same value in all requests of a group.
-    is_kept: Vec<bool>,
+    is_constant_in_group: Vec<bool>,
     /// The positions of the settings.
     settings: Vec<usize>,
     /// The positions of the latencies.
     measured: Vec<usize>,
     /// The decimal mark of each column in the current file.
-    marks: Vec<DecimalMark>,
+    decimal_marks: Vec<DecimalMark>,
     groups: Vec<Group>,
     group_by_key: HashMap<Vec<u8>, usize>,
     /// The labels of the current row. The buffer is reused.
@@ -127,18 +127,18 @@ impl Grouping {
         if measured.is_empty() {
             return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
         }
-        let mut is_kept = Vec::new();
+        let mut is_constant_in_group = Vec::new();
         for column in &mut columns {
-            is_kept.push(column.meaning.is_setting() || !column.varies());
+            is_constant_in_group.push(column.meaning.is_setting() || !column.varies());
             column.texts.clear();
             column.lines.clear();
         }
         Ok(Grouping {
             settings: positions(&columns, Meaning::is_setting),
             columns,
-            is_kept,
+            is_constant_in_group,
             measured,
-            marks: Vec::new(),
+            decimal_marks: Vec::new(),
             groups: Vec::new(),
             group_by_key: HashMap::new(),
             key: Vec::new(),
@@ -149,33 +149,33 @@ impl Grouping {
     fn choose_marks(&mut self, source: &Source<'_>, evidence: &[Evidence]) {
         let measured = self.measured.iter().map(|at| evidence[*at]);
         let measured = measured.fold(Evidence::default(), Evidence::merge);
-        self.marks = evidence
+        self.decimal_marks = evidence
             .iter()
-            .map(|own| own.decide(measured, source))
+            .map(|in_column| in_column.decide(measured, source))
             .collect();
         for &at in &self.settings {
-            self.marks[at] = self.marks[at].or(source.usual_mark());
+            self.decimal_marks[at] = self.decimal_marks[at].or(source.usual_mark());
         }
     }
 
     fn add(&mut self, row: &[&str], line: &Line) -> Result<(), Refusal> {
-        let nth = self.find_group(row, line)?;
-        let group = &mut self.groups[nth];
+        let group_index = self.find_group(row, line)?;
+        let group = &mut self.groups[group_index];
         let mut has_latency = false;
-        let mut is_marked = false;
+        let mut has_failure_mark = false;
         for (&at, latencies) in zip(&self.measured, &mut group.latencies) {
-            match self.columns[at].request_latency(row[at], line, self.marks[at])? {
+            match self.columns[at].request_latency(row[at], line, self.decimal_marks[at])? {
                 Some(latency) => {
                     latencies.push(latency);
                     self.stored_latencies += 1;
                     has_latency = true;
                 }
                 // A read may leave the column of the writes empty.
-                None => is_marked |= !is_missing(row[at]),
+                None => has_failure_mark |= !is_missing(row[at]),
             }
         }
         group.count += 1;
-        group.without_latency += usize::from(is_marked || !has_latency);
+        group.without_latency += usize::from(has_failure_mark || !has_latency);
         if self.stored_latencies > MAX_LATENCIES {
             return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
         }
@@ -186,22 +186,22 @@ impl Grouping {
     fn find_group(&mut self, row: &[&str], line: &Line) -> Result<usize, Refusal> {
         self.key.clear();
         for &at in &self.settings {
-            let label = self.columns[at].normal_text(row[at], self.marks[at]);
+            let label = self.columns[at].normal_text(row[at], self.decimal_marks[at]);
             self.key.extend_from_slice(label.as_bytes());
             self.key.push(END_OF_LABEL);
         }
-        if let Some(nth) = self.group_by_key.get(&self.key) {
-            return Ok(*nth);
+        if let Some(group_index) = self.group_by_key.get(&self.key) {
+            return Ok(*group_index);
         }
-        let nth = self.groups.len();
-        if nth == MAX_CONFIGURATIONS {
+        let group_index = self.groups.len();
+        if group_index == MAX_CONFIGURATIONS {
             let names = self
                 .settings
                 .iter()
                 .map(|at| self.columns[*at].name.clone());
             return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
         }
-        self.group_by_key.insert(self.key.clone(), nth);
+        self.group_by_key.insert(self.key.clone(), group_index);
         self.groups.push(Group {
             count: 0,
             without_latency: 0,
@@ -209,10 +209,17 @@ impl Grouping {
         });
         let mut line = line.clone();
         for (at, column) in self.columns.iter_mut().enumerate() {
-            line.decimal = self.marks[at];
-            column.push(if self.is_kept[at] { row[at] } else { "" }, &line);
+            line.decimal = self.decimal_marks[at];
+            column.push(
+                if self.is_constant_in_group[at] {
+                    row[at]
+                } else {
+                    ""
+                },
+                &line,
+            );
         }
-        Ok(nth)
+        Ok(group_index)
     }
 
     /// Replaces each latency column by its mean, and appends columns with its percentiles.

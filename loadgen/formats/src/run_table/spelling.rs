@@ -39,6 +39,7 @@ fn has_bare_exponent(label: &str) -> bool {
         .is_some_and(|(before, after)| is_digits(before) && is_digits(after))
 }
 
+/// Whether a trailing zero is significant, as in version `3.10` beside `3.9`.
 fn has_zero_beside_shorter_decimals(labels: &[&str], mark: char) -> bool {
     let mut fractions = labels
         .iter()

@@ -13,7 +13,14 @@ use super::{Setting, Value};
 /// Each value is parsed once. Its text stays for files, because a later version may write one that
 /// this version does not know.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Added(BTreeMap<Setting, (Option<Value>, String)>);
+pub struct Added(BTreeMap<Setting, Entry>);
+
+#[derive(Clone, Debug, PartialEq)]
+struct Entry {
+    /// `None` if this version cannot parse the text.
+    value: Option<Value>,
+    text: String,
+}
 
 // No setting accepts NaN.
 impl Eq for Added {}
@@ -29,26 +36,30 @@ impl Added {
     pub fn set(&mut self, setting: Setting, text: String) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
         let value = setting.definition().kind.parse(&text).ok();
-        self.0.insert(setting, (value, text));
+        self.0.insert(setting, Entry { value, text });
     }
 
     /// Like [`set`](Self::set), for a value that is parsed and checked already.
     #[doc(hidden)]
     pub fn assign(&mut self, setting: Setting, value: Value) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
-        self.0.insert(setting, (Some(value), value.to_string()));
+        let entry = Entry {
+            value: Some(value),
+            text: value.to_string(),
+        };
+        self.0.insert(setting, entry);
     }
 
     /// Returns the text of a setting's value, if the run sets one.
     pub fn text(&self, setting: Setting) -> Option<&str> {
-        self.0.get(&setting).map(|(_, text)| text.as_str())
+        self.0.get(&setting).map(|entry| entry.text.as_str())
     }
 
     /// Returns the value of a setting, or its default. None if this version does not know the
     /// value.
     pub fn value(&self, setting: Setting) -> Option<Value> {
         match self.0.get(&setting) {
-            Some((value, _)) => *value,
+            Some(entry) => entry.value,
             None => setting.definition().usual,
         }
     }
@@ -102,18 +113,19 @@ impl Added {
     /// Returns the arguments of `telegraft node`. A default adds none, because an older program may
     /// lack the option.
     pub fn node_arguments(&self) -> Vec<String> {
-        let unusual = self.unusual().unwrap_or_default().0.into_iter();
-        unusual
+        let Added(non_default) = self.unusual().unwrap_or_default();
+        non_default
+            .into_iter()
             .filter(|(setting, _)| setting.definition().is_node_option)
-            .map(|(setting, (_, text))| format!("--{}={text}", setting.name()))
+            .map(|(setting, entry)| format!("--{}={}", setting.name(), entry.text))
             .collect()
     }
 
     /// Returns the values that are not the defaults; none if all are.
     pub fn unusual(&self) -> Option<Added> {
-        let mut unusual = self.0.clone();
-        unusual.retain(|setting, _| self.value(*setting) != setting.definition().usual);
-        (!unusual.is_empty()).then_some(Added(unusual))
+        let mut non_default = self.0.clone();
+        non_default.retain(|setting, _| self.value(*setting) != setting.definition().usual);
+        (!non_default.is_empty()).then_some(Added(non_default))
     }
 }
 
@@ -122,7 +134,7 @@ impl Serialize for Added {
         serializer.collect_map(
             self.0
                 .iter()
-                .map(|(setting, (_, text))| (setting.key(), text)),
+                .map(|(setting, entry)| (setting.key(), &entry.text)),
         )
     }
 }

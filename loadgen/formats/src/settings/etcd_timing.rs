@@ -18,11 +18,11 @@ const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 const MIN_HEARTBEATS: u32 = 5;
 /// etcd rounds its election timeout down to whole heartbeats. The rounding may shorten the timeout
 /// by at most 1/50.
-const ROUNDING_PARTS: u32 = 50;
+const TOLERANCE_DIVISOR: u32 = 50;
 
 /// Why etcd cannot have an election timeout or a heartbeat.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum UnfitTiming {
+enum UnsupportedTiming {
     #[error("etcd's longest election timeout is always twice its shortest, so it cannot have {0}")]
     NotDouble(ElectionTimeout),
     #[error("etcd's shortest election timeout can be {MAX_ELECTION_TIMEOUT:?} at most, not {0:?}")]
@@ -62,8 +62,8 @@ impl EtcdTiming {
     }
 
     /// Whether the real timeout is close to the given one.
-    fn is_close(self) -> bool {
-        self.real_timeout() + self.timeout / ROUNDING_PARTS >= self.timeout
+    fn is_within_tolerance(self) -> bool {
+        self.real_timeout() + self.timeout / TOLERANCE_DIVISOR >= self.timeout
     }
 
     fn flags(self) -> [String; 2] {
@@ -96,14 +96,14 @@ pub(super) fn refusal(added: &Added) -> Option<String> {
 
 /// Converts the run's election timeout and heartbeat to values for etcd; none if the run sets
 /// neither.
-fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
+fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnsupportedTiming> {
     let whole_millis =
         |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
     let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
         (None, None) => return Ok(None),
         (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
         (Some(range), _) if range.longest() != range.shortest() * 2 => {
-            return Err(UnfitTiming::NotDouble(range));
+            return Err(UnsupportedTiming::NotDouble(range));
         }
         (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
         (Some(range), None) => {
@@ -116,20 +116,20 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
     };
     let is_fraction = |time: &Duration| time.is_zero() || whole_millis(*time) != *time;
     if let Some(time) = [timeout, heartbeat].into_iter().find(is_fraction) {
-        return Err(UnfitTiming::Fraction(time));
+        return Err(UnsupportedTiming::Fraction(time));
     }
     if timeout > MAX_ELECTION_TIMEOUT {
-        return Err(UnfitTiming::TooLong(timeout));
+        return Err(UnsupportedTiming::TooLong(timeout));
     }
     if heartbeat > timeout / MIN_HEARTBEATS {
-        return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
+        return Err(UnsupportedTiming::SlowHeartbeat(timeout, heartbeat));
     }
     let mut timing = EtcdTiming { timeout, heartbeat };
     // Shorten the heartbeat unless the user has chosen it. The loop ends, because 1 ms divides
     // every timeout.
-    while !timing.is_close() {
+    while !timing.is_within_tolerance() {
         if added.heartbeat().is_some() {
-            return Err(UnfitTiming::Rounded(timing));
+            return Err(UnsupportedTiming::Rounded(timing));
         }
         timing.heartbeat -= Duration::from_millis(1);
     }
@@ -147,17 +147,15 @@ mod tests {
             let mut added = Added::default();
             added.set(Setting::ElectionTimeout, timeout.to_owned());
             added.set(Setting::Heartbeat, heartbeat.to_owned());
-            let text = |timing: EtcdTiming| {
-                format!(
+            match timing(&added) {
+                Ok(Some(timing)) => format!(
                     "{} {:?}",
                     timing.flags().join(" "),
                     real_election_timeout(&added)
-                )
-            };
-            timing(&added).map_or_else(
-                |why| why.to_string(),
-                |timing| timing.map(text).unwrap_or_default(),
-            )
+                ),
+                Ok(None) => String::new(),
+                Err(error) => error.to_string(),
+            }
         };
         assert_eq!(flags("default", "default"), "");
         for (timeout, heartbeat, expected) in [

@@ -26,8 +26,8 @@ const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia
                            frankfurt-tokyo-244ms-frankfurt-ohio-96ms-frankfurt-oregon-158ms-\
                            tokyo-ohio-155ms-tokyo-oregon-101ms-ohio-oregon-49ms";
 
-/// The longest name of a site, because file names contain all of a cluster's. Google's
-/// `northamerica-northeast1` has 23.
+/// The longest site name, because a file name contains all sites of a cluster. Google's
+/// `northamerica-northeast1` has 23 letters.
 const MAX_LETTERS: usize = 32;
 /// The most sites in a table of round trips. Azure publishes a table of 50 regions.
 const MAX_SITES: usize = 64;
@@ -114,15 +114,15 @@ impl Form {
 /// site is kept too.
 pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> String {
     // A text that a later version wrote stays as it is.
-    let all = RoundTrips::parse(table).unwrap_or_default();
-    if table == WORLD || all.sites.iter().all(|site| used.contains(site)) {
+    let full_table = RoundTrips::parse(table).unwrap_or_default();
+    if table == WORLD || full_table.sites.iter().all(|site| used.contains(site)) {
         return table.to_owned();
     }
     let mut text = Form::RoundTrips.short(table);
-    let mut unnamed = used.clone();
-    for ([one, other], time) in all.pairs {
-        let is_first = unnamed.remove(one) | unnamed.remove(other);
-        if (is_first && keeps_order) || (used.contains(one) && used.contains(other)) {
+    let mut unmentioned = used.clone();
+    for ([one, other], time) in full_table.pairs {
+        let is_first_mention = unmentioned.remove(one) | unmentioned.remove(other);
+        if (is_first_mention && keeps_order) || (used.contains(one) && used.contains(other)) {
             text += &format!("-{one}-{other}-{}", duration_text(time));
         }
     }
@@ -141,13 +141,13 @@ fn split_excerpt(text: &str) -> Option<(&str, &str)> {
 fn site_name(written: &str) -> Result<String, BadText> {
     let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    let plain = |c: char| match c {
+    let to_ascii = |c: char| match c {
         // macOS writes an accent as a character of its own.
         '\u{300}'..='\u{36f}' => String::new(),
         _ if c.is_ascii() || !c.is_alphabetic() => c.to_string(),
         _ => slug::slugify(c.to_string()),
     };
-    let name: String = words.join("_").chars().map(plain).collect();
+    let name: String = words.join("_").chars().map(to_ascii).collect();
     if is_name(&name) {
         return Ok(name);
     }
@@ -225,12 +225,13 @@ impl<'a> RoundTrips<'a> {
         found.map(|(_, time)| *time)
     }
 
-    /// Returns the round trip between two sites, or the mean of both directions. Within a site, it
-    /// takes no time by default.
+    /// Returns the RTT between two sites: the mean, if the table has both directions. The RTT
+    /// within a site defaults to zero.
     pub(crate) fn between(&self, one: &str, other: &str) -> Option<Duration> {
         match (self.directed(one, other), self.directed(other, one)) {
             (Some(there), Some(back)) => Some(there.saturating_add(back) / 2),
-            (there, back) => there.or(back).or((one == other).then_some(Duration::ZERO)),
+            (None, None) if one == other => Some(Duration::ZERO),
+            (there, back) => there.or(back),
         }
     }
 }

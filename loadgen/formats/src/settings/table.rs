@@ -151,7 +151,7 @@ impl Setting {
             },
             Setting::Rtt => Definition {
                 sweeps: true,
-                reaches: stores,
+                reaches: has_replicas,
                 help: "Added RTT between replicas, such as 10ms",
                 about: "The added RTT between replicas",
                 label: "added rtt",
@@ -159,7 +159,7 @@ impl Setting {
                 ..row("rtt", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::Jitter => Definition {
-                reaches: stores,
+                reaches: has_replicas,
                 help: "Add a random delay of up to this time to each message between replicas",
                 about: "The added jitter between replicas",
                 label: "added jitter",
@@ -173,7 +173,7 @@ impl Setting {
             },
             Setting::Bandwidth => Definition {
                 usual: Some(Value::Word(NO_CONDITION)),
-                reaches: stores,
+                reaches: has_replicas,
                 help: "Bytes/s of each connection between replicas, such as 10MB",
                 about: "The bandwidth limit per connection between replicas",
                 label: "bandwidth limit",
@@ -187,7 +187,7 @@ impl Setting {
             },
             Setting::SyncTime => Definition {
                 sweeps: true,
-                reaches: stores,
+                reaches: has_replicas,
                 help: "Minimum fsync latency, such as 5ms",
                 about: "The minimum fsync latency",
                 label: "least sync time",
@@ -229,7 +229,7 @@ impl Setting {
             },
             Setting::Durability => Definition {
                 sweeps: true,
-                reaches: stores,
+                reaches: has_replicas,
                 value_name: "MODE",
                 help: "Whether replicas fsync a write before acknowledging it",
                 about: "Whether writes are synced to disk: fsync, none",
@@ -237,7 +237,7 @@ impl Setting {
             },
             Setting::Mailbox => Definition {
                 sweeps: true,
-                reaches: |system| has_or_refuses(system, Promise::Mailbox),
+                reaches: |system| has_promise_or_file(system, Promise::Mailbox),
                 value_name: "ORDER",
                 help: "Order in which a replica handles its messages",
                 about: "How replicas queue their messages: lanes, fifo",
@@ -245,7 +245,7 @@ impl Setting {
             },
             Setting::Transport => Definition {
                 sweeps: true,
-                reaches: |system| has_or_refuses(system, Promise::Socket),
+                reaches: |system| has_promise_or_file(system, Promise::Socket),
                 help: "Client protocol for sends and reads",
                 about: "The client protocol: http, websocket",
                 ..row("transport", Topic::Requests, TRANSPORTS)
@@ -317,7 +317,7 @@ impl Setting {
             Setting::Elections => Definition {
                 usual: Some(Value::Count(0)),
                 sweeps: true,
-                reaches: stores,
+                reaches: has_replicas,
                 help: "Kill the leader N times after the load of each run, and time each election.\n\n\
                        It needs 3 replicas or more, of Telegraft or a system file.",
                 about: "How often the leader is killed after the load",
@@ -398,7 +398,7 @@ impl Setting {
             },
             Setting::HttpClient => Definition {
                 sweeps: true,
-                reaches: |system| has_or_refuses(system, Promise::Socket),
+                reaches: |system| has_promise_or_file(system, Promise::Socket),
                 help: "HTTP library of the load generator",
                 about: "The load generator's HTTP library: hyper, reqwest",
                 label: "HTTP client",
@@ -501,12 +501,12 @@ const ID_MODES: Kind = Kind::Words(&[
     ),
 ]);
 
-/// Returns the row of a setting for sites or a slow disk. It reaches all systems with replicas, so
-/// a suite can refuse it by name.
+/// Returns the row of a setting for sites or a slow disk. It applies to all systems with replicas,
+/// so that a system without support for it causes an error instead of ignoring it.
 fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
-        reaches: stores,
+        reaches: has_replicas,
         label,
         names: names(key, label, label, label),
         ..row(key, Topic::Places, kind)
@@ -569,12 +569,12 @@ fn names(key: &'static str, title: &'static str, head: &'static str, short: &'st
     }
 }
 
-fn stores(system: System) -> bool {
+fn has_replicas(system: System) -> bool {
     system.promises().has(Promise::Stores)
 }
 
-/// Whether the system has the promise, or is a system file, which gets the setting so that the
-/// suite can refuse it by name.
-fn has_or_refuses(system: System, promise: Promise) -> bool {
+/// Whether the system has the promise or comes from a system file. A system file gets the setting
+/// so that an unsupported value causes an error instead of being ignored.
+fn has_promise_or_file(system: System, promise: Promise) -> bool {
     system.promises().has(promise) || system.file().is_some()
 }

@@ -14,8 +14,8 @@ use crate::workload::units::duration_text;
 const MIN_VOTERS: usize = 3;
 /// The largest factor by which a long election timeout lengthens waits, so that no time overflows.
 const MAX_SLOWNESS: u32 = 1_000;
-/// The longest round trip or sync with any election timeout. A send may wait for several, and a
-/// request has 5 s.
+/// The longest RTT or fsync with any election timeout. A send may wait for several of them, and a
+/// request times out after 5 s.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
 
 /// A delay with which elections would time out.
@@ -35,15 +35,15 @@ pub struct TooSlow {
 }
 
 impl TooSlow {
-    /// Checks that `delay` is at most half of the shortest election timeout. A delay up to `usual`
-    /// is always allowed, because experiments on elections need timeouts that are too short.
+    /// Checks that `delay` is at most half of the shortest election timeout, or `always_allowed`.
+    /// The second bound exists because experiments on elections need timeouts that are too short.
     pub(crate) fn check(
         what: &str,
         delay: Duration,
-        usual: Duration,
+        always_allowed: Duration,
         timeout: ElectionTimeout,
     ) -> Result<(), TooSlow> {
-        let longest = usual.max(timeout.shortest() / 2);
+        let longest = always_allowed.max(timeout.shortest() / 2);
         if delay <= longest {
             return Ok(());
         }
@@ -113,8 +113,7 @@ impl Added {
         }
     }
 
-    /// Estimates how long the elections of a run take: one and a half of the longest timeouts for
-    /// each.
+    /// Estimates the total time of a run's elections, as 1.5 times the longest timeout for each.
     pub fn time_of_elections(&self) -> Duration {
         let longest = self.election_timeout().unwrap_or_default().longest();
         let count = u32::try_from(self.elections()).unwrap_or(u32::MAX);

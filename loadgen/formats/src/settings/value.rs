@@ -140,10 +140,10 @@ impl Kind {
             }
             Kind::Count(bounds, PERCENT) => share(text, *bounds.end()).map(Value::Rate),
             Kind::Count(bounds, _) if bounds.contains(&0) => {
-                Ok(Value::Count(saturated(parse_count(text)?)))
+                Ok(Value::Count(saturating_usize(parse_count(text)?)))
             }
             Kind::Count(..) => count(text).map(Value::Count),
-            Kind::Size(_) => Ok(Value::Bytes(saturated(parse_size(text)?))),
+            Kind::Size(_) => Ok(Value::Bytes(saturating_usize(parse_size(text)?))),
             Kind::Rate => rate(text).map(Value::Rate),
             Kind::Cpus if text == ALL_CPUS => Ok(Value::Word(ALL_CPUS)),
             Kind::Cpus => {
@@ -152,7 +152,7 @@ impl Kind {
             }
             Kind::Bandwidth => match parse_size(text)? {
                 ..MIN_BYTES_PER_S => Err(Refusal::TooNarrow),
-                rate => Ok(Value::Bytes(saturated(rate))),
+                rate => Ok(Value::Bytes(saturating_usize(rate))),
             },
             Kind::Delay(longest) => match parse_duration(text)? {
                 time if time > *longest => Err(Refusal::TooLong(*longest)),
@@ -240,7 +240,7 @@ fn share(text: &str, max_percent: usize) -> Result<f64, Refusal> {
     }
 }
 
-fn saturated(number: u64) -> usize {
+fn saturating_usize(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
@@ -251,7 +251,7 @@ fn saturated(number: u64) -> usize {
 pub fn count(text: &str) -> Result<usize, Refusal> {
     match parse_count(text)? {
         0 => Err(Refusal::Zero),
-        count => Ok(saturated(count)),
+        count => Ok(saturating_usize(count)),
     }
 }
 

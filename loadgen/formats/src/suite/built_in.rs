@@ -15,15 +15,15 @@ pub struct BuiltIn {
 
 /// Returns the built-in suites.
 pub fn built_in_suites() -> Vec<BuiltIn> {
-    SUITES.map(described).into()
+    SUITES.map(read_description).into()
 }
 
 /// Returns the built-in workloads.
 pub fn built_in_workloads() -> Vec<BuiltIn> {
-    WORKLOADS.map(described).into()
+    WORKLOADS.map(read_description).into()
 }
 
-fn described((name, text): (&'static str, &str)) -> BuiltIn {
+fn read_description((name, text): (&'static str, &str)) -> BuiltIn {
     let table = DeTable::parse(text).expect("a test loads every built-in file");
     let description = table.get_ref().get("description");
     let description = description.and_then(|text| text.get_ref().as_str());

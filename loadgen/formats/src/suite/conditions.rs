@@ -50,14 +50,14 @@ impl Distance {
 
     /// Returns a typical network over this distance.
     pub fn network(self) -> Network {
-        let (round_trip, jitter) = match self {
+        let (round_trip_us, jitter_us) = match self {
             Distance::Rack => (100, 10),
             Distance::Region => (1_000, 100),
             Distance::Continent => (30_000, 1_000),
         };
         Network {
-            round_trip: Duration::from_micros(round_trip),
-            jitter: Duration::from_micros(jitter),
+            round_trip: Duration::from_micros(round_trip_us),
+            jitter: Duration::from_micros(jitter_us),
             bytes_per_s: None,
         }
     }
@@ -120,17 +120,17 @@ const NETWORK_EXAMPLE: &str =
 /// The settings in the table `network`.
 const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];
 
-/// Reads the `network` of a suite or a part, and applies the single values in `singles`. The rest
-/// comes from `inherited`.
+/// Reads the `network` of a suite or a part, and applies `unswept`, the settings that have only one
+/// value. All other conditions come from `inherited`.
 pub(super) fn read(
     table: &Table<'_>,
-    singles: &Overrides,
+    unswept: &Overrides,
     mut inherited: Conditions,
 ) -> Result<Conditions, Invalid> {
     if let Some(network) = table.read("network", network)? {
         inherited.cluster.network = network;
     }
-    Ok(singles.conditions.applied_to(inherited))
+    Ok(unswept.conditions.applied_to(inherited))
 }
 
 fn network(item: &Item<'_>) -> Result<Network, Invalid> {
@@ -143,12 +143,12 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
     }
     let table = item.table(NETWORK_EXAMPLE)?;
     table.allow_only(&NETWORK.map(Setting::key))?;
-    let mut parts = Overrides::default();
+    let mut overrides = Overrides::default();
     for setting in NETWORK {
         if let Some(item) = table.get(setting.key()) {
-            parts.set(setting, &[sweep::value(setting, &item)?]);
+            overrides.set(setting, &[sweep::value(setting, &item)?]);
         }
     }
-    let conditions = parts.conditions.applied_to(Conditions::default());
+    let conditions = overrides.conditions.applied_to(Conditions::default());
     Ok(conditions.cluster.network)
 }

@@ -26,7 +26,7 @@ impl Suite {
     ) -> Result<Option<String>, SuiteError> {
         let configurations = self.resolve()?;
         let machine_cpus = available_parallelism().map_or(1, NonZero::get);
-        let refused = configurations.iter().find_map(|configuration| {
+        let first_refusal = configurations.iter().find_map(|configuration| {
             let added = &configuration.added;
             let cpus = added.cpus()?;
             let why = if on_hosts {
@@ -37,11 +37,11 @@ impl Suite {
                     configuration.workload.name
                 )
             } else {
-                why_unfit(cpus, added, configuration.replicas.max(1), machine_cpus)?
+                limit_refusal(cpus, added, configuration.replicas.max(1), machine_cpus)?
             };
             Some(format!("cpus {cpus} {why}"))
         });
-        let Some(why) = refused else {
+        let Some(why) = first_refusal else {
             return Ok(None);
         };
         if is_built_in
@@ -55,13 +55,13 @@ impl Suite {
 
 /// Returns why a limit of `cpus` per replica does not suit the elections or the machine; none if it
 /// does.
-fn why_unfit(cpus: f64, added: &Added, replicas: usize, machine_cpus: usize) -> Option<String> {
+fn limit_refusal(cpus: f64, added: &Added, replicas: usize, machine_cpus: usize) -> Option<String> {
     let timeout = added.election_timeout().unwrap_or_default().shortest();
     let min_timeout_ms = (MIN_CPU_S_PER_TIMEOUT / cpus * 1e3).round();
     // The generator needs about as much CPU time as the leader, and rarely more than one CPU.
-    let total = machine_cpus as f64;
-    let count = replicas as f64;
-    let max_limit = (total / (count + 1.0)).max((total - 1.0) / count);
+    let total_cpus = machine_cpus as f64;
+    let replica_count = replicas as f64;
+    let max_limit = (total_cpus / (replica_count + 1.0)).max((total_cpus - 1.0) / replica_count);
     if added.elections() > 0 {
         Some("cannot be used with timed elections".to_owned())
     } else if (timeout.as_millis() as f64) < min_timeout_ms {
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn the_cpu_limits_and_the_generator_must_fit_the_machine() {
         let why = |cpus, replicas, machine_cpus| {
-            why_unfit(cpus, &Added::default(), replicas, machine_cpus)
+            limit_refusal(cpus, &Added::default(), replicas, machine_cpus)
         };
         assert_eq!(
             [why(0.1, 9, 1), why(0.05, 3, 1), why(2.0, 3, 7)],
@@ -102,9 +102,9 @@ mod tests {
     fn a_low_cpu_limit_needs_a_long_election_timeout() {
         let mut added = Added::default();
         added.set(Setting::ElectionTimeout, "150ms-300ms".to_owned());
-        assert_eq!(why_unfit(0.2, &added, 3, 2), None);
+        assert_eq!(limit_refusal(0.2, &added, 3, 2), None);
         assert!(
-            why_unfit(0.1, &added, 3, 2)
+            limit_refusal(0.1, &added, 3, 2)
                 .unwrap()
                 .contains("300ms or more")
         );

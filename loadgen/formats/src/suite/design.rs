@@ -179,8 +179,8 @@ impl Part {
         if sweep.size() > 1 {
             // Check the number of runs first, because expanding long lists could exhaust the
             // memory.
-            let others = (workloads.len() * self.replicas.len()) as u64;
-            suite.check_runs(sweep.size().saturating_mul(others))?;
+            let runs_per_combination = (workloads.len() * self.replicas.len()) as u64;
+            suite.check_runs(sweep.size().saturating_mul(runs_per_combination))?;
         }
         let mut configurations = Vec::new();
         for workload in &workloads {
@@ -260,11 +260,10 @@ impl Part {
         }
         let tls = changes.sweep.tls().unwrap_or_default();
         added.apply_to(&mut workload, tls)?;
-        if replicas == 1
-            && workload
-                .listening
-                .is_some_and(|listening| listening.on == ListenOn::Followers)
-        {
+        let listens_at_followers = workload
+            .listening
+            .is_some_and(|listening| listening.on == ListenOn::Followers);
+        if replicas == 1 && listens_at_followers {
             return Err(SuiteError::Override(format!(
                 "the users of workload {} subscribe at followers, but a cluster of 1 replica has none",
                 workload.name

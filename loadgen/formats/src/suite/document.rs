@@ -301,7 +301,7 @@ impl<'a> Item<'a> {
     where
         T: TryFrom<u64> + PartialOrd + Display,
     {
-        self.whole(bounds, parse_count, "a count, such as 64 or \"10k\"", note)
+        self.whole_number(bounds, parse_count, "a count, such as 64 or \"10k\"", note)
     }
 
     /// Reads a size in bytes within bounds.
@@ -310,11 +310,11 @@ impl<'a> Item<'a> {
         bounds: RangeInclusive<usize>,
         note: &str,
     ) -> Result<usize, Invalid> {
-        self.whole(bounds, parse_size, "a size, such as 128 or \"1KiB\"", note)
+        self.whole_number(bounds, parse_size, "a size, such as 128 or \"1KiB\"", note)
     }
 
     /// Reads a whole number within bounds: a TOML integer, or a text that `parse` accepts.
-    fn whole<T>(
+    fn whole_number<T>(
         &self,
         bounds: RangeInclusive<T>,
         parse: fn(&str) -> Result<u64, ValueError>,

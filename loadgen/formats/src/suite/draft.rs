@@ -31,12 +31,12 @@ impl Suite {
         self.set_trials(trials);
         let part_sweeps = self.also.iter_mut().map(|part| &mut part.sweep);
         for sweep in once(&mut self.sweep).chain(part_sweeps) {
-            // Several counts are the subject of an experiment, and must stay different.
-            let is_single = sweep
+            // Do not cap a sweep over the number of elections: its values must stay distinct.
+            let has_one_election_count = sweep
                 .lists()
                 .any(|(setting, list)| setting == Setting::Elections && list.len() == 1);
             sweep.retain(|setting, value| {
-                if is_single
+                if has_one_election_count
                     && setting == Setting::Elections
                     && let Value::Count(count) = value
                 {

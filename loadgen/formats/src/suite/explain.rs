@@ -164,7 +164,7 @@ impl Explanation {
 
     fn arrival(&mut self, workload: &Workload, warmup: Duration, duration: Duration) {
         self.heading("Arrivals");
-        let measured = duration.as_secs_f64();
+        let measured_s = duration.as_secs_f64();
         match &workload.arrival {
             Arrival::Closed { clients, think } => {
                 self.line(format_args!(
@@ -199,17 +199,17 @@ impl Explanation {
                 ));
                 let heading = ["from", "to", "ops/s", "scheduled"];
                 let mut rows = vec![heading.map(str::to_owned).to_vec()];
-                for span in spans(stages, measured) {
-                    let rate = if span.first == span.last {
-                        number(span.first)
+                for span in spans(stages, measured_s) {
+                    let rate = if span.start_rate == span.end_rate {
+                        number(span.start_rate)
                     } else {
-                        format!("{} to {}", number(span.first), number(span.last))
+                        format!("{} to {}", number(span.start_rate), number(span.end_rate))
                     };
                     rows.push(vec![
                         seconds(span.from),
                         seconds(span.to),
                         rate,
-                        number(span.due().round()),
+                        number(span.arrivals().round()),
                     ]);
                 }
                 self.table(&rows);
@@ -259,13 +259,14 @@ impl Explanation {
             ));
         }
         if !warmup.is_zero() {
-            let first = match &workload.arrival {
+            let initial_rate = match &workload.arrival {
                 Arrival::Open { stages, .. } => stages.first().map(|stage| stage.rate),
                 _ => None,
             };
-            let at = first.map_or_else(String::new, |rate| format!(" at {} ops/s", number(rate)));
+            let at_rate =
+                initial_rate.map_or_else(String::new, |rate| format!(" at {} ops/s", number(rate)));
             self.line(format_args!(
-                "  Warm-up: {}{at}, not measured.",
+                "  Warm-up: {}{at_rate}, not measured.",
                 duration_text(warmup)
             ));
         }
@@ -273,7 +274,7 @@ impl Explanation {
 
     fn operations(&mut self, workload: &Workload, duration: Duration) {
         let shares = shares(&workload.operations);
-        let measured = duration.as_secs_f64();
+        let measured_s = duration.as_secs_f64();
         let stages = match &workload.arrival {
             Arrival::Trace { .. } => return,
             Arrival::Open { stages, .. } => Some(stages),
@@ -291,36 +292,36 @@ impl Explanation {
                 vec![name, percent(*share)]
             });
             self.table(&rows.collect::<Vec<_>>());
-            return self.closed(workload, duration);
+            return self.closed_loop_rate(workload, duration);
         };
-        let arrivals = arrivals(stages, measured);
+        let arrivals = arrivals(stages, measured_s);
         let polls = workload
             .polling
-            .map(|polling| polling.rate(&workload.population) * measured);
+            .map(|polling| polling.rate(&workload.population) * measured_s);
         let total = arrivals + polls.unwrap_or(0.0);
         let heading = ["", "share", "ops/s", "expected"];
         let mut rows = vec![heading.map(str::to_owned).to_vec()];
-        let mut row = |name: &str, due: f64| {
+        let mut add_row = |name: &str, scheduled: f64| {
             rows.push(vec![
                 name.to_owned(),
                 // In a very short run, nothing may be scheduled at all.
-                percent(if total > 0.0 { due / total } else { 0.0 }),
-                number(due / measured),
-                number(due.round()),
+                percent(if total > 0.0 { scheduled / total } else { 0.0 }),
+                number(scheduled / measured_s),
+                number(scheduled.round()),
             ]);
         };
         for (kind, share) in &shares {
-            row(kind.name(), share * arrivals);
+            add_row(kind.name(), share * arrivals);
         }
         if let Some(polls) = polls {
-            row("inbox (polls)", polls);
+            add_row("inbox (polls)", polls);
         }
-        row("all", total);
+        add_row("all", total);
         self.table(&rows);
     }
 
     /// Writes what is known in advance about the rate of a closed loop.
-    fn closed(&mut self, workload: &Workload, duration: Duration) {
+    fn closed_loop_rate(&mut self, workload: &Workload, duration: Duration) {
         let Arrival::Closed { clients, think } = &workload.arrival else {
             return;
         };
@@ -328,11 +329,11 @@ impl Explanation {
         if pause.is_zero() {
             return self.line("  The rate is not limited.");
         }
-        let max = *clients as f64 / pause.as_secs_f64();
+        let max_rate = *clients as f64 / pause.as_secs_f64();
         self.line(format_args!(
             "  Think time keeps throughput below {} ops/s, or {} operations in total.",
-            number(max),
-            number((max * duration.as_secs_f64()).round())
+            number(max_rate),
+            number((max_rate * duration.as_secs_f64()).round())
         ));
     }
 
@@ -351,13 +352,15 @@ impl Explanation {
                 "  An inbox read returns the new messages in all of a user's rooms, {limit} at most."
             ));
         }
-        let how = match workload.consistency {
+        let consistency = match workload.consistency {
             Consistency::Linearizable => "linearizable",
             Consistency::Lease => "linearizable (leader lease)",
             Consistency::Local => "local, and may be stale",
         };
         let targets = workload.targets;
-        self.line(format_args!("  Reads are {how}; targets: {targets}."));
+        self.line(format_args!(
+            "  Reads are {consistency}; targets: {targets}."
+        ));
         if workload.transport == Transport::WebSocket {
             self.line(
                 "  Sends and reads share one WebSocket for each thread, replica and 1,024 clients.",
@@ -397,21 +400,23 @@ impl Explanation {
                 FaultTarget::Leader => "the leader",
                 FaultTarget::Follower => "a follower",
             };
-            let (what, recovery) = fault.action.explained();
-            let then = match fault.lasts {
+            let (action, recovery) = fault.action.explained();
+            let recovery_clause = match fault.lasts {
                 _ if recovery.is_empty() => String::new(),
                 Some(lasts) if fault.at + lasts < duration => {
                     format!("; it {recovery} {} later", duration_text(lasts))
                 }
                 _ => format!("; it {recovery} after the load ends"),
             };
-            let never = if fault.at < duration {
+            let too_late_note = if fault.at < duration {
                 ""
             } else {
                 " (after the end of this run)"
             };
             let at = duration_text(fault.at);
-            self.line(format_args!("  After {at}{never} {target} {what}{then}."));
+            self.line(format_args!(
+                "  After {at}{too_late_note} {target} {action}{recovery_clause}."
+            ));
         }
     }
 }

@@ -41,7 +41,7 @@ pub enum Assignment {
 }
 
 /// Converts a value of the setting's own enum, such as a `Consistency`, to a [`Value`].
-fn word(setting: Setting, word: impl ToString) -> Value {
+fn word_value(setting: Setting, word: impl ToString) -> Value {
     let value = setting.definition().kind.parse(&word.to_string());
     value.expect("the table has every word of the type")
 }
@@ -54,18 +54,19 @@ impl Assignment {
     }
 
     pub(super) fn split(self) -> (Setting, Value) {
-        let named = |setting, name: &dyn ToString| (setting, word(setting, name.to_string()));
+        let with_word =
+            |setting, name: &dyn ToString| (setting, word_value(setting, name.to_string()));
         match self {
             Assignment::Clients(clients) => (Setting::Clients, Value::Count(clients)),
             Assignment::Rate(rate) => (Setting::Rate, Value::Rate(rate)),
             Assignment::MessageBytes(bytes) => (Setting::MessageBytes, Value::Bytes(bytes)),
             Assignment::Rtt(time) => (Setting::Rtt, Value::Time(time)),
             Assignment::SyncTime(time) => (Setting::SyncTime, Value::Time(time)),
-            Assignment::Consistency(level) => named(Setting::Consistency, &level),
-            Assignment::Durability(mode) => named(Setting::Durability, &mode),
-            Assignment::Mailbox(order) => named(Setting::Mailbox, &order),
-            Assignment::Transport(transport) => named(Setting::Transport, &transport),
-            Assignment::Tls(tls) => named(Setting::Tls, &tls),
+            Assignment::Consistency(level) => with_word(Setting::Consistency, &level),
+            Assignment::Durability(mode) => with_word(Setting::Durability, &mode),
+            Assignment::Mailbox(order) => with_word(Setting::Mailbox, &order),
+            Assignment::Transport(transport) => with_word(Setting::Transport, &transport),
+            Assignment::Tls(tls) => with_word(Setting::Tls, &tls),
         }
     }
 }
@@ -109,11 +110,11 @@ impl Overrides {
             Setting::Bandwidth => conditions.bandwidth.map(bytes).map(Value::Bytes),
             Setting::SyncTime => conditions.sync_time.map(Value::Time),
             Setting::ClientRtt => conditions.client_rtt.map(Value::Time),
-            Setting::Consistency => self.consistency.map(|value| word(setting, value)),
-            Setting::Targets => self.targets.map(|value| word(setting, value)),
-            Setting::Durability => self.durability.map(|value| word(setting, value)),
-            Setting::Mailbox => self.mailbox.map(|value| word(setting, value)),
-            Setting::Transport => self.transport.map(|value| word(setting, value)),
+            Setting::Consistency => self.consistency.map(|value| word_value(setting, value)),
+            Setting::Targets => self.targets.map(|value| word_value(setting, value)),
+            Setting::Durability => self.durability.map(|value| word_value(setting, value)),
+            Setting::Mailbox => self.mailbox.map(|value| word_value(setting, value)),
+            Setting::Transport => self.transport.map(|value| word_value(setting, value)),
             _ => None,
         }
     }

@@ -16,27 +16,29 @@ impl Suite {
     /// Sets a `prefill` for each workload that has none and is swept up to 100 % reads. Returns a
     /// note for each.
     ///
-    /// Only a new job calls this. The suite that it stores has the result.
+    /// A resumed job does not call this, because its stored suite has the prefill already.
     #[doc(hidden)]
     pub fn fill_rooms(&mut self) -> BTreeSet<String> {
         let parts = self.also.iter_mut();
         let parts = parts.map(|part| (&part.sweep, &mut part.workloads));
-        let (swept, others): (Vec<_>, Vec<_>) = once((&self.sweep, &mut self.workloads))
-            .chain(parts)
-            .partition(|(sweep, _)| has_only_reads(sweep));
-        let others: Vec<_> = others
-            .iter()
-            .flat_map(|(_, workloads)| workloads.iter())
-            .collect();
+        let mut swept: Vec<&mut Workload> = Vec::new();
+        let mut unswept_names: BTreeSet<String> = BTreeSet::new();
+        for (sweep, workloads) in once((&self.sweep, &mut self.workloads)).chain(parts) {
+            if reaches_all_reads(sweep) {
+                swept.extend(workloads.iter_mut());
+            } else {
+                unswept_names.extend(workloads.iter().map(|workload| workload.name.clone()));
+            }
+        }
         let mut notes = BTreeSet::new();
-        for workload in swept.into_iter().flat_map(|(_, workloads)| workloads) {
+        for workload in swept {
             let Some(prefill) = needed_prefill(workload) else {
                 continue;
             };
             workload.population.prefill = prefill;
             // Runs outside the sweep keep the original workload, so the changed one needs another
             // name.
-            while others.iter().any(|other| other.name == workload.name) {
+            while unswept_names.contains(&workload.name) {
                 workload.name += "-filled";
             }
             notes.insert(format!(
@@ -50,21 +52,21 @@ impl Suite {
 }
 
 /// Whether one of the sweep's shares of reads is 100 %.
-fn has_only_reads(sweep: &Sweep) -> bool {
+fn reaches_all_reads(sweep: &Sweep) -> bool {
     let mut lists = sweep.lists();
     lists.any(|(setting, list)| setting == Setting::Reads && list.contains(&Value::Rate(1.0)))
 }
 
-/// Returns the messages that fill a page of the workload's reads; none if its rooms have messages,
-/// or if it refuses the share.
+/// Returns the number of messages per room that fill one page. None if the workload has a prefill,
+/// or cannot run with 100 % reads.
 fn needed_prefill(workload: &Workload) -> Option<usize> {
-    let mut reading = workload.clone();
-    reading.set_reads(1.0).ok()?;
-    if reading.population.prefill > 0 {
+    let mut read_only = workload.clone();
+    read_only.set_reads(1.0).ok()?;
+    if read_only.population.prefill > 0 {
         return None;
     }
-    let read_limit = reading.operations.read.map(|read| read.limit);
-    let inbox_limit = reading.operations.inbox.map(|inbox| inbox.limit);
+    let read_limit = read_only.operations.read.map(|read| read.limit);
+    let inbox_limit = read_only.operations.inbox.map(|inbox| inbox.limit);
     let page = read_limit.max(inbox_limit)?;
-    Some(page.min(MAX_MESSAGES / reading.population.rooms).max(1))
+    Some(page.min(MAX_MESSAGES / read_only.population.rooms).max(1))
 }

@@ -9,15 +9,15 @@ pub(super) struct Span {
     /// Its end, in seconds from the start of measuring.
     pub(super) to: f64,
     /// The rate at its start, in arrivals per second.
-    pub(super) first: f64,
+    pub(super) start_rate: f64,
     /// The rate at its end, in arrivals per second.
-    pub(super) last: f64,
+    pub(super) end_rate: f64,
 }
 
 impl Span {
     /// Returns the expected number of arrivals.
-    pub(super) fn due(&self) -> f64 {
-        (self.first + self.last) / 2.0 * (self.to - self.from)
+    pub(super) fn arrivals(&self) -> f64 {
+        (self.start_rate + self.end_rate) / 2.0 * (self.to - self.from)
     }
 }
 
@@ -31,33 +31,33 @@ pub(super) fn spans(stages: &[Stage], seconds: f64) -> Vec<Span> {
         let length = stage
             .length
             .map_or(f64::INFINITY, |length| length.as_secs_f64());
-        let end = stage.to.unwrap_or(stage.rate);
+        let stage_end_rate = stage.to.unwrap_or(stage.rate);
         if from < seconds {
             let to = seconds.min(from + length);
             // The rate of a stage without an end is constant.
-            let part = if length.is_finite() {
+            let elapsed_fraction = if length.is_finite() {
                 (to - from) / length
             } else {
                 0.0
             };
-            let last = stage.rate + (end - stage.rate) * part;
-            let first = stage.rate;
+            let end_rate = stage.rate + (stage_end_rate - stage.rate) * elapsed_fraction;
+            let start_rate = stage.rate;
             spans.push(Span {
                 from,
                 to,
-                first,
-                last,
+                start_rate,
+                end_rate,
             });
         }
         from += length;
-        rate = end;
+        rate = stage_end_rate;
     }
     if from < seconds {
         spans.push(Span {
             from,
             to: seconds,
-            first: rate,
-            last: rate,
+            start_rate: rate,
+            end_rate: rate,
         });
     }
     spans
@@ -65,7 +65,7 @@ pub(super) fn spans(stages: &[Stage], seconds: f64) -> Vec<Span> {
 
 /// Returns the expected number of arrivals in the first `seconds`.
 pub(super) fn arrivals(stages: &[Stage], seconds: f64) -> f64 {
-    spans(stages, seconds).iter().map(Span::due).sum()
+    spans(stages, seconds).iter().map(Span::arrivals).sum()
 }
 
 /// Returns each kind of operation with its share of the arrivals.

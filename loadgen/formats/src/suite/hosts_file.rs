@@ -75,10 +75,10 @@ impl HostList {
     /// # Errors
     /// The error, with its file and line.
     pub fn load(given: &str, insecure: bool) -> Result<HostList, SuiteError> {
-        let word = shlex::try_quote(given).map_or_else(|_| given.into(), String::from);
+        let quoted = shlex::try_quote(given).map_or_else(|_| given.into(), String::from);
         let mut list = HostList {
             options: format!(
-                "--hosts {word}{}",
+                "--hosts {quoted}{}",
                 if insecure { " --insecure" } else { "" }
             ),
             insecure,
@@ -222,10 +222,8 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
         .iter()
         .map(|word| word.text("a string"))
         .collect::<Result<_, _>>()?;
-    if !words[1..]
-        .iter()
-        .any(|word| placeholders(word).any(|name| name == "host"))
-    {
+    let has_host = |word: &&str| placeholders(word).any(|name| name == "host");
+    if !words[1..].iter().any(has_host) {
         return Err(item.invalid(format!(
             "no argument of the launcher has {{host}}. Write each argument as a separate string, as in {LAUNCHER_EXAMPLE}"
         )));
@@ -313,7 +311,7 @@ mod tests {
 
     #[test]
     fn mistakes_in_a_file_are_named_with_their_line() {
-        let one = "[[host]]\nname = 'a'\n";
+        let host_a = "[[host]]\nname = 'a'\n";
         let generator = "[[host]]\nname = 'g'\ngenerator = true\n";
         for (text, error) in [
             (String::new(), "1: --hosts reads the hosts from this file"),
@@ -322,42 +320,42 @@ mod tests {
                 "2: \"b slots=4\" is not a valid host",
             ),
             ("h[1-3]".to_owned(), "1: \"h[1-3]\" is not a valid host"),
-            (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),
+            (format!("{host_a}adress = 'x'"), "3: unknown key \"adress\""),
             (
-                format!("{one}data_dir = '/x'"),
+                format!("{host_a}data_dir = '/x'"),
                 "3: move `data_dir` above the first [[host]]",
             ),
-            (format!("{one}{one}"), "3: a is named twice"),
+            (format!("{host_a}{host_a}"), "3: a is named twice"),
             (
-                format!("{one}public_address = '192.0.2.1:80'"),
+                format!("{host_a}public_address = '192.0.2.1:80'"),
                 "3: public_address must be an IP address",
             ),
             (
-                format!("{one}public_address = '::'"),
+                format!("{host_a}public_address = '::'"),
                 "3: public_address must be an IP address",
             ),
             (
                 format!(
-                    "{one}public_address = '192.0.2.1'\n[[host]]\nname = 'b'\npublic_address = '192.0.2.1'"
+                    "{host_a}public_address = '192.0.2.1'\n[[host]]\nname = 'b'\npublic_address = '192.0.2.1'"
                 ),
                 "4: b has the public_address of another host",
             ),
             (
-                format!("{generator}{one}generator = true"),
+                format!("{generator}{host_a}generator = true"),
                 "1: every host is a generator",
             ),
             (
-                format!("data_dir = '~/x'\n{one}"),
+                format!("data_dir = '~/x'\n{host_a}"),
                 "1: data_dir must be an absolute path",
             ),
             (
-                format!("launcher = ['srun -w {{host}}']\n{one}"),
+                format!("launcher = ['srun -w {{host}}']\n{host_a}"),
                 "1: no argument of the launcher has {host}",
             ),
         ] {
             let found = load_text(&text).unwrap_err();
             assert!(found.starts_with(error), "{text}: {found}");
         }
-        assert!(load_text(&format!("{one}{generator}")).unwrap().hosts[1].is_generator);
+        assert!(load_text(&format!("{host_a}{generator}")).unwrap().hosts[1].is_generator);
     }
 }

@@ -64,7 +64,7 @@ pub(super) fn listed(
             SuiteError::NotFound { .. } => source.error_at(item.offset, error.to_string()),
             error => error,
         })?;
-        let added = add(&mut workloads, workload);
+        let added = push_unique(&mut workloads, workload);
         added.map_err(|error| source.error_at(item.offset, error.to_string()))?;
         offsets.push(item.offset);
     }
@@ -79,12 +79,12 @@ pub(super) fn from_command_line(
     let mut workloads = Vec::new();
     for name in names {
         let workload = find_workload(name, None, inline)?;
-        add(&mut workloads, workload)?;
+        push_unique(&mut workloads, workload)?;
     }
     Ok(workloads)
 }
 
-fn add(workloads: &mut Vec<Workload>, workload: Workload) -> Result<(), SuiteError> {
+fn push_unique(workloads: &mut Vec<Workload>, workload: Workload) -> Result<(), SuiteError> {
     if workloads.iter().any(|other| other.name == workload.name) {
         return Err(SuiteError::Override(format!(
             "two workloads have the name {}: results could not tell them apart",

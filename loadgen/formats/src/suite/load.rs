@@ -50,15 +50,15 @@ const FIELD_SETTINGS: [Setting; 4] = [
 ];
 
 /// The default time before measuring begins.
-const WARMUP: Duration = Duration::from_secs(1);
+const DEFAULT_WARMUP: Duration = Duration::from_secs(1);
 /// The default measured time of each run.
-const DURATION: Duration = Duration::from_secs(10);
+const DEFAULT_DURATION: Duration = Duration::from_secs(10);
 /// The fewest replicas that keep working without one of them.
 const DEFAULT_REPLICAS: usize = 3;
 /// A cluster needs this many replicas to keep a majority while a fault stops one.
-const MIN_WITH_FAULTS: usize = 3;
+const MIN_REPLICAS_WITH_FAULTS: usize = 3;
 
-/// A suite with the overrides applied, and what else its file says.
+/// A suite with the overrides applied, together with its job options and notes for the user.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct OpenedSuite {
@@ -71,7 +71,7 @@ pub struct OpenedSuite {
     /// Whether the user has given the warm-up, in an option or a file. A built-in suite only
     /// suggests one.
     pub has_warmup: bool,
-    /// The same for the duration.
+    /// Whether the user has given the duration, in an option or a file.
     pub has_duration: bool,
 }
 
@@ -94,7 +94,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     } = if is_workload(&table) {
         workload_as_suite(&source, &table, overrides)?
     } else {
-        suite(&source, &table, overrides)?
+        read_suite(&source, &table, overrides)?
     };
     let is_built_in = source.directory.is_none();
     let mut notes: Vec<String> = Vec::new();
@@ -130,12 +130,12 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
         suite.short = None;
     }
     check_faults(&source, &suite, &offsets, overrides)?;
-    let options = overrides.product_options().join(", ");
-    let has_lost_stress = !options.is_empty() && suite.stress.is_some();
-    if has_lost_stress {
+    let options = overrides.reshaping_options().join(", ");
+    let drops_stress = !options.is_empty() && suite.stress.is_some();
+    if drops_stress {
         suite.stress = None;
     }
-    if let Some(note) = left_out_note(&options, parts_left_out, has_lost_stress) {
+    if let Some(note) = left_out_note(&options, parts_left_out, drops_stress) {
         notes.insert(0, note);
     }
     notes.extend(leave_out_unfit_parts(&mut suite, overrides));
@@ -149,10 +149,10 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
 }
 
 /// Says what the command line's `options` have removed from the suite, if anything.
-fn left_out_note(options: &str, parts_left_out: usize, has_lost_stress: bool) -> Option<String> {
+fn left_out_note(options: &str, parts_left_out: usize, drops_stress: bool) -> Option<String> {
     let parts = counted(parts_left_out, "part");
     let tables = format!("the [[also]] tables of the suite ({parts})");
-    match (parts_left_out, has_lost_stress) {
+    match (parts_left_out, drops_stress) {
         (0, false) => None,
         (0, true) => Some(format!(
             "because of {options}, the stress run of the suite is left out"
@@ -164,21 +164,19 @@ fn left_out_note(options: &str, parts_left_out: usize, has_lost_stress: bool) ->
     }
 }
 
-/// Removes the parts that cannot run with these overrides, and returns notes. So options keep
-/// working if a suite gains a part.
+/// Removes the parts that cannot run with these overrides, and returns notes. An error instead
+/// would break existing command lines whenever a built-in suite gains a part.
 fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
     let mut notes = Vec::new();
     if overrides.has_own_program() {
         notes = own_program::leave_out_parts(suite);
     }
-    if overrides
-        .sweep
-        .lists()
-        .any(|(setting, _)| setting == Setting::Build)
-    {
-        let is_new =
+    if overrides.sweep.has(Setting::Build) {
+        let needs_recent_binary =
             |setting: Setting| matches!(setting.definition().topic, Topic::Places | Topic::Tuning);
-        notes.extend(suite.leave_out_parts(is_new, "the baseline may lack their options"));
+        notes.extend(
+            suite.leave_out_parts(needs_recent_binary, "the baseline may lack their options"),
+        );
     }
     if overrides.conditions.rtt.is_some() {
         let may_conflict =
@@ -273,7 +271,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     if !is_suite(&table) {
         return workload(&source, &table);
     }
-    let mut suite = suite(&source, &table, &Overrides::default())?.suite;
+    let mut suite = read_suite(&source, &table, &Overrides::default())?.suite;
     if suite.workloads.len() > 1 {
         let names = suite
             .workloads
@@ -358,12 +356,12 @@ fn workload_as_suite(
             workload.name
         )));
     }
-    let faults = table.get("faults").map_or(0, |item| item.offset);
+    let faults_offset = table.get("faults").map_or(0, |item| item.offset);
     Ok(SuiteFile {
         suite: suite_of(workload),
         job_options: JobOptions::default(),
         offsets: Offsets {
-            workloads: vec![faults],
+            workloads: vec![faults_offset],
             parts: Vec::new(),
         },
         parts_left_out: 0,
@@ -378,8 +376,8 @@ fn suite_of(workload: Workload) -> Suite {
         systems: vec![System::default()],
         replicas: vec![DEFAULT_REPLICAS],
         workloads: vec![workload],
-        warmup: WARMUP,
-        duration: DURATION,
+        warmup: DEFAULT_WARMUP,
+        duration: DEFAULT_DURATION,
         trials: 1,
         seed: 1,
         durability: Durability::default(),
@@ -393,12 +391,12 @@ fn suite_of(workload: Workload) -> Suite {
 }
 
 /// Reads the file of a suite.
-fn suite(
+fn read_suite(
     source: &Source,
     table: &Table<'_>,
     overrides: &Overrides,
 ) -> Result<SuiteFile, SuiteError> {
-    let mut suite = source.located(settings(source, table, overrides))?;
+    let mut suite = source.located(read_settings(source, table, overrides))?;
     let job_options = source.located(JobOptions::read(table))?;
     source.located(places::check(table, &suite.sweep, &suite.replicas))?;
     let inline = source.located(inline(source, table))?;
@@ -410,7 +408,7 @@ fn suite(
         (suite.workloads, offsets.workloads) = listed(source, &list, &inline)?;
     }
     let mut parts_left_out = 0;
-    if overrides.product_options().is_empty() {
+    if overrides.reshaping_options().is_empty() {
         (suite.also, offsets.parts) = parts::parts(source, table, &suite, &inline, overrides)?
             .into_iter()
             .unzip();
@@ -426,7 +424,11 @@ fn suite(
 }
 
 /// Reads all of a suite's file except its workloads and parts.
-fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Suite, Invalid> {
+fn read_settings(
+    source: &Source,
+    table: &Table<'_>,
+    overrides: &Overrides,
+) -> Result<Suite, Invalid> {
     let setting_keys = sweep::with_keys(&FIELD_SETTINGS).map(Setting::key);
     let known: Vec<&str> = KEYS.into_iter().chain(setting_keys).chain(TABLES).collect();
     table.allow_only(&known)?;
@@ -457,7 +459,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         item.duration(MIN_DURATION..=MAX_DURATION)
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
-    let (sweep, singles) = Sweep::read(table, &Sweep::default(), &FIELD_SETTINGS)?;
+    let (sweep, unswept) = Sweep::read(table, &Sweep::default(), &FIELD_SETTINGS)?;
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
@@ -466,13 +468,13 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
             .read("replicas", replicas)?
             .unwrap_or(vec![DEFAULT_REPLICAS]),
         workloads: Vec::new(),
-        warmup: warmup.unwrap_or(WARMUP),
-        duration: duration.unwrap_or(DURATION),
+        warmup: warmup.unwrap_or(DEFAULT_WARMUP),
+        duration: duration.unwrap_or(DEFAULT_DURATION),
         trials: table.read("trials", trials)?.unwrap_or(1),
         seed: seed.unwrap_or(1),
-        durability: singles.durability.unwrap_or_default(),
-        mailbox: singles.mailbox.unwrap_or_default(),
-        conditions: conditions::read(table, &singles, Conditions::default())?,
+        durability: unswept.durability.unwrap_or_default(),
+        mailbox: unswept.mailbox.unwrap_or_default(),
+        conditions: conditions::read(table, &unswept, Conditions::default())?,
         sweep,
         short: table.read(short::KEY, Short::read)?,
         stress: table.read(stress::KEY, Stress::read)?,
@@ -488,7 +490,7 @@ fn check_faults(
     overrides: &Overrides,
 ) -> Result<(), SuiteError> {
     // An error that the overrides may have caused is not blamed on the file.
-    let overridden = overrides.duration.is_some() || !overrides.product_options().is_empty();
+    let overridden = overrides.duration.is_some() || !overrides.reshaping_options().is_empty();
     let check = |workload, systems: &[System], replicas: &[usize], offset: Option<&usize>| {
         let checked = check_workload_faults(workload, systems, replicas, suite.duration);
         checked.map_err(|error| match offset {
@@ -526,9 +528,13 @@ fn check_workload_faults(
     let has_cluster = systems
         .iter()
         .any(|system| system.promises().missing_for(workload).is_none());
-    if has_cluster && replicas.iter().any(|replicas| *replicas < MIN_WITH_FAULTS) {
+    if has_cluster
+        && replicas
+            .iter()
+            .any(|replicas| *replicas < MIN_REPLICAS_WITH_FAULTS)
+    {
         return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: a cluster needs at least {MIN_WITH_FAULTS} replicas to keep a majority"
+            "workload {name} stops a replica: a cluster needs at least {MIN_REPLICAS_WITH_FAULTS} replicas to keep a majority"
         )));
     }
     Ok(())

@@ -142,7 +142,7 @@ impl Overrides {
     /// Returns the command line options that replace the suite's own combinations of systems,
     /// replica counts, workloads and swept settings. With one of them, the suite's [`Part`]s are
     /// left out.
-    fn product_options(&self) -> Vec<String> {
+    fn reshaping_options(&self) -> Vec<String> {
         let has_systems = self.systems.is_some() && !self.has_own_program();
         let options = [
             ("--systems", has_systems),
@@ -151,17 +151,22 @@ impl Overrides {
             ("--replay", self.trace.is_some()),
             ("--fault", !self.sweep.faults.is_empty()),
         ];
-        let given = options.into_iter().filter(|(_, is_given)| *is_given);
-        // Where `Overrides` has no field, a list of one stands for a single value.
-        let lists = self.sweep.lists();
-        let swept = lists
-            .filter(|(setting, _)| !setting.definition().help.is_empty())
-            .filter(|(setting, list)| {
-                list.len() > 1 || *setting < Setting::Tls || *setting == Setting::Operations
-            })
-            .map(|(setting, _)| setting.name());
-        let given = given.map(|(option, _)| option.to_owned());
-        given.chain(swept.map(|name| format!("--{name}"))).collect()
+        let mut given = Vec::new();
+        for (option, is_given) in options {
+            if is_given {
+                given.push(option.to_owned());
+            }
+        }
+        for (setting, list) in self.sweep.lists() {
+            let has_option = !setting.definition().help.is_empty();
+            // Where `Overrides` has no field, a list of one stands for a single value.
+            let has_field = setting < Setting::Tls;
+            let is_swept = list.len() > 1 || has_field;
+            if has_option && (is_swept || setting == Setting::Operations) {
+                given.push(format!("--{}", setting.name()));
+            }
+        }
+        given
     }
 }
 

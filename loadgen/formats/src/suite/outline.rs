@@ -8,6 +8,14 @@ use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::rounded_duration_text;
 use crate::workload::{counted, printable};
 
+/// What determines how long a run takes.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RunLength {
+    warmup: Duration,
+    duration: Duration,
+    operations: Option<u64>,
+}
+
 /// Lists the configurations of a suite with their trials, the round trips that they use, and the
 /// total time under load.
 ///
@@ -39,42 +47,51 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         .iter()
         .map(|configuration| configuration.name.len());
     let width = widths.max().unwrap_or(0);
-    // The number of runs with each warm-up, duration and count of operations.
-    let mut runs: BTreeMap<(Duration, Duration, Option<u64>), u32> = BTreeMap::new();
+    let mut runs_by_length: BTreeMap<RunLength, u32> = BTreeMap::new();
     for configuration in &configurations {
         let trials = counted(configuration.trials as usize, "trial");
         text += &format!("  {:<width$}  {trials}\n", configuration.name);
-        let count = configuration.added.operations();
-        *runs
-            .entry((configuration.warmup, configuration.duration, count))
-            .or_default() += configuration.trials;
+        let length = RunLength {
+            warmup: configuration.warmup,
+            duration: configuration.duration,
+            operations: configuration.added.operations(),
+        };
+        *runs_by_length.entry(length).or_default() += configuration.trials;
     }
     // The time of a run with a fixed number of operations is not known beforehand.
-    let mut load = Some(Duration::ZERO);
-    let mut kinds = Vec::new();
-    for ((warmup, duration, count), runs) in runs {
-        if count.is_some() {
-            load = None;
-        } else if let Some(total) = &mut load {
+    let mut load_time = Some(Duration::ZERO);
+    let mut run_groups = Vec::new();
+    for (length, runs) in runs_by_length {
+        let RunLength {
+            warmup,
+            duration,
+            operations,
+        } = length;
+        if operations.is_some() {
+            load_time = None;
+        } else if let Some(total) = &mut load_time {
             *total += (warmup + duration) * runs;
         }
         let runs = counted(runs as usize, "run");
         let time = rounded_duration_text(duration);
-        let measured = match count.map(|count| counted(count as usize, "operation")) {
+        let measured = match operations.map(|count| counted(count as usize, "operation")) {
             None => time,
             Some(count) if duration == MAX_DURATION => count,
             Some(count) => format!("{count} (at most {time})"),
         };
-        kinds.push(format!(
+        run_groups.push(format!(
             "{runs} of {} + {measured}",
             rounded_duration_text(warmup)
         ));
     }
-    let load = load.map_or_else(String::new, |load| match load.as_secs() {
-        seconds if seconds >= 120 => format!(": {} min of load", seconds.div_ceil(60)),
-        _ => format!(": {} of load", rounded_duration_text(load)),
-    });
-    text += &format!("\n{}{load}.\n", kinds.join(" and "));
+    let total = match load_time {
+        None => String::new(),
+        Some(time) if time.as_secs() >= 120 => {
+            format!(": {} min of load", time.as_secs().div_ceil(60))
+        }
+        Some(time) => format!(": {} of load", rounded_duration_text(time)),
+    };
+    text += &format!("\n{}{total}.\n", run_groups.join(" and "));
     let elections: usize = configurations
         .iter()
         .map(|configuration| configuration.added.elections() * configuration.trials as usize)

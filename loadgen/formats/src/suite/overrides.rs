@@ -33,18 +33,18 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
         return Err(SuiteError::Override(TRACE_HAS_NO_RATE.to_owned()));
     }
     for (setting, list) in overrides.sweep.lists() {
-        distinct(&format!("values of --{}", setting.name()), Some(list))?;
+        check_distinct(&format!("values of --{}", setting.name()), Some(list))?;
     }
-    let singles =
+    let unswept =
         Setting::further().filter_map(|setting| Some((setting, overrides.field(setting)?)));
     let lists = overrides.sweep.lists();
     let swept = lists.flat_map(|(setting, list)| list.iter().map(move |value| (setting, *value)));
-    for (setting, value) in singles.chain(swept) {
+    for (setting, value) in unswept.chain(swept) {
         let checked = setting.definition().kind.check(value);
         checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
     }
     let faults = &overrides.sweep.faults;
-    within(
+    check_bounds(
         "the number of faults",
         Some(faults.len()),
         0..=MAX_FAULTS,
@@ -54,29 +54,29 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     let systems = overrides.systems.as_ref();
     let names: Option<Vec<&str>> =
         systems.map(|systems| systems.iter().map(|system| system.name()).collect());
-    distinct("systems", names.as_deref())?;
-    distinct("replicas", overrides.replicas.as_deref())?;
-    distinct("workloads", overrides.workloads.as_deref())?;
+    check_distinct("systems", names.as_deref())?;
+    check_distinct("replicas", overrides.replicas.as_deref())?;
+    check_distinct("workloads", overrides.workloads.as_deref())?;
     for replicas in overrides.replicas.iter().flatten() {
-        within("replicas", Some(*replicas), REPLICAS, usize::to_string)?;
+        check_bounds("replicas", Some(*replicas), REPLICAS, usize::to_string)?;
     }
     let text = |duration: &Duration| duration_text(*duration);
     let durations = MIN_DURATION..=MAX_DURATION;
-    within("the duration", overrides.duration, durations, text)?;
+    check_bounds("the duration", overrides.duration, durations, text)?;
     let warmups = Duration::ZERO..=MAX_DURATION;
-    within("the warm-up", overrides.warmup, warmups, text)?;
+    check_bounds("the warm-up", overrides.warmup, warmups, text)?;
     let speed = overrides.speed;
-    within("the speed of a trace", speed, SPEED, f64::to_string)?;
-    within("the busiest window", overrides.busiest, BUSIEST, text)?;
-    within("trials", overrides.trials, TRIALS, u32::to_string)?;
-    within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
+    check_bounds("the speed of a trace", speed, SPEED, f64::to_string)?;
+    check_bounds("the busiest window", overrides.busiest, BUSIEST, text)?;
+    check_bounds("trials", overrides.trials, TRIALS, u32::to_string)?;
+    check_bounds("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
 }
 
 const TRACE_HAS_NO_RATE: &str =
     "a trace has its own timestamps, so it takes no rate: use --speed to make it faster or slower";
 
 /// Checks that a list has at least one value and no duplicates.
-fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
+fn check_distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
     match values {
         Some([]) => {
             let message = format!("name at least one of the {what}");
@@ -90,7 +90,7 @@ fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteE
 }
 
 /// Checks a value, if there is one, against its bounds. NaN is within no bounds.
-fn within<T: PartialOrd>(
+fn check_bounds<T: PartialOrd>(
     what: &str,
     value: Option<T>,
     bounds: RangeInclusive<T>,
@@ -106,14 +106,14 @@ fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
 
 /// Applies the overrides to a suite. [`check`] must have accepted them.
 pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), SuiteError> {
-    set(&mut suite.systems, &overrides.systems);
-    set(&mut suite.replicas, &overrides.replicas);
-    set(&mut suite.duration, &overrides.duration);
-    set(&mut suite.warmup, &overrides.warmup);
-    set(&mut suite.trials, &overrides.trials);
-    set(&mut suite.seed, &overrides.seed);
-    set(&mut suite.durability, &overrides.durability);
-    set(&mut suite.mailbox, &overrides.mailbox);
+    override_with(&mut suite.systems, &overrides.systems);
+    override_with(&mut suite.replicas, &overrides.replicas);
+    override_with(&mut suite.duration, &overrides.duration);
+    override_with(&mut suite.warmup, &overrides.warmup);
+    override_with(&mut suite.trials, &overrides.trials);
+    override_with(&mut suite.seed, &overrides.seed);
+    override_with(&mut suite.durability, &overrides.durability);
+    override_with(&mut suite.mailbox, &overrides.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
     suite.sweep.keep_clients(overrides.clients);
@@ -122,7 +122,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         suite.short = None;
     }
     if let Some(short) = &mut suite.short {
-        set(&mut short.trials, &overrides.trials);
+        override_with(&mut short.trials, &overrides.trials);
     }
     if let Some(file) = &overrides.trace {
         suite.workloads = vec![trace(file)?];
@@ -140,10 +140,10 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     override_workloads(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
         override_workloads(&mut part.workloads, overrides)?;
-        set(&mut part.systems, &overrides.systems);
-        set(&mut part.trials, &overrides.trials);
-        set(&mut part.durability, &overrides.durability);
-        set(&mut part.mailbox, &overrides.mailbox);
+        override_with(&mut part.systems, &overrides.systems);
+        override_with(&mut part.trials, &overrides.trials);
+        override_with(&mut part.durability, &overrides.durability);
+        override_with(&mut part.mailbox, &overrides.mailbox);
         part.conditions = overrides.conditions.applied_to(part.conditions);
         part.sweep.apply(overrides);
         // The part's workloads have these overrides now. Its own settings must not replace them
@@ -168,7 +168,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
 }
 
 /// Replaces a value if there is an override for it.
-fn set<T: Clone>(value: &mut T, replacement: &Option<T>) {
+fn override_with<T: Clone>(value: &mut T, replacement: &Option<T>) {
     if let Some(replacement) = replacement {
         value.clone_from(replacement);
     }
@@ -207,14 +207,14 @@ fn check_replay_options<'a>(
 
 fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
     for workload in workloads {
-        set(&mut workload.consistency, &overrides.consistency);
-        set(&mut workload.targets, &overrides.targets);
-        set(&mut workload.transport, &overrides.transport);
+        override_with(&mut workload.consistency, &overrides.consistency);
+        override_with(&mut workload.targets, &overrides.targets);
+        override_with(&mut workload.transport, &overrides.transport);
         if !overrides.sweep.faults.is_empty() {
             replace_faults(workload, &overrides.sweep.faults);
         }
         if let Some(rate) = overrides.rate {
-            open_loop(workload, rate)?;
+            make_open_loop(workload, rate)?;
         }
         if let Some(bytes) = overrides.message_bytes {
             if matches!(workload.arrival, Arrival::Trace { .. }) {
@@ -226,13 +226,13 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
             workload.message_bytes = Sizes::Fixed(bytes);
         }
         match &mut workload.arrival {
-            Arrival::Closed { clients, .. } => set(clients, &overrides.clients),
-            Arrival::Open { connections, .. } => set(connections, &overrides.clients),
+            Arrival::Closed { clients, .. } => override_with(clients, &overrides.clients),
+            Arrival::Open { connections, .. } => override_with(connections, &overrides.clients),
             Arrival::Trace {
                 connections, speed, ..
             } => {
-                set(connections, &overrides.clients);
-                set(speed, &overrides.speed);
+                override_with(connections, &overrides.clients);
+                override_with(speed, &overrides.speed);
                 let selection = &mut workload.selection;
                 if let Some(columns) = &overrides.columns {
                     selection.columns.replace_by(columns);
@@ -255,7 +255,7 @@ fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
 }
 
 /// Makes the workload an open loop with a constant rate.
-fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
+fn make_open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
     let (connections, spacing) = match workload.arrival {
         // The default number of clients was not chosen by the user, so it does not limit the

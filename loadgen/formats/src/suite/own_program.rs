@@ -14,7 +14,7 @@ use crate::workload::{Arrival, Transport, Workload};
 
 /// The rate of an open loop, in ops/s. A program that handles 50 ops/s can then work off the
 /// backlog of an election.
-const RATE: f64 = 20.0;
+const SCALED_RATE: f64 = 20.0;
 /// Rates up to this one are not lowered. The rates of the suite `original` were chosen for a
 /// student's program.
 const HIGHEST_KEPT_RATE: f64 = 130.0;
@@ -43,17 +43,17 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
     let cpu_note = suite.leave_out_parts(|setting| setting == Setting::Cpus, why);
     let mut changes = BTreeSet::new();
     let mut has_elections = false;
-    let own = (&mut suite.sweep, &mut suite.conditions);
+    let main_part = (&mut suite.sweep, &mut suite.conditions);
     let parts = suite
         .also
         .iter_mut()
         .map(|part| (&mut part.sweep, &mut part.conditions));
-    for (sweep, conditions) in once(own).chain(parts) {
+    for (sweep, conditions) in once(main_part).chain(parts) {
         // A single fsync time is not the subject of its experiment, so drop it. An experiment on
         // the disk sweeps it, and is left out later.
         conditions.cluster.sync_time = Duration::ZERO;
-        // The first runs with elections use the program's own timeout. Later ones would only repeat
-        // them.
+        // The first part with elections runs with the program's own timeout. Later parts keep their
+        // timeouts, because without them they would only repeat the first.
         if !has_elections && sweep.has(Setting::Elections) {
             has_elections = true;
             sweep.retain(|setting, _| {
@@ -75,14 +75,14 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
         workload.transport = Transport::Http;
         if let Arrival::Open { stages, .. } = &mut workload.arrival
             && let [stage] = &mut stages[..]
-            && let Some(share) = lower_rate(&mut stage.rate, &mut changes)
+            && let Some(rate_factor) = lower_rate(&mut stage.rate, &mut changes)
         {
             // The description and the SLOs are those of the old rate.
             workload.description.clear();
             workload.slo.clear();
             if let Some(polling) = &mut workload.polling {
                 polling.users =
-                    Some((polling.online(&workload.population) as f64 * share) as usize);
+                    Some((polling.online(&workload.population) as f64 * rate_factor) as usize);
             }
         }
     }
@@ -100,23 +100,23 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
     (!notes.is_empty()).then(|| notes.join("\n"))
 }
 
-/// Lowers a high rate to [`RATE`], and returns the new rate as a fraction of the old one.
+/// Lowers a high rate to [`SCALED_RATE`], and returns the new rate as a fraction of the old one.
 fn lower_rate(rate: &mut f64, changes: &mut BTreeSet<String>) -> Option<f64> {
     if *rate <= HIGHEST_KEPT_RATE {
         return None;
     }
     changes.insert(format!(
-        "Open loops send {RATE} ops/s, unless you give --rate."
+        "Open loops send {SCALED_RATE} ops/s, unless you give --rate."
     ));
-    let fraction = RATE / *rate;
-    *rate = RATE;
+    let fraction = SCALED_RATE / *rate;
+    *rate = SCALED_RATE;
     Some(fraction)
 }
 
 fn scale_down_sweep(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
     let mut lowest_rate = None;
     sweep.retain(|setting, value| {
-        let limit = match (setting, value) {
+        let note = match (setting, value) {
             (Setting::Clients, Value::Count(count)) if *count > MAX_CLIENTS => {
                 format!("Sweeps have at most {MAX_CLIENTS} clients.")
             }
@@ -127,13 +127,13 @@ fn scale_down_sweep(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
                 )
             }
             (_, Value::Rate(rate)) => {
-                // Scale all rates by the factor that turns the first one into `RATE`.
-                *rate = *rate * RATE / *lowest_rate.get_or_insert(*rate);
+                // Scale all rates by the factor that turns the first one into `SCALED_RATE`.
+                *rate = *rate * SCALED_RATE / *lowest_rate.get_or_insert(*rate);
                 return true;
             }
             _ => return true,
         };
-        changes.insert(limit);
+        changes.insert(note);
         false
     });
 }
@@ -143,8 +143,8 @@ fn workloads(suite: &mut Suite) -> impl Iterator<Item = &mut Workload> {
     suite.workloads.iter_mut().chain(part_workloads)
 }
 
-/// Lets the workloads that read rooms and inboxes read only rooms, if a program has no inboxes.
-/// They get other names, so that no report takes them for the originals. Returns a note.
+/// Replaces inbox reads by room reads in mixed workloads, if a program has no inboxes. The changed
+/// workloads get other names, so that no report takes them for the originals. Returns a note.
 pub(super) fn replace_inboxes(suite: &mut Suite) -> Option<String> {
     let mut files = suite.systems.iter().filter_map(|system| system.file());
     let file = files.find(|file| !file.has.contains(&Promise::Inbox))?;

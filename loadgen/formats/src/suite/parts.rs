@@ -80,7 +80,7 @@ pub(super) fn parts(
         parts: Vec::new(),
     };
     for item in source.located(item.list(MAX_LISTED, EXAMPLE))? {
-        reader.part(&item)?;
+        reader.read_part(&item)?;
     }
     Ok(reader.parts)
 }
@@ -98,7 +98,7 @@ struct PartReader<'a> {
 }
 
 impl PartReader<'_> {
-    fn part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
+    fn read_part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
         let source = self.source;
         let table = source.located(item.table(&format!("tables, such as {EXAMPLE}")))?;
         let mut part = source.located(self.settings(&table))?;
@@ -156,21 +156,21 @@ impl PartReader<'_> {
         let suite = self.suite;
         let systems = systems(table, self.overrides)?;
         let replicas = table.read("replicas", replicas)?;
-        let (sweep, singles) = Sweep::read(table, &suite.sweep, &FIELD_SETTINGS)?;
+        let (sweep, unswept) = Sweep::read(table, &suite.sweep, &FIELD_SETTINGS)?;
         Ok(Part {
             name: name.to_owned(),
             systems: systems.unwrap_or_else(|| suite.systems.clone()),
             replicas: replicas.unwrap_or_else(|| suite.replicas.clone()),
             workloads: suite.workloads.clone(),
             trials: table.read("trials", trials)?.unwrap_or(suite.trials),
-            durability: singles.durability.unwrap_or(suite.durability),
-            mailbox: singles.mailbox.unwrap_or(suite.mailbox),
-            conditions: conditions::read(table, &singles, suite.conditions)?,
+            durability: unswept.durability.unwrap_or(suite.durability),
+            mailbox: unswept.mailbox.unwrap_or(suite.mailbox),
+            conditions: conditions::read(table, &unswept, suite.conditions)?,
             sweep,
-            consistency: singles.consistency,
-            targets: singles.targets,
-            clients: singles.clients,
-            rate: singles.rate,
+            consistency: unswept.consistency,
+            targets: unswept.targets,
+            clients: unswept.clients,
+            rate: unswept.rate,
         })
     }
 }

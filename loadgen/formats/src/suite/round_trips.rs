@@ -26,14 +26,14 @@ struct Cell<'a> {
 /// the file's order.
 pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
     let cells = match item.as_text() {
-        Some(text) if text.contains('\n') => matrix(item, text)?,
+        Some(text) if text.contains('\n') => read_pasted_matrix(item, text)?,
         Some(text) => return Ok(text.to_owned()),
-        None => nested(&item.table(EXAMPLE)?)?,
+        None => read_nested_tables(&item.table(EXAMPLE)?)?,
     };
     if cells.is_empty() {
         return Err(item.invalid("round_trips has no pair of sites"));
     }
-    let mut pairs = Vec::new();
+    let mut words = Vec::new();
     let mut spellings = BTreeMap::new();
     for cell in cells {
         let offset = cell.offset;
@@ -47,20 +47,20 @@ pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
                     format!("{first:?} and {written:?} are both the site {name}: use one spelling");
                 return Err(invalid(why));
             }
-            pairs.push(name.to_owned());
+            words.push(name.to_owned());
         }
-        pairs.push(duration_text(cell.time));
+        words.push(duration_text(cell.time));
     }
-    Ok(pairs.join("-"))
+    Ok(words.join("-"))
 }
 
 /// Reads a table with a table for each site.
-fn nested<'a>(table: &Table<'a>) -> Result<Vec<Cell<'a>>, Invalid> {
+fn read_nested_tables<'a>(table: &Table<'a>) -> Result<Vec<Cell<'a>>, Invalid> {
     let mut cells = Vec::new();
     for (from, others) in table.items() {
         for (to, item) in others.table(EXAMPLE)?.items() {
             let time = match item.as_text() {
-                Some(text) => time(text).map_err(|why| item.invalid_value(why))?,
+                Some(text) => parse_rtt(text).map_err(|why| item.invalid_value(why))?,
                 None => {
                     Duration::from_micros((item.number(0.0..=MAX_MS, " ms")? * 1e3).round() as u64)
                 }
@@ -77,7 +77,7 @@ fn nested<'a>(table: &Table<'a>) -> Result<Vec<Cell<'a>>, Invalid> {
 }
 
 /// Reads a pasted table.
-fn matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> {
+fn read_pasted_matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> {
     let pairs = read_matrix(text).map_err(|why| item.invalid(format!("round_trips: {why}")))?;
     let cell = |(sites, time)| Cell {
         offset: item.offset,
@@ -88,7 +88,7 @@ fn matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> 
 }
 
 /// Reads a duration. A number without a unit counts milliseconds.
-fn time(text: &str) -> Result<Duration, ValueError> {
+fn parse_rtt(text: &str) -> Result<Duration, ValueError> {
     if text.ends_with(|last: char| last.is_ascii_digit()) {
         return parse_duration(&format!("{text}ms"));
     }

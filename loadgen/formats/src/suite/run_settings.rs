@@ -19,7 +19,7 @@ use crate::workload::{Tls, Workload};
 /// and [`Suite::resolve`] (`design.rs`). If `Overrides` has no field for it, it travels in the
 /// [`Sweep`](super::Sweep), as a list of one value or more.
 ///
-/// Only this crate can build the type, so it can grow. Later steps hold or borrow it.
+/// Only this crate can construct the type, so a new field is no breaking change.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -27,8 +27,8 @@ pub struct RunSettings {
     /// The name of the configuration, which is unique in the suite: `telegraft-3-write-heavy`, or
     /// `telegraft-3-write-heavy-fifo` in the part `fifo`. Swept values end it: `-clients-8`.
     pub name: String,
-    /// The system. It is not serialized, because only a host's agent can tell a user's program from
-    /// its name.
+    /// The system. It is not serialized, because the name of a user's program does not parse as a
+    /// system.
     #[serde(skip)]
     pub system: System,
     /// The number of replicas. 0 for a system without replicas.
@@ -96,7 +96,7 @@ pub fn interleave<T>(
     configurations: &[T],
     workload_and_trials: fn(&T) -> (&Workload, u32),
 ) -> Vec<(u32, &T)> {
-    let name = |configuration| {
+    let workload_name = |configuration| {
         let (workload, _) = workload_and_trials(configuration);
         &workload.name
     };
@@ -104,23 +104,23 @@ pub fn interleave<T>(
         let (_, trials) = workload_and_trials(configuration);
         trials
     };
-    let mut workloads: Vec<Vec<&T>> = Vec::new();
+    let mut groups: Vec<Vec<&T>> = Vec::new();
     for configuration in configurations {
-        match workloads
+        match groups
             .iter_mut()
-            .find(|group| name(group[0]) == name(configuration))
+            .find(|group| workload_name(group[0]) == workload_name(configuration))
         {
             Some(group) => group.push(configuration),
-            None => workloads.push(vec![configuration]),
+            None => groups.push(vec![configuration]),
         }
     }
     let mut runs = Vec::new();
     for trial in 1..=configurations.iter().map(trials).max().unwrap_or(0) {
-        for group in &workloads {
+        for group in &groups {
             let mut order = group.clone();
             order.retain(|configuration| trial <= trials(*configuration));
-            let first = (trial as usize - 1) / 2 % order.len().max(1);
-            order.rotate_left(first);
+            let rotation = (trial as usize - 1) / 2 % order.len().max(1);
+            order.rotate_left(rotation);
             if trial.is_multiple_of(2) {
                 order.reverse();
             }

@@ -58,7 +58,7 @@ impl Source {
         let path = if name.contains('/') || name.to_ascii_lowercase().ends_with(".toml") {
             Some(in_directory(name))
         } else {
-            directory.map(|_| in_directory(&format!("{name}.toml")))
+            directory.map(|directory| directory.join(format!("{name}.toml")))
         };
         if let Some(path) = path.filter(|path| path.exists()) {
             return Source::read(&path);
@@ -122,7 +122,7 @@ impl Source {
     pub(super) fn parse(&self) -> Result<Spanned<DeTable<'_>>, SuiteError> {
         DeTable::parse(&self.text).map_err(|error| {
             let offset = error.span().map_or(0, |span| span.start);
-            let line = self.text.lines().nth(line(&self.text, offset) - 1);
+            let line = self.text.lines().nth(line_number(&self.text, offset) - 1);
             let reason = line
                 .and_then(text::look_alike)
                 .unwrap_or_else(|| error.message().to_owned());
@@ -139,14 +139,14 @@ impl Source {
     pub(super) fn error_at(&self, offset: usize, message: impl Into<String>) -> SuiteError {
         SuiteError::Invalid {
             origin: self.origin.clone(),
-            line: line(&self.text, offset),
+            line: line_number(&self.text, offset),
             message: message.into(),
         }
     }
 }
 
 /// Returns the number of the line that a byte is in, from 1.
-fn line(text: &str, offset: usize) -> usize {
+fn line_number(text: &str, offset: usize) -> usize {
     let before = text.bytes().take(offset);
     1 + before.filter(|byte| *byte == b'\n').count()
 }

@@ -14,12 +14,12 @@ pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Dura
     let Arrival::Open { stages, .. } = &workload.arrival else {
         return None;
     };
-    let timed: Duration = stages.iter().filter_map(|stage| stage.length).sum();
+    let total_length: Duration = stages.iter().filter_map(|stage| stage.length).sum();
     match stages.as_slice() {
         [.., before, last] if last.length.is_none() => {
-            (duration <= timed).then(|| timed + before.length.unwrap_or_default())
+            (duration <= total_length).then(|| total_length + before.length.unwrap_or_default())
         }
-        _ => (duration < timed).then_some(timed),
+        _ => (duration < total_length).then_some(total_length),
     }
 }
 

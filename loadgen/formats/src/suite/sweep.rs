@@ -124,30 +124,30 @@ impl Sweep {
     /// Replaces the lists of the settings that the overrides name.
     pub(super) fn apply(&mut self, overrides: &Overrides) {
         let has_network = overrides.conditions.network.is_some();
-        let is_named = |setting| {
+        let is_overridden = |setting| {
             overrides.field(setting).is_some() || (setting == Setting::Rtt && has_network)
         };
-        self.lists.retain(|setting, _| !is_named(*setting));
+        self.lists.retain(|setting, _| !is_overridden(*setting));
         self.lists.extend(overrides.sweep.lists.clone());
     }
 
     /// Reads the settings of a suite or a part. It keeps the lists of `inherited` whose settings
     /// the table does not mention.
     ///
-    /// The caller has fields for the settings in `own`, and gets their single values in the
-    /// overrides. Any other single value is a list of one.
+    /// A single value of one of the `field_settings` is returned in the overrides, because the
+    /// caller has a field for it. Any other single value becomes a list of one.
     pub(super) fn read(
         table: &Table<'_>,
         inherited: &Sweep,
-        own: &[Setting],
+        field_settings: &[Setting],
     ) -> Result<(Sweep, Overrides), Invalid> {
         let mut sweep = inherited.clone();
-        let mut singles = Overrides::default();
+        let mut unswept = Overrides::default();
         if let Some(network) = table.get("network") {
             sweep.lists.remove(&Setting::Rtt);
             if network.as_text() == Some(WORLD) {
-                if let Some(own) = table.get(Setting::RoundTrips.key()) {
-                    return Err(own.invalid(
+                if let Some(round_trips) = table.get(Setting::RoundTrips.key()) {
+                    return Err(round_trips.invalid(
                         "network names the built-in sites: leave out network or round_trips",
                     ));
                 }
@@ -156,7 +156,7 @@ impl Sweep {
                     .insert(Setting::RoundTrips, vec![Value::Word(WORLD)]);
             }
         }
-        for setting in with_keys(own) {
+        for setting in with_keys(field_settings) {
             let Some(item) = table.get(setting.key()) else {
                 continue;
             };
@@ -164,13 +164,13 @@ impl Sweep {
             sweep.lists.remove(&setting);
             if setting.definition().sweeps && item.list(usize::MAX, "").is_ok() {
                 sweep.extend(setting, &distinct(&item, "", read)?);
-            } else if own.contains(&setting) {
-                singles.set(setting, &[read(&item)?]);
+            } else if field_settings.contains(&setting) {
+                unswept.set(setting, &[read(&item)?]);
             } else {
                 sweep.extend(setting, &[read(&item)?]);
             }
         }
-        Ok((sweep, singles))
+        Ok((sweep, unswept))
     }
 }
 
@@ -213,9 +213,10 @@ impl Sweep {
 }
 
 /// Returns the settings that can be keys of a suite or a part: those that can be swept, and those
-/// in `own`.
-pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
-    Setting::further().filter(|setting| setting.definition().sweeps || own.contains(setting))
+/// in `field_settings`.
+pub(super) fn with_keys(field_settings: &[Setting]) -> impl Iterator<Item = Setting> {
+    Setting::further()
+        .filter(|setting| setting.definition().sweeps || field_settings.contains(setting))
 }
 
 /// Reads one value of a setting.

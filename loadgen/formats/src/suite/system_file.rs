@@ -33,17 +33,17 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
     let table = Table::root(&document);
     let read = || {
         table.allow_only(&KEYS)?;
-        table.read("files", files)?;
+        table.read("files", read_files)?;
         Ok(SystemFile {
-            name: name(&table.required("name", "name = \"my-raft\"")?)?,
-            command: command(
+            name: read_name(&table.required("name", "name = \"my-raft\"")?)?,
+            command: read_command(
                 &table.required("command", &format!("command = {COMMAND_EXAMPLE}"))?,
                 directory,
             )?,
             peer: table
-                .read("peer", peer)?
+                .read("peer", read_peer)?
                 .unwrap_or_else(|| DEFAULT_PEER.to_owned()),
-            has: table.read("has", has)?.unwrap_or_default(),
+            has: table.read("has", read_promises)?.unwrap_or_default(),
             path: path.to_owned(),
             directory: directory.to_owned(),
             text: source.text.clone(),
@@ -61,12 +61,12 @@ impl SystemFile {
         let Ok(document) = DeTable::parse(&self.text) else {
             return Vec::new();
         };
-        let listed = Table::root(&document).read("files", files);
+        let listed = Table::root(&document).read("files", read_files);
         listed.ok().flatten().unwrap_or_default()
     }
 }
 
-fn files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
+fn read_files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
     if item.is_empty_list() {
         return Ok(Vec::new());
     }
@@ -85,7 +85,7 @@ fn files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
     items.iter().map(path).collect()
 }
 
-fn name(item: &Item<'_>) -> Result<String, Invalid> {
+fn read_name(item: &Item<'_>) -> Result<String, Invalid> {
     let name = item.text("a string, such as \"my-raft\"")?;
     check_plain("system", name).map_err(|error| item.invalid(error.to_string()))?;
     if name.starts_with('-') {
@@ -100,10 +100,10 @@ fn name(item: &Item<'_>) -> Result<String, Invalid> {
     Ok(name.to_owned())
 }
 
-fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
+fn read_command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
     let words = item.list(MAX_WORDS, COMMAND_EXAMPLE)?;
     let known = [&SystemFile::IN_COMMAND[..], &SystemFile::ADDRESS_PARTS].concat();
-    let word = |word: &Item<'_>| template(word, &known);
+    let word = |word: &Item<'_>| read_template(word, &known);
     let words: Vec<String> = words.iter().map(word).collect::<Result<_, _>>()?;
     let program = &words[0];
     let is_found = program.contains('/') || in_path(program).is_some();
@@ -125,12 +125,12 @@ fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
     Ok(words)
 }
 
-fn peer(item: &Item<'_>) -> Result<String, Invalid> {
-    template(item, &SystemFile::IN_PEER)
+fn read_peer(item: &Item<'_>) -> Result<String, Invalid> {
+    read_template(item, &SystemFile::IN_PEER)
 }
 
 /// Reads a text whose placeholders are all `known`.
-fn template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
+fn read_template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
     let text = item.text("a string")?;
     if text.contains('\0') {
         return Err(item.invalid("a program cannot get an argument with U+0000"));
@@ -146,7 +146,7 @@ fn template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
     )))
 }
 
-fn has(item: &Item<'_>) -> Result<Vec<Promise>, Invalid> {
+fn read_promises(item: &Item<'_>) -> Result<Vec<Promise>, Invalid> {
     if item.is_empty_list() {
         return Ok(Vec::new());
     }

@@ -28,9 +28,9 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         out.key("description", quoted(&suite.description));
     }
     out.key("nonce", quoted(nonce));
-    out.product(&suite.systems, &suite.replicas, &suite.workloads);
-    out.key("warmup", time(suite.warmup));
-    out.key("duration", time(suite.duration));
+    out.systems_replicas_and_workloads(&suite.systems, &suite.replicas, &suite.workloads);
+    out.key("warmup", quoted_duration(suite.warmup));
+    out.key("duration", quoted_duration(suite.duration));
     out.key("trials", suite.trials);
     if !options.percentiles.is_empty() {
         out.key("percentiles", list(options.percentiles.iter()));
@@ -39,18 +39,18 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         out.key("samples", true);
     }
     out.optional("draft", options.draft.then_some(true));
-    out.optional("preheat", options.preheat.map(time));
-    out.optional("needed_warmup", options.needed_warmup.map(time));
+    out.optional("preheat", options.preheat.map(quoted_duration));
+    out.optional("needed_warmup", options.needed_warmup.map(quoted_duration));
     // A TOML integer has 63 bits. Larger seeds are written as text.
     match i64::try_from(suite.seed) {
         Ok(seed) => out.key("seed", seed),
         Err(_) => out.key("seed", quoted(suite.seed)),
     }
-    let singles = [
+    let unswept = [
         Assignment::Durability(suite.durability),
         Assignment::Mailbox(suite.mailbox),
     ];
-    out.settings(&suite.sweep, singles);
+    out.settings(&suite.sweep, unswept);
     out.conditions(
         suite.conditions,
         &suite.sweep,
@@ -60,13 +60,13 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     if let Some(short) = suite.short {
         out.table("short");
         out.key("trials", short.trials);
-        out.key("warmup", time(short.warmup));
-        out.key("duration", time(short.duration));
+        out.key("warmup", quoted_duration(short.warmup));
+        out.key("duration", quoted_duration(short.duration));
     }
     if let Some(stress) = &suite.stress {
         out.table("stress");
         out.key("replicas", stress.replicas);
-        out.key("duration", time(stress.duration));
+        out.key("duration", quoted_duration(stress.duration));
         if let Some(faults) = &stress.faults {
             out.key("faults", list(faults.iter().map(quoted)));
         }
@@ -91,7 +91,7 @@ fn quoted(text: impl Display) -> String {
     toml::Value::from(text.to_string()).to_string()
 }
 
-fn time(duration: Duration) -> String {
+fn quoted_duration(duration: Duration) -> String {
     quoted(duration_text(duration))
 }
 
@@ -133,7 +133,12 @@ impl TomlText {
         self.line(format_args!("\n[{path}]"));
     }
 
-    fn product(&mut self, systems: &[System], replicas: &[usize], workloads: &[Workload]) {
+    fn systems_replicas_and_workloads(
+        &mut self,
+        systems: &[System],
+        replicas: &[usize],
+        workloads: &[Workload],
+    ) {
         let systems = systems.iter().map(quoted);
         self.key("systems", list(systems));
         self.key("replicas", list(replicas));
@@ -142,12 +147,12 @@ impl TomlText {
     }
 
     /// Writes the lists of a sweep, and the single values of the settings that have no list.
-    fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Assignment>) {
+    fn settings(&mut self, sweep: &Sweep, unswept: impl IntoIterator<Item = Assignment>) {
         let text = |value: &Value| match value {
             Value::Count(_) | Value::Rate(_) | Value::Cpus(_) => value.to_string(),
             _ => quoted(value),
         };
-        for (setting, value) in singles.into_iter().map(Assignment::split) {
+        for (setting, value) in unswept.into_iter().map(Assignment::split) {
             if !sweep.has(setting) {
                 self.key(setting.key(), text(&value));
             }
@@ -170,8 +175,8 @@ impl TomlText {
         let network = conditions.cluster.network;
         if network != inherited.cluster.network || replaces_list(Setting::Rtt) {
             let mut parts = vec![
-                format!("rtt = {}", time(network.round_trip)),
-                format!("jitter = {}", time(network.jitter)),
+                format!("rtt = {}", quoted_duration(network.round_trip)),
+                format!("jitter = {}", quoted_duration(network.jitter)),
             ];
             if let Some(rate) = network.bytes_per_s {
                 parts.push(format!("bandwidth = {}", quoted(size_text(rate.get()))));
@@ -180,26 +185,26 @@ impl TomlText {
         }
         let differs = conditions.cluster.sync_time != inherited.cluster.sync_time;
         if (differs && !sweep.has(Setting::SyncTime)) || replaces_list(Setting::SyncTime) {
-            self.key("sync_time", time(conditions.cluster.sync_time));
+            self.key("sync_time", quoted_duration(conditions.cluster.sync_time));
         }
         if conditions.client_rtt != inherited.client_rtt {
-            self.key("client_rtt", time(conditions.client_rtt));
+            self.key("client_rtt", quoted_duration(conditions.client_rtt));
         }
     }
 
     fn part(&mut self, part: &Part, suite: &Suite) {
         self.line("\n[[also]]");
         self.key("name", quoted(&part.name));
-        self.product(&part.systems, &part.replicas, &part.workloads);
+        self.systems_replicas_and_workloads(&part.systems, &part.replicas, &part.workloads);
         self.key("trials", part.trials);
-        let singles = [
+        let unswept = [
             Some(Assignment::Durability(part.durability)),
             Some(Assignment::Mailbox(part.mailbox)),
             part.consistency.map(Assignment::Consistency),
             part.clients.map(Assignment::Clients),
             part.rate.map(Assignment::Rate),
         ];
-        self.settings(&part.sweep, singles.into_iter().flatten());
+        self.settings(&part.sweep, unswept.into_iter().flatten());
         self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);
         self.optional("targets", part.targets.map(quoted));
     }
@@ -252,13 +257,16 @@ impl TomlText {
                 self.key("clients", clients);
                 match think {
                     Think::None => {}
-                    Think::Fixed(length) => self.key("think", time(*length)),
+                    Think::Fixed(length) => self.key("think", quoted_duration(*length)),
                     Think::Uniform(from, to) => {
-                        let range = list([time(*from), time(*to)]);
+                        let range = list([quoted_duration(*from), quoted_duration(*to)]);
                         self.key("think", format_args!("{{ uniform = {range} }}"));
                     }
                     Think::Exponential(mean) => {
-                        self.key("think", format_args!("{{ exponential = {} }}", time(*mean)));
+                        self.key(
+                            "think",
+                            format_args!("{{ exponential = {} }}", quoted_duration(*mean)),
+                        );
                     }
                 }
             }
@@ -280,7 +288,7 @@ impl TomlText {
                     self.line(format_args!("\n[[{path}.arrival.stages]]"));
                     self.key("rate", stage.rate);
                     self.optional("to", stage.to);
-                    self.optional("for", stage.length.map(time));
+                    self.optional("for", stage.length.map(quoted_duration));
                 }
             }
             Arrival::Trace {
@@ -308,7 +316,7 @@ impl TomlText {
             self.key(&format!("columns.{meaning}"), quoted(name));
         }
         self.optional("date_order", selection.columns.date_order.map(quoted));
-        self.optional("busiest", selection.busiest.map(time));
+        self.optional("busiest", selection.busiest.map(quoted_duration));
     }
 
     fn population(&mut self, path: &str, population: &Population) {
@@ -328,12 +336,12 @@ impl TomlText {
             let names = operations.sequence.iter().map(quoted);
             self.key("sequence", list(names));
         }
-        let simple = [
+        let weight_only = [
             (Kind::Send, operations.send),
             (Kind::Join, operations.join),
             (Kind::CreateRoom, operations.create_room),
         ];
-        for (kind, weight) in simple {
+        for (kind, weight) in weight_only {
             if weighted && let Some(weight) = weight {
                 self.table(format_args!("{path}.operations.{kind}"));
                 self.key("weight", weight.weight);
@@ -358,7 +366,7 @@ impl TomlText {
 
     fn polling(&mut self, path: &str, polling: &Polling) {
         self.table(format_args!("{path}.polling"));
-        self.key("every", time(polling.every));
+        self.key("every", quoted_duration(polling.every));
         self.optional("users", polling.users);
         self.key("limit", polling.limit);
         for (key, is_set) in [("catch_up", polling.catch_up), ("seen", polling.seen)] {
@@ -371,7 +379,7 @@ impl TomlText {
     fn slo(&mut self, path: &str, slo: &Slo) {
         self.table(path);
         for (key, limit) in slo.responses() {
-            self.optional(key, limit.map(time));
+            self.optional(key, limit.map(quoted_duration));
         }
         self.optional("failed", slo.failed);
         self.optional("ok_per_s", slo.ok_per_s);
@@ -379,12 +387,12 @@ impl TomlText {
 
     fn fault(&mut self, path: &str, fault: &Fault) {
         self.line(format_args!("\n[[{path}.faults]]"));
-        self.key("at", time(fault.at));
+        self.key("at", quoted_duration(fault.at));
         self.key("action", quoted(fault.action));
         if fault.action != FaultAction::Add {
             self.key("to", quoted(fault.to));
         }
-        self.optional("for", fault.lasts.map(time));
+        self.optional("for", fault.lasts.map(quoted_duration));
     }
 }
 

@@ -65,7 +65,7 @@ impl Promises {
 
     /// Whether the set has this promise.
     pub fn has(self, promise: Promise) -> bool {
-        self.0 & 1 << promise as u32 != 0
+        self.0 & (1 << promise as u32) != 0
     }
 
     /// Returns the set without this promise.
@@ -75,14 +75,14 @@ impl Promises {
 
     /// Returns a promise that a workload needs and that is not in the set.
     pub fn missing_for(self, workload: &Workload) -> Option<Promise> {
-        let is_simple = |kind: &Kind| matches!(kind, Kind::Send | Kind::Read);
+        let is_send_or_read = |kind: &Kind| matches!(kind, Kind::Send | Kind::Read);
         let is_replay = matches!(workload.arrival, Arrival::Trace { .. });
         let mut faults = workload.faults.iter();
         let needs = [
             (Promise::Subscriptions, workload.measures_seen()),
             (
                 Promise::Accounts,
-                is_replay || !workload.kinds().iter().all(is_simple),
+                is_replay || !workload.kinds().iter().all(is_send_or_read),
             ),
             (
                 Promise::Inbox,
@@ -94,8 +94,12 @@ impl Promises {
                 faults.any(|fault| fault.action.changes_members()),
             ),
         ];
-        let missing = |(promise, is_needed)| (is_needed && !self.has(promise)).then_some(promise);
-        needs.into_iter().find_map(missing)
+        for (promise, is_needed) in needs {
+            if is_needed && !self.has(promise) {
+                return Some(promise);
+            }
+        }
+        None
     }
 
     /// Returns the consistency that reads get if they ask for `wanted`.

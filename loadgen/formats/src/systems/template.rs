@@ -6,7 +6,7 @@ use std::ffi::{OsStr, OsString};
 /// Returns the names of the placeholders in `text`.
 pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let (_, name, rest) = split(text)?;
+        let (_, name, rest) = split_at_placeholder(text)?;
         text = rest;
         Some(name)
     })
@@ -18,10 +18,11 @@ pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
 /// If `values` lacks one.
 pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
     let mut filled = OsString::new();
-    while let Some((before, name, rest)) = split(text) {
-        let value = values.iter().find(|(known, _)| *known == name);
+    while let Some((before, name, rest)) = split_at_placeholder(text) {
+        let entry = values.iter().find(|(known, _)| *known == name);
+        let (_, value) = entry.expect("the file has only known placeholders");
         filled.push(before);
-        filled.push(value.expect("the file has only known placeholders").1);
+        filled.push(value);
         text = rest;
     }
     filled.push(text);
@@ -29,7 +30,7 @@ pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
 }
 
 /// Returns the text before the first placeholder, its name, and the text after it.
-fn split(text: &str) -> Option<(&str, &str, &str)> {
+fn split_at_placeholder(text: &str) -> Option<(&str, &str, &str)> {
     text.match_indices('{').find_map(|(open, _)| {
         let (name, rest) = text[open + 1..].split_once('}')?;
         let is_letter = |c: char| c.is_ascii_alphabetic() || matches!(c, '_' | '-');

@@ -41,7 +41,7 @@ pub const MAX_RATE: f64 = 1_000_000.0;
 pub const MIN_RATE: f64 = 0.001;
 /// The most stages of an open loop, which people or their scripts write.
 pub const MAX_STAGES: usize = 1_000;
-/// The speed of a replay: from a second in a quarter of an hour to a day in a minute and a half.
+/// The speed of a replay, as a multiple of the recorded speed.
 pub const SPEED: RangeInclusive<f64> = 0.001..=1_000.0;
 /// The bounds of `--busiest`. A longer window would exceed the longest run even at the highest
 /// replay speed.

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `model.rs`, `sizes.rs`, `bounds.rs` | a workload's settings, and their bounds |
-//! | `reads.rs` | another share of reads |
+//! | `reads.rs` | changing the share of reads, for `--reads` |
 //! | `step.rs` | an operation |
 //! | `trace/` | recordings of operations |
 //! | `units.rs`, `names.rs`, `text.rs` | values, names and files as people write them |

@@ -31,7 +31,7 @@ pub struct Workload {
     pub consistency: Consistency,
     /// The replicas that clients send to.
     pub targets: Targets,
-    /// How sends and reads reach the replicas. The default is not serialized, as for `selection`.
+    /// How sends and reads reach the replicas. The default is not serialized, to keep older hashes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub transport: Transport,
     /// The size of a message's body, in bytes.
@@ -41,7 +41,7 @@ pub struct Workload {
     /// make operations fail on purpose. The default without faults is 0.01.
     pub max_errors: Option<f64>,
     /// Whether the workload is meant to overload the replicas. Then a late generator does not
-    /// invalidate a run, and each replica serves HTTP on other threads than its consensus actor's.
+    /// invalidate a run, and each replica runs HTTP and consensus on separate threads.
     #[serde(default, skip_serializing_if = "is_default")]
     pub overload: bool,
     /// The users and rooms that exist before the load begins.

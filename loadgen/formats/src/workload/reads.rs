@@ -4,7 +4,7 @@ use super::bounds::MAX_WEIGHT;
 use super::{Arrival, Inbox, Kind, Operations, Read, ReadPage, Weight, Workload, weight_of};
 
 /// The read that a workload without reads gets. It is that of `write-heavy`.
-const PLAIN_READ: Read = Read {
+const DEFAULT_READ: Read = Read {
     weight: 1,
     page: ReadPage::Latest,
     limit: 20,
@@ -34,21 +34,21 @@ impl Workload {
         }
         let mut old = self.operations.clone();
         if total_weight(&old, false) == 0 {
-            old.read = Some(PLAIN_READ);
+            old.read = Some(DEFAULT_READ);
         } else if total_weight(&old, true) == 0 {
             old.send = Some(Weight { weight: 1 });
         }
         let scaled = |kind| scaled_weight(&old, kind, share);
-        let plain = |kind| scaled(kind).map(|weight| Weight { weight });
+        let scaled_weight_only = |kind| scaled(kind).map(|weight| Weight { weight });
         let read = scaled(Kind::Read).zip(old.read);
         let inbox = scaled(Kind::Inbox).zip(old.inbox);
         self.operations = Operations {
             sequence: Vec::new(),
-            send: plain(Kind::Send),
+            send: scaled_weight_only(Kind::Send),
             read: read.map(|(weight, read)| Read { weight, ..read }),
             inbox: inbox.map(|(weight, inbox)| Inbox { weight, ..inbox }),
-            join: plain(Kind::Join),
-            create_room: plain(Kind::CreateRoom),
+            join: scaled_weight_only(Kind::Join),
+            create_room: scaled_weight_only(Kind::CreateRoom),
         };
         self.description.clear();
         // No run could meet an SLO for an operation that it never does.

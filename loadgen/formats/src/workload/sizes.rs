@@ -12,8 +12,8 @@ impl Sizes {
             Sizes::Fixed(bytes) => *bytes as f64,
             Sizes::Uniform(from, to) => (from + to) as f64 / 2.0,
             Sizes::LogNormal { median, sigma, max } => {
-                // For a size X that is clamped to a and b, the mean is E min(X, b) - E min(X, a) +
-                // a.
+                // For a size X that is clamped to [a, b], the mean is
+                // E[min(X, b)] - E[min(X, a)] + a.
                 let min = *MESSAGE_BYTES.start() as f64;
                 let up_to = |bound: f64| limited_mean(*median as f64, *sigma, bound);
                 up_to(*max as f64) - up_to(min) + min
@@ -97,7 +97,7 @@ fn limited_mean(median: f64, sigma: f64, bound: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn near(a: f64, b: f64) -> bool {
+    fn is_close(a: f64, b: f64) -> bool {
         (a - b).abs() < b.abs() * 1e-3
     }
 
@@ -109,10 +109,10 @@ mod tests {
             (128, 128, (128, 128))
         );
         let uniform = Sizes::Uniform(101, 200);
-        assert!(near(uniform.mean(), 150.5));
+        assert!(is_close(uniform.mean(), 150.5));
         assert_eq!((uniform.p50(), uniform.p99()), (150, 199));
         let table = Sizes::Table(vec![(4096, 10.0), (64, 60.0), (512, 30.0)]);
-        assert!(near(table.mean(), 601.6));
+        assert!(is_close(table.mean(), 601.6));
         assert_eq!(
             (table.p50(), table.p99(), table.range()),
             (64, 4096, (64, 4096))
@@ -123,7 +123,7 @@ mod tests {
             max: 60_000,
         };
         assert!(
-            near(wide.mean(), 1_000.0 * (0.125_f64).exp()),
+            is_close(wide.mean(), 1_000.0 * (0.125_f64).exp()),
             "{}",
             wide.mean()
         );
@@ -144,7 +144,7 @@ mod tests {
                 total += weight;
             }
             assert!(
-                near(sizes.mean(), sum / total),
+                is_close(sizes.mean(), sum / total),
                 "{sizes:?}: {}, {}",
                 sizes.mean(),
                 sum / total

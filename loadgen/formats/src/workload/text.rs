@@ -61,7 +61,7 @@ pub fn look_alike(line: &str) -> Option<String> {
             }
             continue;
         }
-        let (what, instead) = match letter {
+        let (description, replacement) = match letter {
             '"' | '\'' => {
                 quote = Some(letter);
                 continue;
@@ -82,7 +82,7 @@ pub fn look_alike(line: &str) -> Option<String> {
         } else {
             letter.to_string()
         };
-        return Some(format!("{shown} is {what}: write {instead}"));
+        return Some(format!("{shown} is {description}: write {replacement}"));
     }
     None
 }
@@ -149,16 +149,16 @@ mod tests {
 
     #[test]
     fn what_only_looks_like_toml_is_named() {
-        let named = |line| look_alike(line).unwrap_or_default();
+        let message_for = |line| look_alike(line).unwrap_or_default();
         assert_eq!(
-            named("name = “x”"),
+            message_for("name = “x”"),
             "“ is a typographic quotation mark: write \""
         );
         assert_eq!(
-            named("name\u{a0}= 1"),
+            message_for("name\u{a0}= 1"),
             "U+00A0 is a no-break space: write a plain space"
         );
-        assert_eq!(named("name = \"“x”\" # – “"), "");
-        assert!(named("```toml").contains("Markdown"));
+        assert_eq!(message_for("name = \"“x”\" # – “"), "");
+        assert!(message_for("```toml").contains("Markdown"));
     }
 }

@@ -205,7 +205,8 @@ impl Quantity {
 
     fn size_of(&self, unit: &str) -> u64 {
         let found = self.units.iter().find(|(name, _)| *name == unit);
-        found.expect("the unit is in the table").1
+        let (_, size) = found.expect("the unit is in the table");
+        *size
     }
 }
 

@@ -109,7 +109,7 @@ fn word_after<'a>(comment: &'a str, prefix: &str) -> Option<&'a str> {
 }
 
 fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
-    let time = |text: &str, name: &'static str| {
+    let parse_time = |text: &str, name: &'static str| {
         parse_seconds(text).ok_or_else(|| {
             let text = text.to_owned();
             HlogLineError::Time { name, text }
@@ -118,9 +118,9 @@ fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
     if let Some(version) = word_after(comment, "[Histogram log format version") {
         Ok(Line::Version(version))
     } else if let Some(text) = word_after(comment, "[StartTime:") {
-        time(text, "StartTime").map(Line::StartTime)
+        parse_time(text, "StartTime").map(Line::StartTime)
     } else if let Some(text) = word_after(comment, "[BaseTime:") {
-        time(text, "BaseTime").map(Line::BaseTime)
+        parse_time(text, "BaseTime").map(Line::BaseTime)
     } else {
         Ok(Line::Ignored)
     }

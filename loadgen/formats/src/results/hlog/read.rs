@@ -17,7 +17,7 @@ use crate::results::error::{Problem, Reason, ResultsError};
 
 /// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative
 /// to the `StartTime`.
-const YEAR: i128 = 365 * 24 * 3600 * 1_000_000_000;
+const YEAR_NS: i128 = 365 * 24 * 3600 * 1_000_000_000;
 
 /// The most memory for one histogram's counts, in bytes. It suffices for an hour in nanoseconds at
 /// five significant digits. Without a limit, a line of 60 bytes could demand more.
@@ -25,7 +25,7 @@ const MAX_COUNTS_BYTES: usize = 32 << 20;
 
 /// The bits of a histogram's cookie, its first four bytes, that hold the size of a word. This and
 /// the cookies below are those of `AbstractHistogram` in the Java library.
-const WORD_SIZE: u32 = 0xf0;
+const WORD_SIZE_MASK: u32 = 0xf0;
 
 /// Why a line is left out.
 #[derive(Debug, thiserror::Error)]
@@ -134,7 +134,7 @@ impl Hlog {
                 // Without a final line break, only a histogram can be verified as complete. Any
                 // other line may be cut off.
                 _ if !has_line_break => Err(Skipped::HalfWritten),
-                Ok(Line::Version(version)) if !is_known(version) => {
+                Ok(Line::Version(version)) if !is_supported_version(version) => {
                     return Err(ResultsError::unreadable(
                         name,
                         Some(number),
@@ -169,7 +169,7 @@ impl Hlog {
 }
 
 /// Whether a version like `1.3` or `1.01` is [`VERSION`] or an earlier one.
-fn is_known(version: &str) -> bool {
+fn is_supported_version(version: &str) -> bool {
     let parts = |version: &str| {
         let (major, minor) = version.split_once('.')?;
         Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
@@ -241,7 +241,7 @@ impl CommentTimes {
     fn infer_origin(&self, first_timestamp: i128) -> Origin {
         let base = match (self.base, self.start) {
             (Some(base), _) => base,
-            (None, Some(start)) if first_timestamp < start - YEAR => start,
+            (None, Some(start)) if first_timestamp < start - YEAR_NS => start,
             (None, _) => 0,
         };
         Origin {
@@ -256,7 +256,7 @@ impl CommentTimes {
             return duration(start);
         }
         let first_interval = self.origin?.start;
-        let is_since_epoch = self.base.is_some() || first_interval > YEAR;
+        let is_since_epoch = self.base.is_some() || first_interval > YEAR_NS;
         if is_since_epoch {
             duration(first_interval)
         } else {
@@ -292,7 +292,7 @@ fn unsupported_encoding(bytes: &[u8]) -> Option<&'static str> {
     if matches!(cookie, 0x0c72_124e | 0x0c72_124f) {
         return Some("floating-point numbers");
     }
-    match cookie & !WORD_SIZE {
+    match cookie & !WORD_SIZE_MASK {
         0x1c84_9308 | 0x1c84_9309 => Some("V0"),
         0x1c84_9301 | 0x1c84_9302 => Some("V1"),
         _ => None,

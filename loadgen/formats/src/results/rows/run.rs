@@ -279,6 +279,7 @@ impl Row for RunRow {
             let max_ok = (self.completed() + 1.0).max(self.attempts as f64);
             checks.push(Certain("ok", SLACK * max_ok));
         }
+        // No latency can exceed a higher percentile of the same distribution.
         for (column, higher, factor) in [
             ("response_p50_us", self.response_p90_us, 1.0),
             ("response_p90_us", self.response_p95_us, 1.0),
@@ -295,8 +296,8 @@ impl Row for RunRow {
         }
         if self.op == Operation::All && self.counts() {
             let shards = self.shard.share().map_or(1.0, |share| share.of.into());
-            let due = (self.due() + 1.0) * shards;
-            checks.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
+            let scheduled = (self.due() + 1.0) * shards;
+            checks.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(scheduled)));
         }
         checks
     }

@@ -97,7 +97,7 @@ impl FaultKind {
     /// default election timeout (0.6 to 1.2 s) and the lease, which is shorter. A replica notices a
     /// full disk only after it has used up the segments that it had allocated before.
     pub fn lengths(self) -> (Duration, Duration) {
-        let (shortest, longest) = match self {
+        let (shortest_ms, longest_ms) = match self {
             FaultKind::Kill => (800, 4_000),
             FaultKind::Pause => (1_500, 4_000),
             FaultKind::Restart => (1_000, 1_000),
@@ -105,8 +105,8 @@ impl FaultKind {
             _ => (1_500, 6_000),
         };
         (
-            Duration::from_millis(shortest),
-            Duration::from_millis(longest),
+            Duration::from_millis(shortest_ms),
+            Duration::from_millis(longest_ms),
         )
     }
 

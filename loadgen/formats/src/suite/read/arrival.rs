@@ -50,9 +50,9 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
     let model = model.name("arrival model")?;
     check_keys(&table, model)?;
     let arrival = match model {
-        ArrivalModel::Closed => closed(&table),
-        ArrivalModel::Open => open(&table),
-        ArrivalModel::Trace => trace(&table, directory),
+        ArrivalModel::Closed => read_closed_loop(&table),
+        ArrivalModel::Open => read_open_loop(&table),
+        ArrivalModel::Trace => read_trace(&table, directory),
     }?;
     let columns = Columns {
         names: table.read("columns", column_names)?.unwrap_or_default(),
@@ -64,21 +64,21 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
 
 /// Refuses keys that are unknown or belong to another model.
 fn check_keys(table: &Table<'_>, model: ArrivalModel) -> Result<(), Invalid> {
-    let own = keys(model);
-    for (key, offset) in table.keys().filter(|(key, _)| !own.contains(key)) {
+    let model_keys = keys(model);
+    for (key, offset) in table.keys().filter(|(key, _)| !model_keys.contains(key)) {
         let has_key = |other: &&ArrivalModel| keys(**other).contains(&key);
         if let Some(owner) = ArrivalModel::VARIANTS.iter().find(has_key) {
-            let known = own.join(", ");
+            let known = model_keys.join(", ");
             let message = format!(
                 "`{key}` belongs to model = \"{owner}\", but the model is \"{model}\", which takes {known}"
             );
             return Err(Invalid { offset, message });
         }
     }
-    table.allow_only(&[&["model"], own].concat())
+    table.allow_only(&[&["model"], model_keys].concat())
 }
 
-fn closed(table: &Table<'_>) -> Result<Arrival, Invalid> {
+fn read_closed_loop(table: &Table<'_>) -> Result<Arrival, Invalid> {
     let clients = table.required("clients", "clients = 64")?;
     Ok(Arrival::Closed {
         clients: clients.count(CONNECTIONS, " clients")?,
@@ -116,7 +116,7 @@ fn connections(table: &Table<'_>) -> Result<usize, Invalid> {
     Ok(connections.unwrap_or(AS_NEEDED))
 }
 
-fn open(table: &Table<'_>) -> Result<Arrival, Invalid> {
+fn read_open_loop(table: &Table<'_>) -> Result<Arrival, Invalid> {
     let stages = match (table.get("rate"), table.get("stages")) {
         (Some(rate), None) => vec![Stage {
             rate: self::rate(&rate)?,
@@ -185,7 +185,7 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
     Ok(stages)
 }
 
-fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
+fn read_trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
     let file = table.required("file", "file = \"day.csv\", relative to this file")?;
     let text = file.text("a path, such as \"day.csv\"")?;
     if text.is_empty() {

@@ -72,6 +72,8 @@ pub(super) fn workload(
     let consistency = table.read("consistency", |item| item.name("consistency"))?;
     let targets = table.read("targets", |item| item.name("targets"))?;
     let overload = table.read("overload", Item::flag)?.unwrap_or(false);
+    let expects_errors = overload || !faults.is_empty();
+    let default_max_errors = (!expects_errors).then_some(MAX_ERRORS);
     let mut workload = Workload {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
@@ -83,7 +85,7 @@ pub(super) fn workload(
         message_bytes: message_bytes(table, &arrival)?,
         max_errors: table
             .read("max_errors", Item::share)?
-            .or((faults.is_empty() && !overload).then_some(MAX_ERRORS)),
+            .or(default_max_errors),
         overload,
         population,
         polling: table.read("polling", |item| {
@@ -190,10 +192,10 @@ fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
             let median = table.required("median", "median = 90")?;
             let median = median.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
             let sigma = table.required("sigma", "sigma = 0.9")?.number(SIGMA, "")?;
-            let longest = table.required("max", "max = \"4KiB\"")?;
-            let max = longest.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
+            let max_item = table.required("max", "max = \"4KiB\"")?;
+            let max = max_item.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
             if max < median {
-                return Err(longest.invalid(format!("max cannot be below the median of {median}")));
+                return Err(max_item.invalid(format!("max cannot be below the median of {median}")));
             }
             Ok(Sizes::LogNormal { median, sigma, max })
         }

@@ -30,7 +30,7 @@ pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
             .map(|item| item.table("a table, such as [operations.send]"))
             .transpose()?;
         if settings.is_some() || operations.sequence.contains(&kind) {
-            add(&mut operations, kind, settings.as_ref())?;
+            add_operation(&mut operations, kind, settings.as_ref())?;
         }
     }
     Ok(operations)
@@ -57,7 +57,11 @@ fn sequence(item: &Item<'_>, table: &Table<'_>) -> Result<Vec<Kind>, Invalid> {
 }
 
 /// Adds an operation with the settings of its table. Without a table it gets the defaults.
-fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Result<(), Invalid> {
+fn add_operation(
+    operations: &mut Operations,
+    kind: Kind,
+    table: Option<&Table<'_>>,
+) -> Result<(), Invalid> {
     let keys: &[&str] = match kind {
         Kind::Send | Kind::Join | Kind::CreateRoom => &["weight"],
         Kind::Read => &["weight", "page", "limit"],

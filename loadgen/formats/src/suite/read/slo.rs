@@ -76,11 +76,11 @@ fn read_limits(item: &Item<'_>) -> Result<Slo, Invalid> {
         return Err(table.invalid(format!("an SLO names at least one of {known}")));
     }
     let responses = slo.responses();
-    let given = responses
+    let limits = responses
         .iter()
         .filter_map(|(name, time)| Some((*name, (*time)?)));
-    for ((lower, shorter), (higher, longer)) in given.clone().zip(given.skip(1)) {
-        if shorter > longer {
+    for ((lower, lower_limit), (higher, higher_limit)) in limits.clone().zip(limits.skip(1)) {
+        if lower_limit > higher_limit {
             let item = table.get(lower).expect("its value was read");
             return Err(item.invalid(format!(
                 "{lower} may not be above {higher}: a lower percentile cannot have a higher limit"

@@ -8,14 +8,35 @@ use crate::workload::{Kind, Step, nearest};
 /// The columns in the order in which they are written.
 pub(super) const COLUMNS: [&str; 5] = ["offset", "user", "operation", "room", "size"];
 
-/// The names of operations. The boolean is [`Step::latest`].
-const OPERATIONS: [(&str, Kind, bool); 6] = [
-    ("send", Kind::Send, false),
-    ("read", Kind::Read, false),
-    ("read-latest", Kind::Read, true),
-    ("inbox", Kind::Inbox, false),
-    ("join", Kind::Join, false),
-    ("create-room", Kind::CreateRoom, false),
+/// An operation, as the column `operation` names it.
+struct NamedOperation {
+    name: &'static str,
+    kind: Kind,
+    /// See [`Step::latest`].
+    latest: bool,
+}
+
+impl NamedOperation {
+    const fn new(name: &'static str, kind: Kind) -> NamedOperation {
+        NamedOperation {
+            name,
+            kind,
+            latest: false,
+        }
+    }
+}
+
+const OPERATIONS: [NamedOperation; 6] = [
+    NamedOperation::new("send", Kind::Send),
+    NamedOperation::new("read", Kind::Read),
+    NamedOperation {
+        name: "read-latest",
+        kind: Kind::Read,
+        latest: true,
+    },
+    NamedOperation::new("inbox", Kind::Inbox),
+    NamedOperation::new("join", Kind::Join),
+    NamedOperation::new("create-room", Kind::CreateRoom),
 ];
 
 /// A text that names no operation.
@@ -26,7 +47,7 @@ pub(super) struct UnknownOperation {
 }
 
 fn operation_names() -> [&'static str; 6] {
-    OPERATIONS.map(|(name, _, _)| name)
+    OPERATIONS.map(|operation| operation.name)
 }
 
 fn suggestion(text: &str) -> String {
@@ -39,19 +60,18 @@ pub(super) fn operation(text: &str) -> Result<(Kind, bool), UnknownOperation> {
     let text = text.trim();
     let known = OPERATIONS
         .iter()
-        .find(|(name, _, _)| name.eq_ignore_ascii_case(text));
-    let (_, kind, latest) = known.ok_or_else(|| UnknownOperation { text: shown(text) })?;
-    Ok((*kind, *latest))
+        .find(|operation| operation.name.eq_ignore_ascii_case(text));
+    let operation = known.ok_or_else(|| UnknownOperation { text: shown(text) })?;
+    Ok((operation.kind, operation.latest))
 }
 
 /// Returns the name of a step's operation.
 pub(super) fn operation_name(step: &Step) -> &'static str {
     let latest = step.kind == Kind::Read && step.latest;
-    let (name, _, _) = OPERATIONS
+    let operation = OPERATIONS
         .iter()
-        .find(|(_, kind, is_latest)| *kind == step.kind && *is_latest == latest)
-        .expect("every kind has a name");
-    name
+        .find(|operation| operation.kind == step.kind && operation.latest == latest);
+    operation.expect("every kind has a name").name
 }
 
 /// Writes a time as seconds with six decimals, rounded down.

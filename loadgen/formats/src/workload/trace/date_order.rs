@@ -69,7 +69,7 @@ impl Orders {
     }
 
     pub(super) fn has(self, order: DateOrder) -> bool {
-        self.0 & 1 << order as u8 != 0
+        self.0 & (1 << order as u8) != 0
     }
 
     pub(super) fn iter(self) -> impl Iterator<Item = DateOrder> {
@@ -115,7 +115,7 @@ impl WrittenDate {
 
     /// Whether the date begins with a four-digit year. A spreadsheet writes this form into the rows
     /// that it could convert, so such a date says nothing about the order in other rows.
-    fn begins_with_whole_year(self) -> bool {
+    fn begins_with_full_year(self) -> bool {
         self.numbers[0] >= 100
     }
 
@@ -164,7 +164,7 @@ pub(super) struct OrderSearch {
     /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
     /// For each of a date's three positions, a bit set of the values below 128 that occurred there.
-    values: [u128; 3],
+    seen_values: [u128; 3],
 }
 
 impl OrderSearch {
@@ -176,7 +176,7 @@ impl OrderSearch {
             hinted: Some(Orders::filter(|_| true)),
             first: None,
             provisional: Vec::new(),
-            values: [0; 3],
+            seen_values: [0; 3],
         }
     }
 
@@ -203,7 +203,7 @@ impl OrderSearch {
             date,
         });
         if self.given.is_none()
-            && first.date.begins_with_whole_year() != date.begins_with_whole_year()
+            && first.date.begins_with_full_year() != date.begins_with_full_year()
         {
             return Err(TimeError::OtherOrder(shown(text), first.line));
         }
@@ -213,8 +213,8 @@ impl OrderSearch {
             let step = u32::try_from(step).expect("the steps are bounded");
             self.provisional.push((step, date));
         }
-        for (values, number) in self.values.iter_mut().zip(date.numbers) {
-            *values |= 1_u128.unbounded_shl(number.unsigned_abs().into());
+        for (seen_values, number) in self.seen_values.iter_mut().zip(date.numbers) {
+            *seen_values |= 1_u128.unbounded_shl(number.unsigned_abs().into());
         }
         Ok(())
     }
@@ -222,7 +222,7 @@ impl OrderSearch {
     /// Records the date of a skipped row. It can help to settle the order, but never causes an
     /// error.
     pub(super) fn hint(&mut self, date: WrittenDate) {
-        if !date.begins_with_whole_year() {
+        if !date.begins_with_full_year() {
             self.hinted = self
                 .hinted
                 .and_then(|hinted| hinted.intersection(date.orders));
@@ -244,11 +244,11 @@ impl OrderSearch {
         let fitting = hinted.unwrap_or(self.fitting);
         // Nearly every date like 28.01.24 could also begin with its year. But the day changes more
         // often than the year, and if nothing changes, both readings give the same replay.
-        let counts = self.values.map(u128::count_ones);
+        let counts = self.seen_values.map(u128::count_ones);
         let is_one_day = counts == [1; 3];
         let year_seems_last = counts[0] > counts[2];
-        let likely =
-            Orders::filter(|order| order != DateOrder::Ymd || !(is_one_day || year_seems_last));
+        let excludes_year_first = is_one_day || year_seems_last;
+        let likely = Orders::filter(|order| !(excludes_year_first && order == DateOrder::Ymd));
         let remaining = fitting.intersection(likely).unwrap_or(fitting);
         let order = remaining.iter().next().expect("an order fits");
         for (step, date) in self.provisional {

@@ -49,7 +49,7 @@ impl From<Failure> for ParseError {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Io(error) => ParseError::Io(error),
-            Failure::Line(line, wrong) => ParseError::Line(line, wrong.cause.into()),
+            Failure::Line(line, error) => ParseError::Line(line, error.cause.into()),
         }
     }
 }
@@ -63,7 +63,7 @@ impl ParseError {
         };
         let (column, reason) = match &error {
             LineError::Field(name, cause) if COLUMNS.contains(&name.as_str()) => (
-                COLUMNS.into_iter().find(|own| own == name),
+                COLUMNS.into_iter().find(|column| column == name),
                 cause.to_string(),
             ),
             _ => (None, error.to_string()),

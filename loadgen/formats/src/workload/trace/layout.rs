@@ -40,7 +40,7 @@ pub(super) struct Layout {
 /// All problems with the column names. They are reported together, so that the user can fix them in
 /// one go.
 #[derive(Debug, thiserror::Error)]
-#[error("{}. The columns are: {names}", sentences(problems))]
+#[error("{}. The columns are: {names}", join_problems(problems))]
 pub(super) struct LayoutError {
     problems: Vec<ColumnProblem>,
     names: String,
@@ -61,13 +61,13 @@ enum ColumnProblem {
     TwoCandidates(Meaning, String, String),
 }
 
-fn sentences(problems: &[ColumnProblem]) -> String {
+fn join_problems(problems: &[ColumnProblem]) -> String {
     let texts: Vec<String> = problems.iter().map(ToString::to_string).collect();
     texts.join("; ")
 }
 
 /// Lists names from a file for a message.
-fn listed<'a>(names: impl Iterator<Item = &'a String>) -> String {
+fn list_names<'a>(names: impl Iterator<Item = &'a String>) -> String {
     let names: Vec<&String> = names.filter(|name| !name.is_empty()).collect();
     let first = names.iter().take(MAX_LISTED);
     let first: Vec<String> = first.map(|name| printable(&shown(name))).collect();
@@ -99,14 +99,14 @@ impl Layout {
     /// There is no column for the time or the user, a chosen one is missing, or a meaning has two
     /// candidates.
     pub(super) fn find(names: &[String], chosen: &Columns) -> Result<Layout, LayoutError> {
-        let normal: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
+        let normal_names: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
         let search = ColumnSearch {
             names,
-            normal: &normal,
+            normal_names: &normal_names,
             chosen,
-            has_own_columns: COLUMNS
+            has_recording_columns: COLUMNS
                 .iter()
-                .all(|own| normal.iter().any(|name| name == own)),
+                .all(|column| normal_names.iter().any(|name| name == column)),
         };
         let mut layout = Layout {
             names: names.to_vec(),
@@ -118,25 +118,26 @@ impl Layout {
                 continue;
             }
             let required = matches!(meaning, Meaning::Time | Meaning::User);
-            match search.place(meaning, usual) {
+            match search.position(meaning, usual) {
                 Ok(None) if required && !search.is_superseded(meaning, &layout) => {
                     problems.push(ColumnProblem::Missing(meaning));
                 }
-                Ok(place) => layout.positions[meaning as usize] = place,
+                Ok(position) => layout.positions[meaning as usize] = position,
                 Err(problem) => problems.push(problem),
             }
         }
         if !problems.is_empty() {
-            let names = listed(names.iter());
+            let names = list_names(names.iter());
             return Err(LayoutError { problems, names });
         }
-        layout.is_recording = search.has_own_columns && layout.place(Meaning::Room).is_some();
+        layout.is_recording =
+            search.has_recording_columns && layout.position(Meaning::Room).is_some();
         Ok(layout)
     }
 
     /// Returns the name of a column that looks like a time, if `offset` is used in its place.
     pub(super) fn superseded_time(&self) -> Option<&str> {
-        self.place(Meaning::Offset)?;
+        self.position(Meaning::Offset)?;
         let (_, usual) = USUAL_NAMES
             .iter()
             .find(|(meaning, _)| *meaning == Meaning::Time)?;
@@ -153,19 +154,21 @@ impl Layout {
     pub(super) fn time(&self) -> (Meaning, usize) {
         [Meaning::Offset, Meaning::Time]
             .into_iter()
-            .find_map(|meaning| Some((meaning, self.place(meaning)?)))
+            .find_map(|meaning| Some((meaning, self.position(meaning)?)))
             .expect("a layout has a time")
     }
 
     /// Returns the position of the column with a meaning, if there is one.
-    pub(super) fn place(&self, meaning: Meaning) -> Option<usize> {
+    pub(super) fn position(&self, meaning: Meaning) -> Option<usize> {
         self.positions[meaning as usize]
     }
 
     /// Returns a function that adds the column's name to an error in a value.
     pub(super) fn error_in(&self, meaning: Meaning) -> impl Fn(FieldError) -> LineError {
         move |error| {
-            let name = self.place(meaning).map(|index| shown(&self.names[index]));
+            let name = self
+                .position(meaning)
+                .map(|index| shown(&self.names[index]));
             LineError::Field(name.unwrap_or_else(|| meaning.to_string()), error)
         }
     }
@@ -173,7 +176,7 @@ impl Layout {
     /// Lists the columns that are read, in the form of `--columns`.
     pub(super) fn used(&self) -> String {
         let pairs = USUAL_NAMES.iter().filter_map(|(meaning, _)| {
-            let name = &self.names[self.place(*meaning)?];
+            let name = &self.names[self.position(*meaning)?];
             Some(format!("{meaning}={}", printable(&shown(name))))
         });
         pairs.collect::<Vec<_>>().join(", ")
@@ -182,7 +185,7 @@ impl Layout {
     /// Lists the columns that are not read.
     pub(super) fn ignored(&self) -> String {
         let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
-        listed(unused.map(|index| &self.names[index]))
+        list_names(unused.map(|index| &self.names[index]))
     }
 }
 
@@ -190,9 +193,9 @@ impl Layout {
 struct ColumnSearch<'a> {
     names: &'a [String],
     /// The column names, normalized for comparison by `normal_name`.
-    normal: &'a [String],
+    normal_names: &'a [String],
     chosen: &'a Columns,
-    has_own_columns: bool,
+    has_recording_columns: bool,
 }
 
 impl ColumnSearch<'_> {
@@ -206,34 +209,36 @@ impl ColumnSearch<'_> {
     /// Whether another column makes the one with this meaning unnecessary. `layout` has the
     /// meanings that come before it in [`USUAL_NAMES`].
     fn is_superseded(&self, meaning: Meaning, layout: &Layout) -> bool {
-        let time = layout.place(Meaning::Time);
+        let time = layout.position(Meaning::Time);
         match meaning {
             Meaning::Offset => self.is_chosen(Meaning::Time),
-            Meaning::Time => layout.place(Meaning::Offset).is_some(),
-            Meaning::Date => time.is_none_or(|index| self.normal[index] == "date"),
+            Meaning::Time => layout.position(Meaning::Offset).is_some(),
+            Meaning::Date => time.is_none_or(|index| self.normal_names[index] == "date"),
             Meaning::Size => self.is_chosen(Meaning::Text),
-            Meaning::Text => layout.place(Meaning::Size).is_some(),
+            Meaning::Text => layout.position(Meaning::Size).is_some(),
             Meaning::User | Meaning::Operation | Meaning::Room => false,
         }
     }
 
     /// Returns the position of the only column that can have a meaning.
-    fn place(&self, meaning: Meaning, usual: &[&str]) -> Result<Option<usize>, ColumnProblem> {
+    fn position(&self, meaning: Meaning, usual: &[&str]) -> Result<Option<usize>, ColumnProblem> {
         let mut found: Vec<usize> = (0..self.names.len()).collect();
         match self.chosen.names.get(&meaning) {
             Some(name) if name.is_empty() => return Ok(None),
             Some(name) => {
                 let wanted = normal_name(name);
-                found.retain(|index| self.normal[*index] == wanted);
+                found.retain(|index| self.normal_names[*index] == wanted);
                 if found.is_empty() {
                     return Err(ColumnProblem::Unknown(meaning, name.clone()));
                 }
             }
-            None => found.retain(|index| self.is_candidate(&self.normal[*index], meaning, usual)),
+            None => {
+                found.retain(|index| self.is_candidate(&self.normal_names[*index], meaning, usual))
+            }
         }
         let name = |index: usize| shown(&self.names[index]);
         match found[..] {
-            [one, other, ..] if self.normal[one] == self.normal[other] => {
+            [one, other, ..] if self.normal_names[one] == self.normal_names[other] => {
                 Err(ColumnProblem::SameName(name(one)))
             }
             [one, other, ..] => Err(ColumnProblem::TwoCandidates(
@@ -246,22 +251,20 @@ impl ColumnSearch<'_> {
     }
 
     fn is_candidate(&self, name: &str, meaning: Meaning, usual: &[&str]) -> bool {
-        if !usual.contains(&name)
-            || self
-                .chosen
-                .names
-                .values()
-                .any(|chosen| normal_name(chosen) == name)
-        {
+        let mut chosen_names = self.chosen.names.values();
+        let is_taken = chosen_names.any(|chosen| normal_name(chosen) == name);
+        if is_taken || !usual.contains(&name) {
             return false;
         }
         match meaning {
             // If there is also a column `time`, then `date` holds only the day, and is not a
             // candidate for the time.
-            Meaning::Time => name != "date" || !self.normal.iter().any(|other| other == "time"),
+            Meaning::Time => {
+                name != "date" || !self.normal_names.iter().any(|other| other == "time")
+            }
             // In Telegraft's own recordings, `user` and `room` take precedence over columns such as
             // `author` and `channel`.
-            Meaning::User | Meaning::Room => !self.has_own_columns || COLUMNS.contains(&name),
+            Meaning::User | Meaning::Room => !self.has_recording_columns || COLUMNS.contains(&name),
             _ => true,
         }
     }

@@ -48,13 +48,13 @@ pub(super) struct LocalTime {
 
 /// Reads a text; none if it is not a date, or has more than a date, a time of day and a zone.
 pub(super) fn parse(text: &str) -> Option<LocalTime> {
-    let plain = text
+    let normalized = text
         .replace(DIRECTION_MARKS, "")
         .replace('−', "-")
         .to_lowercase();
-    let mut rest = Scanner(plain.trim().trim_matches(['[', ']']));
-    rest.skip_weekday();
-    in_usual_order(rest.0).or_else(|| in_usual_order(&with_year_in_date(rest.0)?))
+    let mut scanner = Scanner(normalized.trim().trim_matches(['[', ']']));
+    scanner.skip_weekday();
+    parse_date_time_zone(scanner.0).or_else(|| parse_date_time_zone(&with_year_in_date(scanner.0)?))
 }
 
 /// Moves a year from behind the time of day to its date. `date`, Git and Twitter write
@@ -69,12 +69,12 @@ fn with_year_in_date(text: &str) -> Option<String> {
 }
 
 /// Reads a date, a time of day and a zone, in this order.
-fn in_usual_order(text: &str) -> Option<LocalTime> {
-    let mut rest = Scanner(text);
-    let date = rest.date()?;
-    let (time, zone) = match rest.0 {
+fn parse_date_time_zone(text: &str) -> Option<LocalTime> {
+    let mut scanner = Scanner(text);
+    let date = scanner.date()?;
+    let (time, zone) = match scanner.0 {
         "" => (None, None),
-        _ => (Some(rest.time()?), rest.zone()?),
+        _ => (Some(scanner.time()?), scanner.zone()?),
     };
     Some(LocalTime { date, time, zone })
 }
@@ -94,8 +94,9 @@ pub(super) fn is_time_of_day(text: &str) -> bool {
 fn is_name_of_offset(text: &str, offset: &str) -> bool {
     let name = text.split_once(" m=").map_or(text, |(name, _)| name);
     let is_letters = name.bytes().all(|byte| byte.is_ascii_alphabetic());
-    (name.starts_with('(') && name.ends_with(')'))
-        || ((3..=5).contains(&name.len()) && (is_letters || offset.starts_with(name)))
+    let is_in_parentheses = name.starts_with('(') && name.ends_with(')');
+    let is_abbreviation = (3..=5).contains(&name.len()) && (is_letters || offset.starts_with(name));
+    is_in_parentheses || is_abbreviation
 }
 
 /// One of the three parts of a date.
@@ -247,9 +248,9 @@ impl<'a> Scanner<'a> {
     /// 18.3.
     fn minutes_or_seconds(&mut self, mark: &str) -> Option<i8> {
         let digits = self.digits();
-        let is_whole = digits.len() == 2 || (digits.len() == 1 && mark == ":");
+        let has_all_digits = digits.len() == 2 || (digits.len() == 1 && mark == ":");
         let value: i8 = digits.parse().ok()?;
-        (is_whole && value <= 60).then_some(value)
+        (has_all_digits && value <= 60).then_some(value)
     }
 
     /// Parses the remaining text as a zone. Returns `Some(None)` if there is no zone, and `None`
@@ -257,9 +258,11 @@ impl<'a> Scanner<'a> {
     fn zone(mut self) -> Option<Option<Offset>> {
         let names_utc = self.skip_one_of(&["utc", "gmt", "z"]);
         let text = self.0.trim();
-        let named = text.split_once(char::is_whitespace);
-        let named = named.filter(|(offset, name)| is_name_of_offset(name.trim_start(), offset));
-        match named.map_or(text, |(offset, _)| offset) {
+        let without_name = match text.split_once(char::is_whitespace) {
+            Some((offset, name)) if is_name_of_offset(name.trim_start(), offset) => offset,
+            _ => text,
+        };
+        match without_name {
             "" => Some(names_utc.then_some(Offset::UTC)),
             hours if names_utc && hours.len() <= 3 && hours.starts_with(['+', '-']) => {
                 Offset::from_hours(hours.parse().ok()?).ok().map(Some)

@@ -33,8 +33,8 @@ pub(super) fn write<'n>(
     user: &dyn Fn(u32) -> Cow<'n, str>,
     room: &dyn Fn(u32) -> Cow<'n, str>,
 ) -> Result<(), RecordError> {
-    let mut runs = Runs::sort(spools, RUN_STEPS, READ_STEPS)?;
-    let mut lines = Lines {
+    let mut merger = Merger::sort(spools, RUN_STEPS, READ_STEPS)?;
+    let mut lines = LineWriter {
         csv: csv::WriterBuilder::new()
             .buffer_capacity(WRITE_BYTES)
             .from_writer(file),
@@ -47,7 +47,7 @@ pub(super) fn write<'n>(
     // The steps of one microsecond. There are few, unless a recording with a coarse clock is
     // replayed.
     let mut simultaneous: Vec<Step> = Vec::new();
-    while let Some(step) = runs.next()? {
+    while let Some(step) = merger.next()? {
         if simultaneous
             .first()
             .is_some_and(|first| micros(first) != micros(&step))
@@ -65,7 +65,7 @@ fn micros(step: &Step) -> u64 {
 }
 
 /// Writes steps as lines of the file.
-struct Lines<'a, 'n> {
+struct LineWriter<'a, 'n> {
     csv: csv::Writer<&'a File>,
     /// A buffer for fields, to avoid an allocation for each.
     text: String,
@@ -73,7 +73,7 @@ struct Lines<'a, 'n> {
     room: &'a dyn Fn(u32) -> Cow<'n, str>,
 }
 
-impl<'n> Lines<'_, 'n> {
+impl<'n> LineWriter<'_, 'n> {
     fn room(&self, step: &Step) -> Cow<'n, str> {
         match step.room {
             NO_ROOM => Cow::Borrowed(""),
@@ -109,63 +109,67 @@ impl<'n> Lines<'_, 'n> {
 }
 
 /// One sorted run of the merge sort: a range of steps in a part's temporary file.
-struct SortedRange {
+struct SortedRun {
     part: usize,
     /// The indexes in the part of the steps that are not in memory yet.
-    rest: Range<u64>,
+    unread: Range<u64>,
     /// The steps in memory.
     steps: std::vec::IntoIter<Step>,
 }
 
 /// The runs of all parts, which are merged in order of time.
-struct Runs {
+struct Merger {
     spools: Vec<Spool>,
-    runs: Vec<SortedRange>,
+    runs: Vec<SortedRun>,
     read_steps: usize,
     /// The time of each run's next step, with the index of the run. Steps with the same time come
     /// in the order of the parts and of their runs.
     next: BinaryHeap<Reverse<(u64, usize)>>,
 }
 
-impl Runs {
+impl Merger {
     /// Sorts the parts on the disk in runs of `run_steps`.
     fn sort(
         mut spools: Vec<Spool>,
         run_steps: usize,
         read_steps: usize,
-    ) -> Result<Runs, RecordError> {
+    ) -> Result<Merger, RecordError> {
         let mut runs = Vec::new();
         for (part, spool) in spools.iter_mut().enumerate() {
             for first in (0..spool.len()).step_by(run_steps) {
-                let rest = first..spool.len().min(first + run_steps as u64);
-                let mut steps = read(spool, &rest, run_steps)?;
+                let unread = first..spool.len().min(first + run_steps as u64);
+                let mut steps = read(spool, &unread, run_steps)?;
                 if !steps.is_sorted_by_key(|step| step.due_ns) {
                     steps.sort_by_key(|step| step.due_ns);
                     let written = spool.overwrite(first, &steps);
                     written.map_err(RecordError::io("write", spool.path()))?;
                 }
                 let steps = Vec::new().into_iter();
-                runs.push(SortedRange { part, rest, steps });
+                runs.push(SortedRun {
+                    part,
+                    unread,
+                    steps,
+                });
             }
         }
-        let mut runs = Runs {
+        let mut merger = Merger {
             spools,
             runs,
             read_steps,
             next: BinaryHeap::new(),
         };
-        for run in 0..runs.runs.len() {
-            runs.queue_next_of(run)?;
+        for run in 0..merger.runs.len() {
+            merger.queue_next_of(run)?;
         }
-        Ok(runs)
+        Ok(merger)
     }
 
     /// Adds the next step of a run to `next`, and reads more steps from the disk if necessary.
     fn queue_next_of(&mut self, index: usize) -> Result<(), RecordError> {
         let run = &mut self.runs[index];
-        if run.steps.as_slice().is_empty() && !run.rest.is_empty() {
-            let steps = read(&self.spools[run.part], &run.rest, self.read_steps)?;
-            run.rest.start += steps.len() as u64;
+        if run.steps.as_slice().is_empty() && !run.unread.is_empty() {
+            let steps = read(&self.spools[run.part], &run.unread, self.read_steps)?;
+            run.unread.start += steps.len() as u64;
             run.steps = steps.into_iter();
         }
         if let Some(step) = run.steps.as_slice().first() {
@@ -221,9 +225,9 @@ mod tests {
             spools.push(spool);
         }
         all.sort_by_key(|step| step.due_ns);
-        let mut runs = Runs::sort(spools, 16, 5).expect("the disk works");
+        let mut merger = Merger::sort(spools, 16, 5).expect("the disk works");
         let mut merged = Vec::new();
-        while let Some(step) = runs.next().expect("the disk works") {
+        while let Some(step) = merger.next().expect("the disk works") {
             merged.push(step);
         }
         assert_eq!(merged, all);

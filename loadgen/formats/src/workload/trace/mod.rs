@@ -19,7 +19,7 @@
 //! | `row.rs`, `time.rs`, `local_time.rs` | read the values of a row |
 //! | `date_order.rs` | finds the order of day, month and year over the whole file |
 //! | `parse.rs` | turns rows into steps in order of time, and names into numbers |
-//! | `busiest.rs` | keeps the busiest stretch |
+//! | `busiest.rs` | keeps the busiest window |
 //! | `understood.rs` | tells the user how the file was read |
 
 mod busiest;
@@ -122,15 +122,15 @@ impl Trace {
     /// time.
     fn first_visits(&self) -> impl Iterator<Item = (u32, u32)> {
         let mut seen = HashSet::new();
-        self.steps.iter().filter_map(move |step| {
-            let visit = (step.user, step.room);
-            let visits = matches!(step.kind, Kind::Send | Kind::Read);
-            (visits && seen.insert(visit)).then_some(visit)
-        })
+        self.steps
+            .iter()
+            .filter(|step| matches!(step.kind, Kind::Send | Kind::Read))
+            .map(|step| (step.user, step.room))
+            .filter(move |visit| seen.insert(*visit))
     }
 }
 
-/// Reads the selected columns and stretch of a file. Sends without a size get `send_bytes`.
+/// Reads the selected columns and window of a file. Sends without a size get `send_bytes`.
 pub fn read_selected(
     path: &Path,
     selection: &Selection,
@@ -150,9 +150,12 @@ pub fn median_send_bytes(trace: &Trace) -> Option<usize> {
         *counts.entry(send.size).or_default() += 1;
     }
     let half = counts.values().sum::<u64>().div_ceil(2);
-    let mut seen = 0;
-    counts.into_iter().find_map(|(size, count)| {
-        seen += count;
-        (seen >= half).then_some(size as usize)
-    })
+    let mut cumulative = 0;
+    for (size, count) in counts {
+        cumulative += count;
+        if cumulative >= half {
+            return Some(size as usize);
+        }
+    }
+    None
 }

@@ -58,17 +58,19 @@ impl OtherFormat {
             time.and_then(local_time::parse)
                 .is_some_and(|parsed| parsed.time.is_some())
         };
-        if after('{').is_some_and(|rest| rest.starts_with(['"', '}']))
-            || after('[').is_some_and(|rest| rest.starts_with(['"', '{', '[', ']']))
-        {
-            Some(OtherFormat::Json)
-        } else if ["<!", "<?", "<html"]
+        let is_object = after('{').is_some_and(|rest| rest.starts_with(['"', '}']));
+        let is_array = after('[').is_some_and(|rest| rest.starts_with(['"', '{', '[', ']']));
+        let is_markup = ["<!", "<?", "<html"]
             .iter()
-            .any(|prefix| text.starts_with(prefix))
-        {
+            .any(|prefix| text.starts_with(prefix));
+        if is_object || is_array {
+            Some(OtherFormat::Json)
+        } else if is_markup {
             Some(OtherFormat::Markup)
+        } else if is_time_before("] ") || is_time_before(" - ") {
+            Some(OtherFormat::Transcript)
         } else {
-            (is_time_before("] ") || is_time_before(" - ")).then_some(OtherFormat::Transcript)
+            None
         }
     }
 }

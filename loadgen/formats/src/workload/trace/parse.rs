@@ -28,7 +28,7 @@ pub(super) fn parse(
     send_bytes: u32,
     max_lines: u64,
 ) -> Result<(Trace, Understood), ParseError> {
-    let mut input = Hashing {
+    let mut input = HashingReader {
         input,
         hash: Xxh3::new(),
     };
@@ -43,9 +43,13 @@ pub(super) fn parse(
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
     let mut reader = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
     let (header_line, names) = reader.head();
-    let layout = Layout::find(names, &selection.columns).map_err(|error| {
-        OtherFormat::of_text(&start).map_or(ParseError::Line(header_line, error.into()), refusal)
-    })?;
+    let layout =
+        Layout::find(names, &selection.columns).map_err(|error| {
+            match OtherFormat::of_text(&start) {
+                Some(format) => refusal(format),
+                None => ParseError::Line(header_line, error.into()),
+            }
+        })?;
     let mut rows = ParsedRows {
         understood: Understood::new(layout, send_bytes),
         clock: None,
@@ -57,7 +61,7 @@ pub(super) fn parse(
         steps: Vec::new(),
     };
     while let Some((line, row)) = reader.next().map_err(ParseError::Io)? {
-        let row = row.map_err(|wrong| wrong.cause.into());
+        let row = row.map_err(|error| error.cause.into());
         let added = row.and_then(|row| rows.add(&row, line, max_lines));
         added.map_err(|error| ParseError::Line(line, error))?;
     }
@@ -71,8 +75,8 @@ struct ParsedRows {
     /// The kind of time in the first row (offset, UTC or local). All other rows must have the same
     /// kind.
     clock: Option<Clock>,
-    /// The first line whose time may be .NET's ticks, and that time.
-    ticks: Option<(u64, String)>,
+    /// The first time that may be in .NET ticks.
+    ticks: Option<PossibleTicks>,
     /// Whether some row's time can only be Unix nanoseconds. If so, no other row's time is read as
     /// .NET ticks.
     has_nanoseconds: bool,
@@ -83,6 +87,12 @@ struct ParsedRows {
     steps: Vec<Step>,
 }
 
+/// A time that may be .NET ticks or Unix nanoseconds.
+struct PossibleTicks {
+    line: u64,
+    text: String,
+}
+
 impl ParsedRows {
     fn add(&mut self, row: &RawRow<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
         row.check_width()?;
@@ -90,8 +100,8 @@ impl ParsedRows {
         let layout = &understood.layout;
         understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
         let values = RowValues { row, layout };
-        if !layout.is_recording && values.hides_rows() {
-            understood.hides_rows.get_or_insert(line);
+        if !layout.is_recording && values.has_swallowed_rows() {
+            understood.swallowed_rows_line.get_or_insert(line);
         }
         let Some(user) = values.name(Meaning::User) else {
             understood.without_user.add(line);
@@ -106,7 +116,10 @@ impl ParsedRows {
         let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
         match values.long_number() {
             Some((number, text)) if TICKS.contains(&number) => {
-                self.ticks.get_or_insert_with(|| (line, shown(&text)));
+                self.ticks.get_or_insert_with(|| PossibleTicks {
+                    line,
+                    text: shown(&text),
+                });
             }
             Some(_) => self.has_nanoseconds = true,
             None => {}
@@ -157,7 +170,7 @@ impl ParsedRows {
             ParseError::Line(line, layout.error_in(meaning)(error.into()))
         };
         if !self.has_nanoseconds
-            && let Some((line, text)) = self.ticks
+            && let Some(PossibleTicks { line, text }) = self.ticks
         {
             return Err(ambiguous((line, TimeError::Ticks(text))));
         }
@@ -175,7 +188,7 @@ impl ParsedRows {
         understood.note_whole_file(&trace, clock);
         if let Some(length) = selection.busiest {
             busiest::keep(&mut trace, length);
-            understood.note_stretch(&trace, length);
+            understood.note_busiest_window(&trace, length);
         }
         // Offsets count from the start of their run, which may be before its first operation.
         let start_ns = match (clock, selection.busiest) {
@@ -187,7 +200,7 @@ impl ParsedRows {
             step.due_ns -= start_ns;
             if step.kind == Kind::Send {
                 trace.raised += u64::from(step.size < min);
-                understood.lowered += usize::from(step.size > MAX_SEND_BYTES);
+                understood.shortened_sends += usize::from(step.size > MAX_SEND_BYTES);
                 step.size = step.size.clamp(min, MAX_SEND_BYTES);
             }
         }
@@ -223,12 +236,12 @@ impl NameNumbers {
 }
 
 /// A reader that hashes the bytes that it passes on.
-struct Hashing<R> {
+struct HashingReader<R> {
     input: R,
     hash: Xxh3,
 }
 
-impl<R: Read> Read for Hashing<R> {
+impl<R: Read> Read for HashingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.input.read(buffer)?;
         self.hash.update(&buffer[..read]);

@@ -24,9 +24,9 @@ struct RecordingBounds {
     /// The steps in a full buffer.
     buffer_steps: usize,
     /// The full buffers that may wait for the writer, of all parts together.
-    waiting_buffers: usize,
+    channel_buffers: usize,
     /// The most full buffers that each part holds back while the channel to the writer is full.
-    kept_buffers: usize,
+    backlog_buffers: usize,
     /// The most steps in the whole recording.
     steps: u64,
 }
@@ -34,10 +34,10 @@ struct RecordingBounds {
 const LIMITS: RecordingBounds = RecordingBounds {
     // A buffer has about 100 KB, a good size for a write.
     buffer_steps: 4_096,
-    waiting_buffers: 64,
+    channel_buffers: 64,
     // 256 buffers take about 25 MB. At 100,000 operations per second they bridge a disk stall of
     // ten seconds.
-    kept_buffers: 256,
+    backlog_buffers: 256,
     steps: MAX_LINES,
 };
 
@@ -97,7 +97,7 @@ impl Recording {
         let spools: Result<Vec<Spool>, RecordError> = (0..threads)
             .map(|nth| Spool::create(path, nth).map_err(RecordError::io("write parts of", path)))
             .collect();
-        let (sender, receiver) = sync_channel(limits.waiting_buffers);
+        let (sender, receiver) = sync_channel(limits.channel_buffers);
         let spools = spools?;
         let target = path.to_owned();
         let writer = thread::Builder::new()
@@ -110,7 +110,7 @@ impl Recording {
                 part,
                 limits,
                 steps: Vec::with_capacity(limits.buffer_steps),
-                kept: VecDeque::new(),
+                backlog: VecDeque::new(),
                 lost: 0,
                 sender: sender.clone(),
                 remaining: Arc::clone(&remaining),
@@ -175,11 +175,13 @@ impl Recording {
         // Resolve a symbolic link first, or the rename would replace the link instead of the file
         // that it points to.
         let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
-        let new = target.with_added_extension(format!("new-{}", std::process::id()));
-        let file = File::create_new(&new).map_err(RecordError::io("write", &new))?;
+        let temporary_path = target.with_added_extension(format!("new-{}", std::process::id()));
+        let file =
+            File::create_new(&temporary_path).map_err(RecordError::io("write", &temporary_path))?;
         // After an error, this removes the incomplete file.
-        let temporary = TempPath::try_from_path(&new).map_err(RecordError::io("write", &new))?;
-        merge::write(spools, &file, &new, user, room)?;
+        let temporary = TempPath::try_from_path(&temporary_path)
+            .map_err(RecordError::io("write", &temporary_path))?;
+        merge::write(spools, &file, &temporary_path, user, room)?;
         publish(&file, temporary, &target)?;
         Ok(RecordingSummary { path, steps })
     }
@@ -220,7 +222,7 @@ pub struct RecordingPart {
     /// The buffer that is being filled.
     steps: Vec<Step>,
     /// Full buffers that the channel had no room for, the oldest first.
-    kept: VecDeque<Vec<Step>>,
+    backlog: VecDeque<Vec<Step>>,
     lost: u64,
     // Must be dropped before `remaining`, because `finish` counts the owners of `remaining` and
     // then waits for the channel to close.
@@ -233,12 +235,12 @@ impl RecordingPart {
     /// bound, and lost beyond it.
     pub fn push(&mut self, step: &Step) {
         if self.steps.len() == self.limits.buffer_steps {
-            self.send_kept();
-            if self.kept.len() < self.limits.kept_buffers {
+            self.send_backlog();
+            if self.backlog.len() < self.limits.backlog_buffers {
                 let next = Vec::with_capacity(self.limits.buffer_steps);
                 let full = std::mem::replace(&mut self.steps, next);
-                self.kept.push_back(full);
-                self.send_kept();
+                self.backlog.push_back(full);
+                self.send_backlog();
             } else {
                 self.lost += 1;
                 return;
@@ -247,13 +249,13 @@ impl RecordingPart {
         self.steps.push(*step);
     }
 
-    /// Sends as many of the kept buffers as the channel has room for.
-    fn send_kept(&mut self) {
-        while let Some(steps) = self.kept.pop_front() {
+    /// Sends as many buffers of the backlog as the channel has room for.
+    fn send_backlog(&mut self) {
+        while let Some(steps) = self.backlog.pop_front() {
             let part = self.part;
             match self.sender.try_send(Buffer { part, steps }) {
                 Ok(()) => {}
-                Err(TrySendError::Full(buffer)) => return self.kept.push_front(buffer.steps),
+                Err(TrySendError::Full(buffer)) => return self.backlog.push_front(buffer.steps),
                 // The writer has failed. `finish` returns its error.
                 Err(TrySendError::Disconnected(buffer)) => self.lost += buffer.steps.len() as u64,
             }
@@ -265,7 +267,7 @@ impl Drop for RecordingPart {
     fn drop(&mut self) {
         let last = std::mem::take(&mut self.steps);
         let part = self.part;
-        let all = self.kept.drain(..).chain([last]);
+        let all = self.backlog.drain(..).chain([last]);
         let mut remaining = lock(&self.remaining);
         remaining.lost += self.lost;
         let buffers = all.map(|steps| Buffer { part, steps });
@@ -322,18 +324,18 @@ mod tests {
     fn a_part_neither_waits_nor_loses_a_step_before_its_bound() {
         let limits = RecordingBounds {
             buffer_steps: 4,
-            waiting_buffers: 1,
-            kept_buffers: 2,
+            channel_buffers: 1,
+            backlog_buffers: 2,
             steps: MAX_LINES,
         };
         // The writer does nothing at first.
-        let (sender, writer) = sync_channel(limits.waiting_buffers);
+        let (sender, writer) = sync_channel(limits.channel_buffers);
         let remaining = Arc::new(Mutex::new(Remaining::default()));
         let mut part = RecordingPart {
             part: 0,
             limits,
             steps: Vec::new(),
-            kept: VecDeque::new(),
+            backlog: VecDeque::new(),
             lost: 0,
             sender,
             remaining: Arc::clone(&remaining),

@@ -22,7 +22,7 @@ impl<'a> RowValues<'a> {
     /// Returns a field; none if the file has no such column.
     fn text(&self, meaning: Meaning) -> Option<&'a str> {
         self.layout
-            .place(meaning)
+            .position(meaning)
             .map(|column| self.row.text(column))
     }
 
@@ -80,7 +80,7 @@ impl<'a> RowValues<'a> {
     /// Whether a field contains a line that looks like a row: it has a row's number of fields, and
     /// a time in the time column. A message that begins with a quote may then have swallowed the
     /// rows up to the next quote.
-    pub(super) fn hides_rows(&self) -> bool {
+    pub(super) fn has_swallowed_rows(&self) -> bool {
         (0..self.layout.width()).any(|column| {
             let mut further_lines = self.row.text(column).lines().skip(1);
             further_lines.any(|line| self.looks_like_row(line))
@@ -104,7 +104,7 @@ impl<'a> RowValues<'a> {
         let text = field(column).trim();
         // In the column `offset`, `9.30` is a number of seconds, not a time of day.
         let may_be_time_of_day = meaning == Meaning::Time || text.contains(':');
-        match self.layout.place(Meaning::Date) {
+        match self.layout.position(Meaning::Date) {
             Some(date) if may_be_time_of_day && local_time::is_time_of_day(text) => {
                 format!("{} {text}", field(date).trim()).into()
             }
@@ -150,8 +150,9 @@ impl<'a> RowValues<'a> {
             Kind::Read | Kind::Inbox => ("messages per page", DEFAULT_PAGE, 1, max_page),
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
-        let place = self.layout.place(Meaning::Size);
-        let Some(column) = place.filter(|column| !self.row.text(*column).trim().is_empty()) else {
+        let position = self.layout.position(Meaning::Size);
+        let Some(column) = position.filter(|column| !self.row.text(*column).trim().is_empty())
+        else {
             return Ok(default);
         };
         let size_error = self.layout.error_in(Meaning::Size);

@@ -98,15 +98,15 @@ fn encode(steps: &[Step], out: &mut Vec<u8>) {
 }
 
 fn decode(record: &[u8]) -> Step {
-    let number = |at: usize| {
+    let u32_at = |at: usize| {
         let bytes = record[at..at + 4].try_into().expect("four bytes");
         u32::from_le_bytes(bytes)
     };
     Step {
         due_ns: u64::from_le_bytes(record[..8].try_into().expect("eight bytes")),
-        user: number(8),
-        room: number(12),
-        size: number(16),
+        user: u32_at(8),
+        room: u32_at(12),
+        size: u32_at(16),
         kind: Kind::ALL[usize::from(record[20])],
         latest: record[21] == 1,
     }

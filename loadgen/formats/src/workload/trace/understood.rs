@@ -27,23 +27,23 @@ pub struct Understood {
     pub(super) without_user: RowCount,
     pub(super) without_room: RowCount,
     /// The first line with a quoted field that seems to hold further rows.
-    pub(super) hides_rows: Option<u64>,
+    pub(super) swallowed_rows_line: Option<u64>,
     /// How the dates were read; none if all times are numbers.
     pub(super) dates: Option<Settled>,
     /// The number of sends whose text is longer than a message may be.
-    pub(super) lowered: usize,
+    pub(super) shortened_sends: usize,
     /// Whether the file is a recording whose last line has no line break.
     pub(super) may_be_cut_off: bool,
     clock: Clock,
     /// The resolution of the times: a minute or a second if all times are whole multiples of it,
     /// and otherwise zero.
-    tick: Duration,
+    resolution: Duration,
     /// Whether two operations have the same time.
     has_ties: bool,
     /// The length of time that the replayed operations cover; see [`Understood::span`].
     span: Duration,
     /// Warnings about different names that may be spellings of one.
-    alike: Vec<String>,
+    lookalike_warnings: Vec<String>,
     /// Sentences on what the file has, and on the part that is replayed.
     contents: Vec<String>,
 }
@@ -64,7 +64,7 @@ impl RowCount {
     }
 
     /// Returns a text like `3 rows without a user, first in line 7`; none without such rows.
-    fn without(&self, what: Meaning) -> Option<String> {
+    fn describe_missing(&self, what: Meaning) -> Option<String> {
         let rows = counted(self.count, "row");
         let line = self.first_line;
         (self.count > 0).then(|| format!("{rows} without a {what}, first in line {line}"))
@@ -85,10 +85,11 @@ impl Understood {
     pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
         self.clock = clock;
         let times = || trace.steps.iter().map(|step| step.due_ns);
-        let divides_all =
-            |tick: &Duration| times().all(|ns| u128::from(ns).is_multiple_of(tick.as_nanos()));
+        let divides_all = |resolution: &Duration| {
+            times().all(|ns| u128::from(ns).is_multiple_of(resolution.as_nanos()))
+        };
         if clock != Clock::Offset {
-            self.tick = [MINUTE, SECOND]
+            self.resolution = [MINUTE, SECOND]
                 .into_iter()
                 .find(divides_all)
                 .unwrap_or_default();
@@ -96,26 +97,28 @@ impl Understood {
         self.has_ties = times().zip(times().skip(1)).any(|(one, next)| one == next);
         let first = trace.steps[0];
         let last = trace.steps[trace.steps.len() - 1];
-        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.tick;
+        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.resolution;
         if !self.layout.is_recording {
-            self.alike.extend(lookalikes(Meaning::User, &trace.users));
-            self.alike.extend(lookalikes(Meaning::Room, &trace.rooms));
+            self.lookalike_warnings
+                .extend(lookalikes(Meaning::User, &trace.users));
+            self.lookalike_warnings
+                .extend(lookalikes(Meaning::Room, &trace.rooms));
         }
-        self.note("The recording", trace);
+        self.note_contents("The recording", trace);
     }
 
     /// Records the span and the contents of the busiest window, to which `trace` has been cut.
-    pub(super) fn note_stretch(&mut self, trace: &Trace, length: Duration) {
-        // With coarse times, a window has all operations of each tick that it touches.
-        let ticks = length
+    pub(super) fn note_busiest_window(&mut self, trace: &Trace, length: Duration) {
+        // Round the window up to the resolution: with whole minutes, it has all operations of each
+        // minute that it touches.
+        let rounded_ns = length
             .as_nanos()
-            .checked_next_multiple_of(self.tick.as_nanos());
-        self.span = self
-            .span
-            .min(ticks.map_or(length, Duration::from_nanos_u128));
+            .checked_next_multiple_of(self.resolution.as_nanos());
+        let window = rounded_ns.map_or(length, Duration::from_nanos_u128);
+        self.span = self.span.min(window);
         let length = duration_text(length);
         let subject = format!("Only its busiest window of {length} is replayed. That");
-        self.note(&subject, trace);
+        self.note_contents(&subject, trace);
     }
 
     /// The length of time that the replayed operations cover: the busiest window, or the whole file
@@ -124,7 +127,7 @@ impl Understood {
         self.span
     }
 
-    fn note(&mut self, subject: &str, trace: &Trace) {
+    fn note_contents(&mut self, subject: &str, trace: &Trace) {
         let operations = counted(trace.steps.len(), "operation");
         let users = counted(trace.users.len(), "user");
         let rooms = counted(trace.rooms.len(), "room");
@@ -160,13 +163,13 @@ impl Understood {
         if !ignored.is_empty() {
             lines.push(format!("Ignored columns: {ignored}."));
         }
-        if self.layout.place(Meaning::Operation).is_none() {
+        if self.layout.position(Meaning::Operation).is_none() {
             lines.push("Every row is a send.".to_owned());
         }
         if let Some(dates) = self.dates.filter(|dates| dates.order != DateOrder::Ymd) {
             lines.push(format!("The dates are read as {}.", dates.order.in_words()));
         }
-        let skipped = self.without_user.without(Meaning::User);
+        let skipped = self.without_user.describe_missing(Meaning::User);
         let skipped = skipped.as_deref().unwrap_or("no rows");
         lines.push(format!("Skipped: {skipped}."));
         lines.extend_from_slice(&self.contents);
@@ -184,11 +187,11 @@ impl Understood {
 
     /// Returns the ways in which the replay may differ from what the user expects.
     pub fn warnings(&self) -> Vec<String> {
-        let has = |meaning| self.layout.place(meaning).is_some();
+        let has = |meaning| self.layout.position(meaning).is_some();
         let mut warnings = Vec::new();
         if !has(Meaning::Room) {
             warnings.push(self.no_column("the room, so there is one room", Meaning::Room));
-        } else if let Some(rows) = self.without_room.without(Meaning::Room) {
+        } else if let Some(rows) = self.without_room.describe_missing(Meaning::Room) {
             warnings.push(format!("an extra room was added for {rows}"));
         }
         if !has(Meaning::Size) && !has(Meaning::Text) {
@@ -196,10 +199,10 @@ impl Understood {
             let what = format!("the size or the text, so every message has {bytes} bytes");
             warnings.push(self.no_column(&what, Meaning::Text));
         }
-        if let Some(rows) = self.without_user.without(Meaning::User) {
+        if let Some(rows) = self.without_user.describe_missing(Meaning::User) {
             warnings.push(format!("skipped {rows}"));
         }
-        if let Some(line) = self.hides_rows {
+        if let Some(line) = self.swallowed_rows_line {
             warnings.push(format!(
                 "a quote in line {line} makes one field of several lines, and some of them look like rows. They count as \
                  text of that field"
@@ -219,19 +222,19 @@ impl Understood {
                 "the times are the seconds in the column offset, not those in {time:?}. --columns offset= leaves it out"
             ));
         }
-        warnings.extend_from_slice(&self.alike);
-        if self.lowered > 0 {
-            let lowered = counted(self.lowered, "message");
+        warnings.extend_from_slice(&self.lookalike_warnings);
+        if self.shortened_sends > 0 {
+            let shortened_sends = counted(self.shortened_sends, "message");
             warnings.push(format!(
-                "shortened {lowered} to the limit of {MAX_SEND_BYTES} bytes"
+                "shortened {shortened_sends} to the limit of {MAX_SEND_BYTES} bytes"
             ));
         }
-        let coarse = match self.tick {
+        let coarse_unit = match self.resolution {
             MINUTE => Some("minute"),
             SECOND if self.has_ties => Some("second"),
             _ => None,
         };
-        if let Some(unit) = coarse {
+        if let Some(unit) = coarse_unit {
             warnings.push(format!(
                 "the times are whole {unit}s, so all operations of a {unit} are scheduled at once"
             ));
