@@ -125,7 +125,7 @@ struct Estimate {
     limit: Limit,
 }
 
-/// Searches the highest rate. `probe` makes the `nth` run, from 1, at the given rate.
+/// Searches the highest rate. `probe` makes one run, given its rate and its number, from 1.
 ///
 /// # Panics
 /// When an option is out of bounds. Call [`Options::check`] first.

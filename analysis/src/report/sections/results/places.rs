@@ -131,7 +131,7 @@ fn rows<'c, 'a>(context: &'c Context<'a>) -> Vec<Row<'c, 'a>> {
     of_kind(Kind::Send).chain(of_kind(Kind::Read)).collect()
 }
 
-/// Returns the sets of several rows of one kind that differ only in these settings, and are
+/// Returns the sets of several rows of one kind that differ only in these settings, and satisfy
 /// `are_comparable`.
 fn comparable_sets<'r, 'c, 'a>(
     rows: &'r [Row<'c, 'a>],
