@@ -52,7 +52,7 @@ pub(crate) enum Limit {
 }
 
 /// Returns what limited a run. `None` if its files do not say how much was used, because an earlier
-/// version wrote them or because the system has no metrics of its disk.
+/// version wrote them, the system has no metrics of its disk, or some delays were not measured.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.config();
     let cpu_used = processors_used(row)?;
@@ -85,6 +85,9 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         (Resource::Network, network)
     } else if disk >= DISK_THRESHOLD {
         (Resource::Disk, disk)
+    } else if has_unmeasured_delays(run) {
+        // Busy CPUs prove nothing if the replicas may have waited for the network.
+        return None;
     } else if cpu_used >= SCARCE {
         cpu_bottleneck
     } else {
@@ -92,6 +95,15 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         return knows_disk.then_some(Limit::Nothing);
     };
     Some(Limit::By(resource, utilization.min(1.0)))
+}
+
+/// Whether the run had simulated delays that [`network_fraction`] does not count.
+fn has_unmeasured_delays(run: &Run) -> bool {
+    let row = run.config();
+    row.bandwidth_bytes_per_s.is_some()
+        || row.places().is_some()
+        || Setting::Loss.is_unusual(row)
+        || Setting::Jitter.is_unusual(row)
 }
 
 /// Whether the disk was busy with full batches, so that more connections would only queue. Two
@@ -219,6 +231,15 @@ mod tests {
         let mut stolen = run(0.1, 0.4);
         stolen.rows[0].machine_stolen = Some(0.5);
         assert_eq!(limit(&stolen), by(Resource::Processor, 0.9));
+    }
+
+    #[test]
+    fn a_limited_link_may_have_been_the_limit() {
+        for machine_busy in [0.4, 0.99] {
+            let mut limited = run(0.1, machine_busy);
+            limited.rows[0].bandwidth_bytes_per_s = Some(1_000_000);
+            assert_eq!(limit(&limited), None);
+        }
     }
 
     #[test]

@@ -191,7 +191,7 @@ fn a_fall_on_another_curve_is_not_hidden_by_equal_ends() {
 
 #[test]
 fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
-    let variants = [(2, 465, 3), (4, 850, 2), (8, 930, 3), (16, 1_860, 0)].map(
+    let variants = [(2, 465, 5), (4, 850, 3), (8, 930, 5), (16, 1_860, 0)].map(
         |(clients, ok, valid_trials)| {
             variant(move |row| {
                 row.clients = clients;
@@ -202,7 +202,7 @@ fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
             })
         },
     );
-    let (dir, draft) = reported(3, &variants);
+    let (dir, draft) = reported(5, &variants);
     assert_has(answer(&draft, Question::Speed), &["8 clients"]);
     for table in ["tables/summary.md", "tables/results.md"] {
         let text = file(&dir, table);
@@ -250,4 +250,43 @@ fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
     assert_eq!(row["sustained_per_s"].as_f64(), Some(1_000.0), "{row}");
     assert_eq!(row["overloaded_per_s"].as_f64(), Some(2_000.0), "{row}");
     assert_eq!(report["effects"][0]["metric"], "p50_ms");
+}
+
+#[test]
+fn a_peak_within_the_noise_is_not_named() {
+    let variants = [(1, [900, 930, 960]), (8, [990, 880, 960])].map(|(clients, ok)| {
+        variant(move |row| {
+            row.clients = clients;
+            row.ok = ok[row.trial as usize - 1];
+        })
+    });
+    let (_dir, draft) = reported(3, &variants);
+    assert_has(answer(&draft, Question::Speed), &["tables/results.md"]);
+}
+
+#[test]
+fn a_finding_that_disagrees_with_the_results_is_left_out() {
+    let lacks_first_trial = variant(|row| {
+        row.clients = 1;
+        if row.trial == 1 {
+            row.verdict = telegraft_formats::results::RunVerdict::GeneratorSaturated.into();
+        }
+    });
+    let has_fast_first_trial = variant(|row| row.ok = if row.trial == 1 { 9_300 } else { 1_860 });
+    let (_dir, draft) = reported(3, &[lacks_first_trial, has_fast_first_trial]);
+    assert_has(answer(&draft, Question::Sweep), &["tables/effects.md"]);
+}
+
+#[test]
+fn a_printed_command_has_the_rate_as_it_was_typed() {
+    let variants = [2_000.0_f64.next_down(), 2_400.0].map(|rate| {
+        variant(move |row| {
+            row.arrival = "open".into();
+            row.target_rate_per_s = Some(rate);
+        })
+    });
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &variants);
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    assert_has(&draft.report().markdown, &["--relative-to rate=2000"]);
 }

@@ -4,7 +4,7 @@ use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
 use super::latency::{loads, sentence};
-use super::replicas::insignificant_steps;
+use super::replicas::step_verdicts;
 use super::speed::{clients, usual};
 use super::workloads::mostly;
 use crate::groups::differences::same_but_replicas;
@@ -441,7 +441,7 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),
         cpu_reason,
-        insignificant_steps(context),
+        step_verdicts(context),
         replicas::contention_finding(context),
         fault_tolerance,
     ];

@@ -278,7 +278,7 @@ fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
 fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
         .chain(results::replicas::explanation(context))
-        .chain(replicas::insignificant_steps(context));
+        .chain(replicas::step_verdicts(context));
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = Some(replicas::table(context)).filter(|table| !table.is_empty());
     let steps = steps.or_else(|| table(document, TableId::Replicas));

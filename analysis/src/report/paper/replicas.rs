@@ -40,9 +40,8 @@ const COLUMNS: [Column; 13] = [
     Column::number("messages_per_op", "messages", ""),
 ];
 
-/// Names the steps between neighbouring sizes whose intervals include no change. The main answer
-/// compares at most three sizes.
-pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
+/// Judges each step between neighbouring sizes. The main answer compares at most three sizes.
+pub(super) fn step_verdicts(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let sizes = curves.first().filter(|curve| curve.len() > 3)?;
     let limited = text_if(sizes[0].config().cpus().is_some(), " under CPU limits");
@@ -52,7 +51,8 @@ pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
             Change::Inconclusive(range) => ("inconclusive", range),
             Change::Negligible(range) => ("negligible", range),
             Change::Small(range) => ("not significant", range),
-            Change::Untested | Change::Significant(_) => return None,
+            Change::Significant(range) => ("significant", range),
+            Change::Untested => return None,
         };
         let [from, to] = [pair[0], pair[1]].map(|group| group.config().replicas);
         let percent = signed_percent(comparison.ratio.value);

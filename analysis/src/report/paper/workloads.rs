@@ -63,6 +63,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Some(Sizes::Fixed(_)) | None if !same_workload[0].is_stress() => "",
             _ => "about ",
         };
+        let sizes = same_workload
+            .iter()
+            .map(|group| group.config().message_bytes as f64);
         table.row(vec![
             Cell::text(&same_workload[0].config().workload),
             Cell::text(listed(loops.iter().map(|groups| load(groups)), "or")),
@@ -73,10 +76,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             },
             count(workload.map(|workload| workload.population.users)),
             count(workload.map(|workload| workload.population.rooms)),
-            Cell::text(format!(
-                "{about}{}",
-                Setting::MessageBytes.amount(same_workload[0].config())
-            )),
+            span(sizes, all_digits).map_or(Cell::Unknown, |bytes| {
+                Cell::Text(format!("{about}{bytes} bytes"))
+            }),
             warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
         ]);
     }

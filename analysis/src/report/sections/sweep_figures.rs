@@ -12,7 +12,7 @@ use crate::lists::text_if;
 use crate::plots::sweep::{self, Point};
 use crate::plots::{Heading, saturation};
 use crate::report::document::{Figure, Text};
-use crate::report::query::{PlotLayout, Results, View};
+use crate::report::query::{PlotLayout, QueryError, Results, View};
 use crate::report::wording::cells::{estimate_in_plot, heading, numbered, response_ms};
 use crate::report::wording::context::{Context, USUAL_REPLICAS};
 use crate::report::wording::phrases::{self, main_op};
@@ -173,9 +173,13 @@ fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
     ))
 }
 
-/// Returns no figure if the results lack a metric of the layout.
+/// Returns no figure if the results lack a metric of the layout. Any other error is shown.
 pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> Vec<Figure> {
-    let plots = view.plots(layout).unwrap_or_default().into_iter();
+    let plots = match view.plots(layout) {
+        Ok(plots) => plots.into_iter(),
+        Err(QueryError::Unknown { given, .. }) if layout.y.contains(&given) => return Vec::new(),
+        Err(error) => return vec![error_figure(heading, &error)],
+    };
     let figures = plots.enumerate().map(|(nth, mut plot)| {
         plot.content.heading = heading.clone();
         Figure {
@@ -184,6 +188,18 @@ pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> V
         }
     });
     figures.collect()
+}
+
+/// Stands in for a plot, so that the rest of the report is still written.
+fn error_figure(heading: &Heading, error: &QueryError) -> Figure {
+    let empty = sweep::Sweep {
+        heading: heading.clone(),
+        ..sweep::Sweep::default()
+    };
+    Figure {
+        caption: Text::plain(format!("The plot could not be drawn: {error}")),
+        ..Figure::from_plot(sweep::draw(&empty), "")
+    }
 }
 
 /// Returns the first closed loop that was measured with several numbers of clients, as a curve for

@@ -24,8 +24,8 @@ const VISIBLE_GAP: f64 = 0.02;
 
 const CAPTION: &str = "Each ratio is the metric after the change, divided by the metric before it.";
 
-const PER_TRIAL: &str =
-    "Ratios are computed per trial, so they can differ from the pooled results.";
+const PER_TRIAL: &str = "Ratios are computed per trial, so they can differ from the pooled results. \
+    Pairing drops a trial that only one side has.";
 
 const LEFT_OUT: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
 
@@ -275,12 +275,15 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
 }
 
 /// Describes the largest of one setting's comparisons. A significant one goes before a larger one
-/// that is not. Returns `None` if the sentence would be long.
+/// that is not. Returns `None` if the sentence would be long, or disagree with the results.
 pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
     let mut judged = judge(all);
     judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
     judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
     let (row, verdict) = judged.pop()?;
+    if !row.is_quotient_of_rows() {
+        return None;
+    }
     let Curve {
         setting,
         metric,
@@ -298,8 +301,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
         _ => format!("lowers {metric} by {} %", percent_off(ratio)),
     };
     let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
-    let basis = text_if(!row.is_quotient_of_rows(), "computed per trial");
-    let remarks = join_filled([label.clone(), basis, untested], "; ");
+    let remarks = join_filled([label.clone(), untested], "; ");
     let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
     let [from, to] = row.labels();
     if_short(format!(

@@ -22,6 +22,8 @@ impl Results<'_> {
             (SettingValue::Number(ms), Kind::Delay(_) | Kind::Interval) => format!("{ms}ms"),
             (SettingValue::Number(rate), Kind::Bandwidth) => format!("{rate}MB"),
             (SettingValue::Number(share), _) if setting.is_share() => format!("{share}%"),
+            // A recorded rate can have a rounding error, as in 24.999999999999996.
+            (SettingValue::Number(rate), Kind::Rate) => ((rate * 1e9).round() / 1e9).to_string(),
             (SettingValue::Number(number), _) => number.to_string(),
             (SettingValue::Word(word), Kind::Timeout) => word.replace('–', "ms-").replace(' ', ""),
             (SettingValue::Word(word), _) => word,

@@ -9,8 +9,8 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-The cluster saturates between the highest offered rate that it sustained, and the next rate that \
-overloaded it. *Peak*: the highest throughput at any rate.";
+Throughput saturates between the highest sustained rate and the first overloaded one. The limit \
+may be the cluster or the clients' connections. *Peak*: the highest throughput at any rate.";
 
 const UNSATURATED: &str =
     "Without an overloaded rate, the sustained rate and the peak are lower bounds.";
