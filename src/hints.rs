@@ -60,7 +60,7 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             &[("clients", "64 sets the number of concurrent clients")]
         }
         "--requests" | "--iterations" => &[("operations", "10000 measures that many operations")],
-        "--rps" | "--qps" => &[("rate", "1000 offers that many operations per second")],
+        "--rps" | "--qps" | "-R" => &[("rate", "1000 offers that many operations per second")],
         "--delay" => &[RTT, CLIENT_RTT],
         "--latency" => &[
             RTT,
