@@ -1,5 +1,6 @@
 //! Assigns the colours of plots. A workload, system or operation keeps its colour throughout the
-//! report, unless two lines of one plot would then look the same.
+//! report, unless two lines of one plot would then look the same. Plots by setting come from the
+//! query code, which colours its lines in the report's order.
 
 use std::collections::BTreeSet;
 
@@ -74,9 +75,11 @@ mod tests {
     use crate::input::data::Data;
     use crate::report::document;
 
-    /// Returns the class of the legend's symbol before `label`.
+    /// Returns the class of the legend's symbol before `label`, or before its p50 line.
     fn class<'a>(svg: &'a str, label: &str) -> Option<&'a str> {
-        let (before, _) = svg.split_once(&format!(">{label}</text>"))?;
+        let (before, _) = svg
+            .split_once(&format!(">{label}</text>"))
+            .or_else(|| svg.split_once(&format!(">{label}, p50</text>")))?;
         let (_, symbol) = before.rsplit('\n').nth(1)?.split_once("class=\"")?;
         symbol
             .split('"')
