@@ -49,10 +49,12 @@ pub(crate) enum Limit {
     Connections,
     /// No resource was used much, or the run did all that it was offered.
     Nothing,
+    /// The run had simulated delays whose part in the latency is not measured.
+    Undetermined,
 }
 
 /// Returns what limited a run. `None` if its files do not say how much was used, because an earlier
-/// version wrote them, the system has no metrics of its disk, or some delays were not measured.
+/// version wrote them or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.config();
     let cpu_used = processors_used(row)?;
@@ -87,7 +89,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         (Resource::Disk, disk)
     } else if has_unmeasured_delays(run) {
         // Busy CPUs prove nothing if the replicas may have waited for the network.
-        return None;
+        return Some(Limit::Undetermined);
     } else if cpu_used >= SCARCE {
         cpu_bottleneck
     } else {
@@ -238,7 +240,7 @@ mod tests {
         for machine_busy in [0.4, 0.99] {
             let mut limited = run(0.1, machine_busy);
             limited.rows[0].bandwidth_bytes_per_s = Some(1_000_000);
-            assert_eq!(limit(&limited), None);
+            assert_eq!(limit(&limited), Some(Limit::Undetermined));
         }
     }
 

@@ -117,6 +117,7 @@ fn bottleneck(run: &Run) -> Cell {
         }
         Some(Limit::Connections) => Cell::text("connections"),
         Some(Limit::Nothing) => Cell::text("nothing"),
+        Some(Limit::Undetermined) => Cell::text("undetermined"),
         None => Cell::Unknown,
     }
 }
