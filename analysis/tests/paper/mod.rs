@@ -291,9 +291,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     }
     // In this run, only the intervals of the last two steps include 1.
     let steps = generated("replicas-answer");
-    for (from, is_named) in [(1, false), (3, false), (5, true), (7, true)] {
-        let step = format!("from {from} to ");
-        assert_eq!(steps.contains(&step), is_named, "{steps}");
+    for step in [
+        "significant from 1 to 3",
+        "and from 3 to 5",
+        "inconclusive from 5 to 7",
+        "and from 7 to 9",
+    ] {
+        assert!(steps.contains(step), "{steps}");
     }
     assert!(!generated("elections-table").contains("p99"));
 

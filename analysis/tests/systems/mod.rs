@@ -239,10 +239,8 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let last_write = format!("1,etcd-3-failover-t2,1.0,{LAST_WRITE},0,\n");
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
     let draft = reported(&paths);
-    assert_has(
-        answer(&draft, Question::Failover),
-        "more than 1,300 ms with etcd",
-    );
+    // With the bound, the sentence is too long for a finding.
+    assert_has(answer(&draft, Question::Failover), "tables/failover.md");
     let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
     assert_has(&draft.report().markdown, "In a run of etcd, no write");
