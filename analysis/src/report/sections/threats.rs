@@ -25,11 +25,10 @@ const SIMULATED: &str = "\
 Telegraft emulates any slow network, WAN link or slow disk in these runs by adding delay, without the congestion and stalls of a real one.";
 
 const CPU_LIMITS: &str = "\
-A replica with a CPU limit is throttled whenever it exhausts its quota, and all its measured times include the throttling. \
+A CPU-limited replica is throttled at its quota, and its measured times include that throttling. \
 Ratios measured under CPU limits have not been validated on separate machines.";
 
-const SHARED_DISK: &str =
-    "The replicas also shared one disk, so their log writes and fsyncs were not independent.";
+const SHARED_DISK: &str = "The replicas also shared one disk.";
 
 const CLOCKS: &str =
     "Lease reads are safe only if clock drift is small, and no clock fault was injected.";
