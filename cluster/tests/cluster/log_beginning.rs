@@ -73,7 +73,7 @@ impl Expected {
 
 /// Appends entries for a while, supersedes some, drops old ones, and starts again now and then.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_log_that_drops_old_entries_keeps_the_others() {
     for seed in 0..60 {
         println!("seed {seed}");

@@ -428,7 +428,7 @@ fn small_segments() -> Lives {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn no_crash_loses_acknowledged_data_or_adds_other_data() {
     let mut lives = small_segments();
     lives.all();
@@ -441,7 +441,7 @@ fn no_crash_loses_acknowledged_data_or_adds_other_data() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn no_crash_loses_acknowledged_data_in_large_batches() {
     let mut lives = Lives {
         options: options(16 << 10),

@@ -111,7 +111,7 @@ fn at_every_operation(each: impl Fn(u64, &LogOptions, &Arc<SimDisk>, &[Model])) 
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_power_cut_at_any_operation_loses_no_acknowledged_data() {
     at_every_operation(|operation, options, disk, allowed| {
         for seed in 0..5 {
@@ -125,7 +125,7 @@ fn a_power_cut_at_any_operation_loses_no_acknowledged_data() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_power_cut_during_recovery_changes_nothing() {
     at_every_operation(|operation, options, disk, allowed| {
         let crashed = disk.fork();

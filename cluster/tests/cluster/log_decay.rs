@@ -51,7 +51,7 @@ fn length(disk: &SimDisk, sequence: u64) -> u64 {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_flipped_byte_is_reported_or_affects_only_the_last_batch() {
     let (disk, options, before, model) = small_log();
     let segments = count_segments(disk.as_ref()) as u64;

@@ -550,7 +550,7 @@ async fn with_a_follower_behind(
 
 /// The client sends several times as much as a follower gets from an idle leader.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_follower_catches_up_with_a_busy_leader() {
     simulate(async {
         let text = "x".repeat(60_000);
@@ -565,7 +565,7 @@ fn a_follower_catches_up_with_a_busy_leader() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_follower_writes_few_checkpoints_while_it_catches_up() {
     simulate(async {
         const MESSAGES: u64 = 6_000;

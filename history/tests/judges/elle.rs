@@ -78,7 +78,7 @@ fn exported(case: &Case) -> Case {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn adya_accepts_what_the_checker_accepts() {
     for seed in 0..histories() as u64 {
         let good = generate::good(seed);
@@ -146,7 +146,7 @@ const UNSEEN: [&str; 8] = [
 ];
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn adya_finds_visible_mutations_of_large_stories() {
     let seeds = || 0..4;
     for seed in seeds() {

@@ -30,7 +30,7 @@ fn check(operations: usize, times: usize) -> Duration {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn ten_times_the_operations_take_about_ten_times_as_long() {
     let small = check(20_000, 3);
     let large = check(200_000, 3);

@@ -112,7 +112,7 @@ fn input_of(explorer: &Explorer, action: Action) -> (usize, Input) {
 /// The search remembers the outcome of a step for all replicas with the same fingerprint. Replicas that run the
 /// whole path themselves, with their own clocks and batch numbers, must take the same steps.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn replicas_with_the_same_fingerprint_behave_alike() {
     for bounds in many_bounds() {
         let explorer = Explorer::new(bounds).expect("the bounds are fine");
@@ -180,7 +180,7 @@ fn successors(explorer: &Explorer, world: &World) -> BTreeSet<u64> {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn worlds_with_the_same_hash_have_the_same_successors() {
     for bounds in many_bounds() {
         let explorer = Explorer::new(bounds).expect("the bounds are fine");
@@ -250,7 +250,7 @@ fn spent_letters_change_nothing(bounds: Bounds) {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn removing_spent_letters_loses_no_state() {
     let one_term = Bounds::new(2, 1);
     let two_terms = Bounds::new(2, 2);
@@ -294,7 +294,7 @@ fn removing_spent_letters_loses_no_state() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn removing_spent_letters_loses_no_state_with_every_message() {
     spent_letters_change_nothing(Bounds {
         every_message: true,

@@ -77,7 +77,7 @@ fn three_replicas_in_two_terms() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn three_replicas_whose_members_change() {
     let report = exhaust(Bounds {
         changes: 1,
@@ -87,7 +87,7 @@ fn three_replicas_whose_members_change() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn three_replicas_that_drop_entries_and_install_checkpoints() {
     let report = exhaust(Bounds {
         checkpoints: 1,

@@ -32,7 +32,7 @@ fn totals(seeds: std::ops::Range<u64>, nodes: u64, twice: bool) -> Totals {
 /// The rarest situations occur in about 3 % of the seeds. So after a change of the replicas' timing, these seeds may miss one by
 /// chance. Take others only if `scripts/simulate --seeds 0..5000` shows that it has not become rarer.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_hundred_seeds_break_nothing_and_see_everything() {
     let totals = totals(100..200, 5, false);
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
@@ -43,7 +43,7 @@ fn a_hundred_seeds_break_nothing_and_see_everything() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_seed_always_gives_the_same_trace() {
     for nodes in [3, 5, 7] {
         let totals = totals(500..503, nodes, true);
@@ -54,7 +54,7 @@ fn a_seed_always_gives_the_same_trace() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_seed_with_a_mistake_always_gives_the_same_trace() {
     for mistake in [
         Mistake::RestartLastVoter,
@@ -144,7 +144,7 @@ fn a_replica_answers_a_member_that_it_does_not_know_of() {
 
 /// All disks fill behind a leader with a slow one. Its checkpoint then waits for entries that find no free space.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn full_disks_are_freed_although_the_leader_lags() {
     let plan = Plan::draw(4_834, 5);
     assert!(plan.disk_bytes.is_some(), "the seed has another plan now");
@@ -153,7 +153,7 @@ fn full_disks_are_freed_although_the_leader_lags() {
 
 /// The leader's disk is small and slow, but no single write takes as long as a stall.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_leader_gives_way_if_its_disk_holds_writes_up_again_and_again() {
     let plan = Plan::draw(1_125, 3);
     assert!(plan.disk_bytes.is_some(), "the seed has another plan now");

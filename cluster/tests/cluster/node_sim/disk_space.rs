@@ -205,7 +205,7 @@ fn a_full_leader_keeps_serving_reads_if_its_successor_could_commit_nothing() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_full_leader_does_not_pace_the_follower_that_its_successor_needs() {
     simulate(async {
         let (mut cluster, leader, [away, _]) = Cluster::of_three(retaining(1_000_000)).await;

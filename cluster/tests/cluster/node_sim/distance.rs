@@ -73,7 +73,7 @@ fn a_thousand_sends_and_reads_a_second_each_take_one_round_trip() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_checkpoint_of_many_pieces_arrives_although_frames_are_lost_doubled_and_reordered() {
     simulate(async {
         let (mut cluster, leader, [away, _]) = Cluster::of_three(retaining(5)).await;

@@ -141,14 +141,14 @@ fn time_of_a_checkpoint(round_trip: Duration, bytes_per_ms: Option<NonZeroUsize>
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_checkpoint_whose_pieces_outlast_the_election_timeout_fills_the_link() {
     // The link takes 20 s for it.
     assert!(time_of_a_checkpoint(10 * MS, NonZeroUsize::new(200)) < 23_000 * MS);
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_far_replica_gets_several_pieces_of_a_checkpoint_in_a_round_trip() {
     // The checkpoint has 16 pieces.
     assert!(time_of_a_checkpoint(240 * MS, None) < 16 * 240 * MS);

@@ -62,7 +62,7 @@ fn a_follower_that_stores_nothing_keeps_the_leaders_log_for_a_minute_at_most() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_power_cut_while_retention_frees_a_full_disk_loses_no_kept_message() {
     let mut cuts = 0;
     for effects in 1.. {

@@ -206,7 +206,7 @@ fn large_good_histories_are_consistent() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn every_mutation_is_caught_and_named() {
     let mut made = [0; MUTATIONS.len()];
     let mut missed = Vec::new();

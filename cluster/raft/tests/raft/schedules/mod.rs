@@ -124,19 +124,19 @@ fn schedules_first_quarter() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn schedules_second_quarter() {
     run_part(1);
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn schedules_third_quarter() {
     run_part(2);
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn schedules_fourth_quarter() {
     run_part(3);
 }
