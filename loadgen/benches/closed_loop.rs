@@ -104,8 +104,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         drop(self.child.stdin.take());
-        // The server ends because its standard input was closed. If it does not, it ends with this
-        // process; ignore the error.
+        // The server exits once its standard input is closed. Reap it, and ignore the error.
         let _ = self.child.wait();
     }
 }
@@ -115,7 +114,7 @@ fn runtime() -> Runtime {
 }
 
 /// Returns the number of threads that the engine uses for this number of clients.
-fn threads(clients: usize) -> usize {
+fn thread_count(clients: usize) -> usize {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     cores.min(clients)
 }
@@ -140,7 +139,7 @@ impl Fixture {
         }
     }
 
-    fn run(&self, duration: Duration) -> Run {
+    fn build_run(&self, duration: Duration) -> Run {
         let mut suite = load_alone(WORKLOAD, &Overrides::default()).unwrap();
         suite.seed = 1;
         suite.warmup = WARMUP;
@@ -156,8 +155,8 @@ impl Fixture {
     }
 
     /// Runs the engine's closed loop with everything that it records.
-    fn engine(&self) -> Measurement {
-        let run = self.run(WINDOW);
+    fn measure_engine(&self) -> Measurement {
+        let run = self.build_run(WINDOW);
         let measured = runtime().block_on(async {
             let clients = run.set_up().await.unwrap();
             let clients = run.connect(clients, None).await.unwrap();
@@ -170,12 +169,12 @@ impl Fixture {
     }
 
     /// Runs the bare loop.
-    fn bare(&self) -> Measurement {
-        let run = self.run(WINDOW);
+    fn measure_bare(&self) -> Measurement {
+        let run = self.build_run(WINDOW);
         let clients = runtime().block_on(run.set_up()).unwrap();
-        let sends = self.sends(&clients);
+        let sends = self.send_requests(&clients);
         let window = run.window(Instant::now());
-        let threads = threads(sends.len());
+        let threads = thread_count(sends.len());
         thread::scope(|scope| {
             let spawn_thread = |nth| {
                 let thread_sends: Vec<SendRequest> =
@@ -195,7 +194,7 @@ impl Fixture {
     }
 
     /// Returns a request for each task of the bare loop.
-    fn sends(&self, clients: &[Client]) -> Vec<SendRequest> {
+    fn send_requests(&self, clients: &[Client]) -> Vec<SendRequest> {
         let world = clients[0].world();
         let text = "b".repeat(128);
         let send = |nth: usize| {
@@ -288,26 +287,58 @@ struct Pair {
 }
 
 impl Pair {
-    /// Returns the values for [`print_row`].
-    fn row(&self) -> [f64; 6] {
+    fn row(&self) -> Row {
         let Pair { bare, engine } = self;
-        [
-            bare.per_s,
-            engine.per_s,
-            engine.per_s / bare.per_s,
-            bare.cpu_us,
-            engine.cpu_us,
-            engine.cpu_us / bare.cpu_us,
-        ]
+        Row {
+            bare_per_s: bare.per_s,
+            engine_per_s: engine.per_s,
+            throughput_ratio: engine.per_s / bare.per_s,
+            bare_cpu_us: bare.cpu_us,
+            engine_cpu_us: engine.cpu_us,
+            cpu_ratio: engine.cpu_us / bare.cpu_us,
+        }
     }
 }
 
-fn print_row([bare, engine, ratio, bare_us, engine_us, cpu_ratio]: [f64; 6]) {
-    println!("{bare:8.0} {engine:8.0} {ratio:6.2}  {bare_us:8.1} {engine_us:8.1} {cpu_ratio:6.2}");
+/// A row of the printed table. Each ratio is the engine's value divided by the bare loop's.
+struct Row {
+    bare_per_s: f64,
+    engine_per_s: f64,
+    throughput_ratio: f64,
+    bare_cpu_us: f64,
+    engine_cpu_us: f64,
+    cpu_ratio: f64,
 }
 
-/// Returns the median of an odd number of values.
-fn median(mut values: Vec<f64>) -> f64 {
+impl Row {
+    /// Returns the median of each column.
+    fn medians(rows: &[Row]) -> Row {
+        Row {
+            bare_per_s: median(rows, |row| row.bare_per_s),
+            engine_per_s: median(rows, |row| row.engine_per_s),
+            throughput_ratio: median(rows, |row| row.throughput_ratio),
+            bare_cpu_us: median(rows, |row| row.bare_cpu_us),
+            engine_cpu_us: median(rows, |row| row.engine_cpu_us),
+            cpu_ratio: median(rows, |row| row.cpu_ratio),
+        }
+    }
+
+    fn print(&self) {
+        println!(
+            "{:8.0} {:8.0} {:6.2}  {:8.1} {:8.1} {:6.2}",
+            self.bare_per_s,
+            self.engine_per_s,
+            self.throughput_ratio,
+            self.bare_cpu_us,
+            self.engine_cpu_us,
+            self.cpu_ratio
+        );
+    }
+}
+
+/// Returns the median of a column. The number of rows must be odd.
+fn median(rows: &[Row], column: fn(&Row) -> f64) -> f64 {
+    let mut values: Vec<f64> = rows.iter().map(column).collect();
     values.sort_unstable_by(f64::total_cmp);
     values[values.len() / 2]
 }
@@ -333,12 +364,12 @@ fn main() -> ExitCode {
         bencher.iter_custom(|operations| {
             // Alternate which loop runs first.
             let pair = if pairs.len().is_multiple_of(2) {
-                let bare = fixture.bare();
-                let engine = fixture.engine();
+                let bare = fixture.measure_bare();
+                let engine = fixture.measure_engine();
                 Pair { bare, engine }
             } else {
-                let engine = fixture.engine();
-                let bare = fixture.bare();
+                let engine = fixture.measure_engine();
+                let bare = fixture.measure_bare();
                 Pair { bare, engine }
             };
             pairs.push(pair);
@@ -355,16 +386,16 @@ fn main() -> ExitCode {
         .iter()
         .map(Pair::row)
         .collect();
-    let medians =
-        std::array::from_fn(|column| median(rows.iter().map(|row| row[column]).collect()));
+    let medians = Row::medians(&rows);
     println!("   operations a second         µs of processor each");
     println!("    bare   engine  ratio      bare   engine  ratio");
     for row in rows {
-        print_row(row);
+        row.print();
     }
     println!("medians:");
-    print_row(medians);
-    let [_, _, ratio, _, _, cpu_ratio] = medians;
+    medians.print();
+    let ratio = medians.throughput_ratio;
+    let cpu_ratio = medians.cpu_ratio;
     println!("The ratio of the throughputs is {ratio:.2}; {MIN_THROUGHPUT_RATIO} is required.");
     println!(
         "The engine takes {cpu_ratio:.2} times the processor time; {MAX_CPU_RATIO} is allowed."

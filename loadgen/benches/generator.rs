@@ -24,13 +24,13 @@ use tokio::time::Instant;
 const WORKLOAD: &str = "chat";
 /// The operations that are drawn or replayed at a time.
 const OPERATIONS: usize = 10_000;
-const LENGTH: Duration = Duration::from_secs(3600);
+const RUN_DURATION: Duration = Duration::from_secs(3600);
 
 /// Returns the operations of the workload.
 fn workload_timeline() -> Timeline {
     let workload = load_workload(WORKLOAD, &Overrides::default()).unwrap();
     let scenario = Scenario::new(workload, 1, None).unwrap();
-    scenario.timeline(1, Duration::ZERO, LENGTH).unwrap()
+    scenario.timeline(1, Duration::ZERO, RUN_DURATION).unwrap()
 }
 
 /// Writes a recording of the workload's first operations.
@@ -61,7 +61,7 @@ fn generator(criterion: &mut Criterion) {
         bencher.iter(|| Trace::read(&path).unwrap());
     });
     let trace = Arc::new(Trace::read(&path).unwrap());
-    let end_ns = u64::try_from(LENGTH.as_nanos()).unwrap();
+    let end_ns = u64::try_from(RUN_DURATION.as_nanos()).unwrap();
     group.bench_function("replay", |bencher| {
         bencher.iter(|| {
             let trace = Arc::clone(&trace);
@@ -72,7 +72,7 @@ fn generator(criterion: &mut Criterion) {
 
     group.throughput(Throughput::Elements(1));
     let from = Instant::now();
-    let to = from + LENGTH;
+    let to = from + RUN_DURATION;
     let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
     let tries = Tries {
         attempts: 1,

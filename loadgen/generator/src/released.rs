@@ -15,6 +15,7 @@ use crate::engine::listeners::{ListenError, Listeners};
 use crate::engine::recorder::{Recorder, Second, Window};
 use crate::engine::world::World;
 use crate::engine::{Load, LoadError, Threads};
+use crate::plan::draw::Draws;
 use crate::plan::{Scenario, ScenarioError, Timeline};
 
 /// The former name of [`SetUpParams`].
@@ -34,6 +35,16 @@ impl Recorder {
     #[deprecated(note = "use `pop_finished`")]
     pub fn take_over(&mut self) -> Option<Second> {
         self.pop_finished()
+    }
+}
+
+impl Draws {
+    /// Returns an index of a list with `n` items, as [`Draws::below`].
+    ///
+    /// # Panics
+    /// When `n` is 0.
+    pub fn place(&mut self, n: usize) -> usize {
+        self.index_below(n)
     }
 }
 

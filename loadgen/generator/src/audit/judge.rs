@@ -48,20 +48,20 @@ impl Expected {
 #[derive(Debug)]
 pub struct ReplicaAudit<'a> {
     expected: &'a Expected,
-    /// The replica's name, followed by those of the leaders that took its place.
+    /// The replica's name, followed by those of the later leaders at which the read continued.
     replica_names: Vec<String>,
     /// The cluster has dropped the messages with a lower log index; 0 if it has dropped none.
     kept_from: u64,
     /// Whether the system can drop old messages, also during the audit.
     has_retention: bool,
     /// The number of findings that are gaps in a room's sequence numbers.
-    gaps: u64,
+    gap_findings: u64,
     /// Whether the driver has said that no message follows.
     pub(super) is_complete: bool,
     /// The messages that the replica has, by client.
     seen: Vec<Bitmap>,
     /// The hash of the acknowledged messages that the replica has, by client; see [`Ledger::hash`].
-    hashes: Vec<u64>,
+    receipt_hashes: Vec<u64>,
     /// The sequence number of the last message, by room.
     last_seqs: Vec<u64>,
     /// The sum of the hashes of all messages. It does not depend on their order.
@@ -94,10 +94,10 @@ impl<'a> ReplicaAudit<'a> {
             replica_names: vec![replica],
             kept_from: 0,
             has_retention: false,
-            gaps: 0,
+            gap_findings: 0,
             is_complete: false,
             seen: vec![Bitmap::default(); clients],
-            hashes: vec![0; clients],
+            receipt_hashes: vec![0; clients],
             last_seqs: vec![0; expected.rooms.len()],
             content_hash: 0,
             messages: 0,
@@ -107,15 +107,15 @@ impl<'a> ReplicaAudit<'a> {
     }
 
     /// Adds a finding about this replica.
-    fn add_finding(&mut self, what: fmt::Arguments<'_>) {
-        let text = || format!("replica {}: {what}", self.replica_names.join(" or "));
+    fn add_finding(&mut self, description: fmt::Arguments<'_>) {
+        let text = || format!("replica {}: {description}", self.replica_names.join(" or "));
         self.findings.add(text);
     }
 
     /// Whether a drop of old messages during the audit could explain all findings. It can cause
     /// only gaps and losses.
     pub(super) fn may_be_retention(&self) -> bool {
-        self.has_retention && self.findings.count() == self.gaps
+        self.has_retention && self.findings.count() == self.gap_findings
     }
 
     /// Ends an audit that could not read all messages, and returns the findings so far.
@@ -154,7 +154,7 @@ impl MessageSink for ReplicaAudit<'_> {
         let may_skip = follows_dropped || (!expected.gapless && *seq > previous_seq);
         if *seq != previous_seq.saturating_add(1) && !may_skip {
             if *seq > previous_seq {
-                self.gaps += 1;
+                self.gap_findings += 1;
             }
             self.add_finding(format_args!(
                 "room {room_id} goes from seq {previous_seq} to {seq}"
@@ -214,7 +214,7 @@ impl MessageSink for ReplicaAudit<'_> {
                 bytes,
             };
             let hash = receipt_hash(client, number, receipt);
-            self.hashes[index] = self.hashes[index].wrapping_add(hash);
+            self.receipt_hashes[index] = self.receipt_hashes[index].wrapping_add(hash);
         } else if !ledger.unknown.contains(number) {
             self.add_finding(format_args!(
                 "message {number} of client {client} was rejected but is stored"
@@ -261,7 +261,7 @@ impl ReplicaAudit<'_> {
                     "message {number} of client {client} was acknowledged and is lost"
                 ));
             }
-            if !lost && !dropped && self.hashes[index] != ledger.hash {
+            if !lost && !dropped && self.receipt_hashes[index] != ledger.hash {
                 self.add_finding(format_args!(
                 "a message of client {client} has a different room, seq, author or size than was acknowledged"
             ));
@@ -281,7 +281,7 @@ pub fn compare(views: Vec<ReplicaView>) -> Findings {
     let mut findings = Findings::default();
     if let Some((first, others)) = views.split_first() {
         for other in others {
-            if (first.content, first.messages) != (other.content, other.messages) {
+            if first.content != other.content || first.messages != other.messages {
                 findings.add(|| {
                     format!(
                         "replicas {} and {} differ: {} and {} messages, hashes {:016x} and {:016x}",
@@ -396,13 +396,13 @@ mod tests {
 
     /// Removes a message and renumbers the ones after it.
     fn remove_message(stored: &mut Stored, index: usize) -> (usize, Message<'static>) {
-        let (room, taken) = stored.remove(index);
+        let (room, removed) = stored.remove(index);
         for (other, message) in stored.iter_mut().skip(index) {
             if *other == room {
                 message.seq -= 1;
             }
         }
-        (room, taken)
+        (room, removed)
     }
 
     #[test]
@@ -468,10 +468,10 @@ mod tests {
             },
         );
         assert_found("is stored twice", &|stored| {
-            let (room, mut again) = stored[3].clone();
+            let (room, mut duplicate) = stored[3].clone();
             let last = stored.iter().rposition(|(other, _)| *other == room);
-            again.seq = stored[last.expect("it is there")].1.seq + 1;
-            stored.push((room, again));
+            duplicate.seq = stored[last.expect("it is there")].1.seq + 1;
+            stored.push((room, duplicate));
         });
         assert_found("was never sent", &|stored| {
             stored[4].1.body = "hello".into()

@@ -138,7 +138,7 @@ async fn try_audit(
         if round.is_conclusive || replicas == 1 {
             return Ok(Verdict::Violated(round.findings));
         }
-        // An entry that was applied meanwhile may be on one replica's pages and not on another's.
+        // An entry that was applied meanwhile may have been read from only some replicas.
         // ⚠ Only evidence of such an entry discards the findings.
         settled = match settle(index).await {
             Ok(later) if later.index > index => later,
@@ -208,7 +208,7 @@ async fn read_and_compare(
     Settled { index, readable }: Settled,
 ) -> Result<Round, AuditError> {
     let mut tasks = JoinSet::new();
-    for (position, (replica, url)) in readable.into_iter().enumerate() {
+    for (position, ReadableReplica { id: replica, url }) in readable.into_iter().enumerate() {
         let expected = Arc::clone(expected);
         let urls = urls.to_vec();
         tasks.spawn(async move {
@@ -284,8 +284,13 @@ type AppliedResponse = Result<Option<Applied>, ReadBackError>;
 struct Settled {
     /// The log's last index.
     index: u64,
-    /// The id and the address of each replica that can be read.
-    readable: Vec<(u64, String)>,
+    readable: Vec<ReadableReplica>,
+}
+
+/// A replica whose own copy of the messages can be read.
+struct ReadableReplica {
+    id: u64,
+    url: String,
 }
 
 /// Waits until all replicas have applied the whole log, which ends at `last_index` or later.
@@ -320,7 +325,7 @@ async fn settle(
                 readable: readable_replicas(urls, &responses),
             });
         }
-        previously_settled_at = is_settled.then_some(index);
+        previously_settled_at = if is_settled { Some(index) } else { None };
         if Instant::now() >= deadline {
             return Err(AuditError::Behind {
                 index,
@@ -332,7 +337,8 @@ async fn settle(
             leader_read.read_if_due().await;
         }
         // A leader that has served a read claims to have every acknowledged write. If its log ends
-        // before an acknowledged index, waiting is useless. The pages will show what is lost.
+        // before an acknowledged index, waiting is useless. Reading the messages will show the
+        // loss.
         if leader_read.has_succeeded() {
             last_index = 0;
         }
@@ -342,11 +348,14 @@ async fn settle(
 
 /// Returns the id and the address of each replica that can be read. A replica that reports no id is
 /// numbered by its position, from 1.
-fn readable_replicas(urls: &[String], responses: &[AppliedResponse]) -> Vec<(u64, String)> {
+fn readable_replicas(urls: &[String], responses: &[AppliedResponse]) -> Vec<ReadableReplica> {
     let mut readable = Vec::new();
     for (number, (url, response)) in (1..).zip(urls.iter().zip(responses)) {
         if let Ok(Some(applied)) = response {
-            readable.push((applied.id.unwrap_or(number), url.clone()));
+            readable.push(ReadableReplica {
+                id: applied.id.unwrap_or(number),
+                url: url.clone(),
+            });
         }
     }
     readable

@@ -138,7 +138,7 @@ fn key(room_id: u64, seq: u64) -> Bytes {
 }
 
 /// Returns the `seq` in the key of a message.
-fn seq(key: &[u8]) -> Result<u64, Trouble> {
+fn seq_from_key(key: &[u8]) -> Result<u64, Trouble> {
     let seq = key.get(4..).and_then(|seq| seq.try_into().ok());
     seq.map(u64::from_be_bytes).ok_or(Trouble::Malformed)
 }
@@ -151,11 +151,11 @@ impl Driver for Etcd {
         Some(&PACKAGE)
     }
 
-    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, added: &Added) {
+    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, settings: &Added) {
         options.program = Some(Arc::new(EtcdProgram {
             binary: program.expect("the job has found it").to_owned(),
             durability: options.durability,
-            timing: etcd_flags(added),
+            timing_flags: etcd_flags(settings),
         }));
     }
 
@@ -164,7 +164,7 @@ impl Driver for Etcd {
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
-        let search = multiplexed::leader::<EtcdConnection>(urls, Consistency::default());
+        let search = multiplexed::connect_to_leader::<EtcdConnection>(urls, Consistency::default());
         Box::pin(async move { search.await.map(|(index, _)| index) })
     }
 
@@ -173,7 +173,8 @@ impl Driver for Etcd {
             let consistency = Consistency::default();
             let mut target = EtcdConnection::open(&urls[to], consistency).await.ok()?;
             let target_id = target.status().await.ok()?.header?.member_id;
-            let (_, mut leader) = multiplexed::leader::<EtcdConnection>(urls, consistency).await?;
+            let (_, mut leader) =
+                multiplexed::connect_to_leader::<EtcdConnection>(urls, consistency).await?;
             let request = MoveLeaderRequest { target_id };
             leader.call(MOVE_LEADER, request).await.ok()
         })
@@ -217,7 +218,7 @@ impl Driver for Etcd {
                     let reading = connection.range(*room_id, from..u64::MAX, MAX_LIMIT);
                     let pairs = timeout(AUDIT_TIMEOUT, reading).await??.pairs;
                     for pair in &pairs {
-                        let seq = seq(&pair.key)?;
+                        let seq = seq_from_key(&pair.key)?;
                         multiplexed::pass_to_audit(sink, room, seq, &pair.value);
                         from = seq + 1;
                     }
@@ -245,7 +246,7 @@ struct EtcdProgram {
     binary: PathBuf,
     durability: Durability,
     /// The flags for the election timeout and the heartbeat; empty if etcd keeps its defaults.
-    timing: Vec<String>,
+    timing_flags: Vec<String>,
 }
 
 impl Program for EtcdProgram {
@@ -269,7 +270,7 @@ impl Program for EtcdProgram {
             .args(["--initial-advertise-peer-urls", &advertised])
             .args(["--initial-cluster", &peers.join(",")])
             .args(["--quota-backend-bytes", QUOTA_BYTES])
-            .args(&self.timing)
+            .args(&self.timing_flags)
             .args(["--log-level", "warn"]);
         if self.durability == Durability::None {
             command.arg("--unsafe-no-fsync");
@@ -365,21 +366,21 @@ impl Connection for EtcdConnection {
         })
     }
 
-    fn share(&self) -> Self {
+    fn new_handle(&self) -> Self {
         self.clone()
     }
 
-    async fn leads(&mut self) -> Result<bool, Trouble> {
+    async fn is_leader(&mut self) -> Result<bool, Trouble> {
         Ok(self.status().await?.is_from_leader())
     }
 
     async fn send(&mut self, send: &Outgoing) -> Result<u64, Trouble> {
         let request = PutRequest {
-            key: key(send.message.room_id, send.number),
+            key: key(send.message.room_id, send.client_seq),
             value: send.message.content.clone(),
         };
         self.call::<_, ()>(PUT, request).await?;
-        Ok(send.number)
+        Ok(send.client_seq)
     }
 
     async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
@@ -397,7 +398,11 @@ impl Connection for EtcdConnection {
             // Sends that have failed, or are still in flight, left a gap.
             response = self.range(room_id, from..newest + 1, limit).await?;
         }
-        response.pairs.iter().map(|pair| seq(&pair.key)).collect()
+        response
+            .pairs
+            .iter()
+            .map(|pair| seq_from_key(&pair.key))
+            .collect()
     }
 }
 
@@ -415,9 +420,9 @@ mod tests {
         messages.sort_unstable();
         keys.sort_unstable();
         for ((_, number), key) in messages.iter().zip(&keys) {
-            assert_eq!(seq(key), Ok(*number));
+            assert_eq!(seq_from_key(key), Ok(*number));
         }
-        assert_eq!(seq(b"short"), Err(Trouble::Malformed));
+        assert_eq!(seq_from_key(b"short"), Err(Trouble::Malformed));
     }
 
     #[test]

@@ -40,6 +40,11 @@ impl FileProgram {
     }
 }
 
+fn peer_host_and_port(replica: &Replica) -> [&OsStr; 2] {
+    let (host, port) = replica.peer.rsplit_once(':').unwrap_or_default();
+    [host, port].map(OsStr::new)
+}
+
 impl Program for FileProgram {
     fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
         let id = member.id.to_string();
@@ -55,14 +60,14 @@ impl Program for FileProgram {
         ];
         let mut values: Vec<_> = SystemFile::IN_COMMAND.into_iter().zip(values).collect();
         let advertised = members.iter().find(|other| other.id == member.id);
-        let hosts_and_ports = [member, advertised.unwrap_or(member)].map(|replica| {
-            let (host, port) = replica.peer.rsplit_once(':').unwrap_or_default();
-            [host, port].map(OsStr::new)
-        });
+        let address_parts = [
+            peer_host_and_port(member),
+            peer_host_and_port(advertised.unwrap_or(member)),
+        ];
         values.extend(
             SystemFile::ADDRESS_PARTS
                 .into_iter()
-                .zip(hosts_and_ports.concat()),
+                .zip(address_parts.concat()),
         );
         let mut words = self.0.command.iter().map(|word| fill(word, &values));
         let mut command = Command::new(words.next().expect("the command is not empty"));

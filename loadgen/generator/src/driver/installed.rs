@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_cannot_be_used_is_named() {
+    fn errors_say_why_a_binary_is_unusable() {
         let dir = tempfile::tempdir().expect("a directory");
         let program = |name: &str, text: &str| {
             let path = dir.path().join(name);
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn whether_a_version_suits_depends_on_the_durability() {
+    fn version_requirements_depend_on_the_durability() {
         let package = |system: System| driver::of(system).package().expect("it has a program");
         assert!((package(System::Etcd).oldest)(Durability::Fsync) <= [3, 4, 9]);
         assert!((package(System::Etcd).oldest)(Durability::None) > [3, 4, 9]);

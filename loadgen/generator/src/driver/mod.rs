@@ -35,7 +35,7 @@ pub use read_back::{Applied, MessageSink, ReadBackError};
 pub use retry::{ATTEMPT_LIMIT, Failed, Limits, OPERATION_DEADLINE, Retry, Tries, Trouble};
 pub use session::{Delivered, InboxRead, NewMessage, Page, Pool, Sent, Session};
 pub use set_up::{Endpoint, Populated, SetUpError, SetUpParams};
-pub(crate) use set_up::{MAX_OPENED_TOGETHER, distribute, paced};
+pub(crate) use set_up::{MAX_CONCURRENT_OPENS, distribute, run_in_rounds};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{LocalOptions, Replica};
 use telegraft_cluster::raft::NodeId;
@@ -73,7 +73,7 @@ pub trait Driver: Debug + Sync {
 
     /// Changes `options` so that the cluster runs this system. `program` is the binary that was
     /// found for its [`package`](Self::package).
-    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, added: &Added);
+    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, settings: &Added);
 
     /// Whether the server is ready for requests.
     fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool>;

@@ -39,10 +39,10 @@ pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
     ) -> impl Future<Output = Result<Self, Trouble>> + Send;
 
     /// Returns a handle of the same connection, for another client.
-    fn share(&self) -> Self;
+    fn new_handle(&self) -> Self;
 
     /// Whether the server says that it leads.
-    fn leads(&mut self) -> impl Future<Output = Result<bool, Trouble>> + Send;
+    fn is_leader(&mut self) -> impl Future<Output = Result<bool, Trouble>> + Send;
 
     /// Sends a message, and returns its `seq`.
     fn send(&mut self, send: &Outgoing) -> impl Future<Output = Result<u64, Trouble>> + Send;
@@ -56,7 +56,7 @@ pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
 pub(super) struct Outgoing {
     pub(super) message: NewMessage,
     /// The `seq` that the message gets in a system that assigns none.
-    pub(super) number: u64,
+    pub(super) client_seq: u64,
     /// Whether the send carries an id, with which the system deduplicates retries.
     pub(super) has_id: bool,
 }
@@ -115,7 +115,7 @@ impl Call for Range {
 }
 
 /// Connects to the server that says that it leads, and returns its index too.
-pub(super) async fn leader<C: Connection>(
+pub(super) async fn connect_to_leader<C: Connection>(
     urls: &[String],
     consistency: Consistency,
 ) -> Option<(usize, C)> {
@@ -123,7 +123,7 @@ pub(super) async fn leader<C: Connection>(
     for (index, url) in urls.iter().enumerate() {
         let probe = timeout(limit_at(url, LEADER_PROBE_TIMEOUT), async move {
             let mut connection = C::open(url, consistency).await?;
-            if !connection.leads().await? {
+            if !connection.is_leader().await? {
                 return Err(Trouble::Refused);
             }
             Ok((index, connection))
@@ -198,8 +198,8 @@ impl Cluster {
         &self.rooms[usize::try_from(room_id - 1).expect("populations are bounded")]
     }
 
-    /// Returns the number of this generator's `nth` message to a room. No other generator uses it.
-    fn number(&self, nth: u64) -> u64 {
+    /// Returns the `seq` of this generator's `nth` message to a room. No other generator uses it.
+    fn client_seq(&self, nth: u64) -> u64 {
         nth * u64::from(self.share.of) + u64::from(self.share.nth) + 1
     }
 
@@ -210,7 +210,8 @@ impl Cluster {
             // Wait for a leader: a follower would forward a write to a leader that is gone, and
             // respond only after its own timeout.
             Destination::Leader => loop {
-                if let Some((_, connection)) = leader(&self.urls, self.consistency).await {
+                if let Some((_, connection)) = connect_to_leader(&self.urls, self.consistency).await
+                {
                     return Ok(connection);
                 }
                 sleep(SEARCH_PAUSE).await;
@@ -230,8 +231,7 @@ struct RoomSeqs {
 }
 
 impl RoomSeqs {
-    /// Notes that a message was acknowledged.
-    fn add(&self, seq: u64) {
+    fn record_acknowledged(&self, seq: u64) {
         let mut newest = locked(&self.newest);
         // Acknowledgements come nearly in order.
         let newer_count = newest
@@ -324,7 +324,7 @@ impl<C: Connection> MultiplexedSession<C> {
             // This future is large. Without the box, every operation would copy it.
             let connecting = Box::pin(slot.get_or_try_init(|| self.cluster.connect(to)));
             let connection = connecting.await?;
-            let handle = connection.share();
+            let handle = connection.new_handle();
             self.handles.insert(to, (slot, handle));
         }
         let (_, handle) = self.handles.get_mut(&to).expect("it was just made");
@@ -428,13 +428,13 @@ impl<C: Connection> Session for MultiplexedSession<C> {
             let sends_started = &self.cluster.room(room_id).sends_started;
             let outgoing = Outgoing {
                 message,
-                number: self
+                client_seq: self
                     .cluster
-                    .number(sends_started.fetch_add(1, Ordering::Relaxed)),
+                    .client_seq(sends_started.fetch_add(1, Ordering::Relaxed)),
                 has_id: self.cluster.has_ids,
             };
             let seq = self.call_with_retries(tries, &outgoing).await?;
-            self.cluster.room(room_id).add(seq);
+            self.cluster.room(room_id).record_acknowledged(seq);
             Ok(Sent {
                 room_id,
                 seq,

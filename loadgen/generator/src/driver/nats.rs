@@ -65,7 +65,7 @@ const GET: Subject = Subject::from_static("$JS.API.DIRECT.GET.chat");
 /// The status of the message that ends a page.
 const END_OF_BATCH: u16 = 204;
 /// The status of the response if there are no messages.
-const NOT_FOUND: u16 = 404;
+const NO_MESSAGES: u16 = 404;
 
 /// The error for a message whose earlier attempt is still being stored.
 const DUPLICATE_IN_PROCESS: u32 = 10158;
@@ -75,7 +75,7 @@ fn subject(room_id: u64) -> String {
 }
 
 /// Converts a server's `http:` URL to the `nats:` URL that clients connect to.
-fn address(url: &str) -> String {
+fn nats_url(url: &str) -> String {
     url.replacen("http:", "nats:", 1)
 }
 
@@ -99,7 +99,7 @@ impl Driver for Nats {
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
-        let search = multiplexed::leader::<NatsConnection>(urls, Consistency::Local);
+        let search = multiplexed::connect_to_leader::<NatsConnection>(urls, Consistency::Local);
         Box::pin(async move { search.await.map(|(index, _)| index) })
     }
 
@@ -153,7 +153,7 @@ impl Driver for Nats {
             while last < index {
                 let Ok(messages) = timeout(AUDIT_TIMEOUT, connection.messages_after(last)).await
                 else {
-                    return Err(Incomplete { last, index }.into());
+                    return Err(IncompleteStream { last, index }.into());
                 };
                 for message in messages? {
                     last = seq(&message)?;
@@ -170,7 +170,7 @@ impl Driver for Nats {
 /// The stream's last messages cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[error("the stream ends with message {index}, and no replica returns one after {last}")]
-struct Incomplete {
+struct IncompleteStream {
     last: u64,
     index: u64,
 }
@@ -328,30 +328,30 @@ impl Program for NatsProgram {
 struct NatsConnection {
     client: Client,
     /// The subscription for replies; none before the first request.
-    inbox: Option<Inbox>,
+    inbox: Option<ReplyInbox>,
 }
 
 /// The subscription on which one client gets all its responses. The library's own requests have
 /// longer subjects, and cost both client and server more.
 #[derive(Debug)]
-struct Inbox {
+struct ReplyInbox {
     prefix: String,
     responses: Subscriber,
-    requests: u64,
+    request_count: u64,
     /// The subject of the responses to the last request. A late response to an earlier one has
     /// another subject.
     subject: Subject,
 }
 
-impl Inbox {
-    async fn open(client: &Client) -> Result<Inbox, Trouble> {
+impl ReplyInbox {
+    async fn open(client: &Client) -> Result<ReplyInbox, Trouble> {
         let prefix = format!("r.{:x}", rand::random::<u64>());
         let subject = Subject::from(format!("{prefix}.*"));
         let subscribed = client.subscribe(subject.clone()).await;
-        Ok(Inbox {
+        Ok(ReplyInbox {
             prefix,
             responses: subscribed.map_err(|_| Trouble::Refused)?,
-            requests: 0,
+            request_count: 0,
             subject,
         })
     }
@@ -374,15 +374,15 @@ impl NatsConnection {
         subject: Subject,
         headers: Option<HeaderMap>,
         payload: Bytes,
-    ) -> Result<&mut Inbox, Trouble> {
+    ) -> Result<&mut ReplyInbox, Trouble> {
         let client = &self.client;
         let inbox = match &mut self.inbox {
             Some(inbox) => inbox,
             // This future is large. Without the box, every operation would copy it.
-            empty_slot => empty_slot.insert(Box::pin(Inbox::open(client)).await?),
+            empty_slot => empty_slot.insert(Box::pin(ReplyInbox::open(client)).await?),
         };
-        inbox.requests += 1;
-        inbox.subject = format!("{}.{:x}", inbox.prefix, inbox.requests).into();
+        inbox.request_count += 1;
+        inbox.subject = format!("{}.{:x}", inbox.prefix, inbox.request_count).into();
         let reply = inbox.subject.clone();
         let sent = match headers {
             Some(headers) => {
@@ -436,7 +436,7 @@ impl NatsConnection {
             let message = inbox.next().await?;
             match message.status.map(|status| status.as_u16()) {
                 None => on_message(message)?,
-                Some(END_OF_BATCH | NOT_FOUND) => return Ok(()),
+                Some(END_OF_BATCH | NO_MESSAGES) => return Ok(()),
                 Some(status) => return Err(Trouble::Status(status)),
             }
         }
@@ -487,21 +487,21 @@ impl Connection for NatsConnection {
             .connection_timeout(limit_at(url, CONNECT_TIMEOUT))
             .ignore_discovered_servers()
             .max_reconnects(1);
-        let connected = options.connect(address(url)).await;
+        let connected = options.connect(nats_url(url)).await;
         Ok(NatsConnection {
             client: connected.map_err(|_| Trouble::Refused)?,
             inbox: None,
         })
     }
 
-    fn share(&self) -> Self {
+    fn new_handle(&self) -> Self {
         NatsConnection {
             client: self.client.clone(),
             inbox: None,
         }
     }
 
-    async fn leads(&mut self) -> Result<bool, Trouble> {
+    async fn is_leader(&mut self) -> Result<bool, Trouble> {
         let stream = self.describe().await?;
         Ok(self.is_leader_of(&stream))
     }
@@ -566,7 +566,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_with_an_error_are_not_taken_for_acknowledgements() {
+    fn an_error_response_is_not_an_acknowledgement() {
         let read = |text: &str| ApiResponse::parse(text.as_bytes()).map(|response| response.seq);
         assert_eq!(read(r#"{"stream":"chat","seq":7}"#), Ok(Some(7)));
         let refused = r#"{"error":{"code":503,"description":"no"},"stream":"chat","seq":0}"#;

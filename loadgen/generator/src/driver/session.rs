@@ -132,7 +132,7 @@ pub trait Session: Debug + Send + Sync {
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>>;
 
     /// Creates a room, and returns its id. Without
-    /// [`Accounts`](telegraft_formats::systems::Promise::Accounts), a run creates one at most.
+    /// [`Accounts`](telegraft_formats::systems::Promise::Accounts), a run creates at most one room.
     fn create_room<'a>(
         &'a mut self,
         name: String,

@@ -19,8 +19,8 @@ use crate::plan::People;
 /// The most clients that create the population at the same time. More would not be quicker.
 const MAX_WORKERS: usize = 64;
 /// The most sessions that are opened at once if clients can share connections.
-pub(crate) const MAX_OPENED_TOGETHER: usize = 256;
-/// The size of the first round of [`paced`], and the lower bound for later rounds.
+pub(crate) const MAX_CONCURRENT_OPENS: usize = 256;
+/// The size of the first round of [`run_in_rounds`], and the lower bound for later rounds.
 const MIN_ROUND_SIZE: usize = 4;
 /// The target duration of a round of concurrent requests. A request times out after 5 s.
 const ROUND_DURATION: Duration = Duration::from_secs(2);
@@ -210,8 +210,8 @@ where
 
 /// Runs `work` on all `items` in concurrent rounds, sized so that the cluster responds in time.
 /// `margin` is the time that WAN latency adds to a round. Returns the results in the order of the
-/// items, and the size that suits a further round.
-pub(crate) async fn paced<T, R, F>(
+/// items, and the size that the next round would have.
+pub(crate) async fn run_in_rounds<T, R, F>(
     items: Vec<T>,
     max_round_size: usize,
     margin: Duration,
@@ -252,14 +252,14 @@ where
     R: Send + 'static,
 {
     let idle = workers.split_off(workers.len().min(MAX_WORKERS));
-    let busy_count = workers.len();
+    let worker_count = workers.len();
     let work = Arc::new(work);
     let busy: Vec<(usize, W)> = std::mem::take(workers).into_iter().enumerate().collect();
     let finished_workers = run_concurrently(busy, |(first, mut worker)| {
         let work = Arc::clone(&work);
         async move {
             let mut results = Vec::new();
-            for number in (first..count).step_by(busy_count) {
+            for number in (first..count).step_by(worker_count) {
                 results.push((number, work(&mut worker, number).await?));
             }
             Ok((worker, results))
@@ -300,7 +300,7 @@ mod tests {
                 Ok(sent.elapsed())
             }
         };
-        let (waits, _) = paced(vec![(); 512], usize::MAX, Duration::ZERO, open)
+        let (waits, _) = run_in_rounds(vec![(); 512], usize::MAX, Duration::ZERO, open)
             .await
             .unwrap();
         assert_eq!(waits.len(), 512);

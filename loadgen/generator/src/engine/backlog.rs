@@ -24,7 +24,7 @@ const STEPS: usize = 200;
 /// The most steps of the warm-up. The first step also has all earlier operations.
 const MAX_WARMUP_STEPS: usize = 10 * STEPS;
 /// The operations are divided into about this many consecutive groups. The lowest mean of a group
-/// is the usual service time.
+/// is the baseline service time.
 const SERVICE_TIME_GROUPS: u64 = 40;
 /// The bounds on the number of operations that complete such a group.
 const MIN_GROUP_SIZE: u64 = 4;
@@ -90,7 +90,7 @@ impl StepCounts {
 
 /// The counts of one kind of operation, for each time step.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Steps(#[serde(with = "super::wire::runs")] Vec<StepCounts>);
+struct Steps(#[serde(with = "super::wire::run_length")] Vec<StepCounts>);
 
 /// A generator's [`Backlog`] without its local `Instant`, so that it can be sent to another
 /// generator.
@@ -121,9 +121,9 @@ impl Steps {
     }
 
     /// Returns the three longest times without a success before the step `to`, in steps. The
-    /// `usual` lag at the start is not a gap.
-    fn longest_gaps(&self, usual: f64, to: usize) -> [usize; 3] {
-        let steps = &self.0[to.min(usual as usize)..to];
+    /// `baseline_lag` at the start is not a gap.
+    fn longest_gaps(&self, baseline_lag: f64, to: usize) -> [usize; 3] {
+        let steps = &self.0[to.min(baseline_lag as usize)..to];
         let mut gaps: Vec<usize> = steps
             .split(|step| step.done > 0)
             .map(<[StepCounts]>::len)
@@ -174,7 +174,7 @@ impl Backlog {
         (step as usize).min(self.kinds[0].0.len() - 1)
     }
 
-    fn steps_of(&self, window: Window) -> [usize; 2] {
+    fn step_bounds(&self, window: Window) -> [usize; 2] {
         [window.from, window.to.max(window.from)].map(|moment| self.step_of(moment))
     }
 
@@ -185,7 +185,7 @@ impl Backlog {
     }
 
     /// Counts an operation that the cluster refused because of overload, or that timed out.
-    pub(super) fn shed(&mut self, kind: Kind, due: Instant) {
+    pub(super) fn record_shed(&mut self, kind: Kind, due: Instant) {
         let due = self.step_of(due);
         self.kinds[kind.index()].0[due].due += 1;
     }
@@ -235,7 +235,7 @@ impl Backlog {
         }
     }
 
-    /// Returns the mean service time of a kind while the cluster was quickest; none if nothing
+    /// Returns the mean service time of a kind's fastest group of operations; none if nothing
     /// succeeded.
     pub fn fastest(&self, kind: Kind) -> Option<Duration> {
         let steps = &self.kinds[kind.index()];
@@ -254,14 +254,14 @@ impl Backlog {
     }
 
     /// Returns the lag that a kind has even when the cluster keeps up, in steps.
-    fn usual_lag(&self, kind: Kind) -> f64 {
-        let usual = self.fastest(kind).unwrap_or_default();
-        usual.div_duration_f64(self.step)
+    fn baseline_lag_steps(&self, kind: Kind) -> f64 {
+        let service_time = self.fastest(kind).unwrap_or_default();
+        service_time.div_duration_f64(self.step)
     }
 
     /// Returns the mean service time of the median step, which one stall does not raise.
-    pub(super) fn typical_service(&self, window: Window) -> Option<Duration> {
-        let [from, to] = self.steps_of(window);
+    pub(super) fn median_service_time(&self, window: Window) -> Option<Duration> {
+        let [from, to] = self.step_bounds(window);
         let mut means: Vec<Duration> = (from..to)
             .filter_map(|at| self.sum(at..at + 1).mean_service())
             .collect();
@@ -275,7 +275,7 @@ impl Backlog {
 
     /// Returns the successes per second in equal slices of the window.
     pub(super) fn rates(&self, window: Window) -> Vec<f64> {
-        let [from, to] = self.steps_of(window);
+        let [from, to] = self.step_bounds(window);
         let seconds = self.step.as_secs_f64() * STEPS_PER_SLICE as f64;
         let ends = (from + STEPS_PER_SLICE..=to).step_by(STEPS_PER_SLICE);
         ends.map(|end| self.sum(end - STEPS_PER_SLICE..end).done as f64 / seconds)
@@ -290,7 +290,7 @@ impl Backlog {
         let cap = self.closed_loop_cap(window).filter(|cap| *cap < counted);
         for (kind, counts) in Kind::ALL.into_iter().zip(total) {
             if self.is_open() {
-                counts.completed = self.completed_open(kind, counts, window);
+                counts.completed = self.open_loop_completed(kind, counts, window);
             } else if let Some(cap) = cap {
                 counts.completed *= cap / counted;
             }
@@ -298,10 +298,10 @@ impl Backlog {
     }
 
     /// Returns an upper bound for a closed loop's completed operations, if its queue formed only
-    /// within the window. The first operations then waited less than usual, so the fractions that
-    /// the recorders count add up to more than the cluster can do.
+    /// within the window. The first operations then waited less than in the steady state, so the
+    /// fractions that the recorders count add up to more than the cluster can do.
     fn closed_loop_cap(&self, window: Window) -> Option<f64> {
-        let [from, to] = self.steps_of(window);
+        let [from, to] = self.step_bounds(window);
         let second_half = self.sum(from.midpoint(to)..to);
         let response = second_half.mean_service()?;
         if response <= self.warmup {
@@ -313,7 +313,7 @@ impl Backlog {
 
     /// Returns the completed operations of an open loop. The recorders have counted the responses
     /// within the window.
-    fn completed_open(&self, kind: Kind, counts: &Counts, window: Window) -> f64 {
+    fn open_loop_completed(&self, kind: Kind, counts: &Counts, window: Window) -> f64 {
         if !self.ends_behind(kind, window) {
             // A load that keeps up completes what it offers. Which responses fall into the window
             // is then a matter of chance.
@@ -321,9 +321,10 @@ impl Backlog {
         }
         // If the warm-up ended while the first responses were still in flight, shift the window by
         // the steps that passed until they arrived.
-        let [from, to] = self.steps_of(window);
+        let [from, to] = self.step_bounds(window);
         let steps = &self.kinds[kind.index()];
-        let lag_after_warmup = self.usual_lag(kind) - self.warmup.div_duration_f64(self.step);
+        let lag_after_warmup =
+            self.baseline_lag_steps(kind) - self.warmup.div_duration_f64(self.step);
         let max_shift = STEPS.min(lag_after_warmup as usize);
         let shift = (1..=max_shift)
             .take_while(|shift| steps.sum(0..from + shift).done < MIN_GROUP_SIZE)
@@ -337,12 +338,12 @@ impl Backlog {
     /// Whether a kind was behind at the end of the window, by more than a recurring gap explains.
     /// Such gaps come from a server that responds only at periodic ticks.
     pub fn ends_behind(&self, kind: Kind, window: Window) -> bool {
-        let [from, to] = self.steps_of(window);
+        let [from, to] = self.step_bounds(window);
         let steps = &self.kinds[kind.index()];
-        let usual = self.usual_lag(kind);
-        let [_, recurring_gap, _] = steps.longest_gaps(usual, to);
+        let baseline_lag = self.baseline_lag_steps(kind);
+        let [_, recurring_gap, _] = steps.longest_gaps(baseline_lag, to);
         // Add one step, which is the resolution of a gap.
-        let excess = steps.lag(to) - usual - (recurring_gap + 1) as f64;
+        let excess = steps.lag(to) - baseline_lag - (recurring_gap + 1) as f64;
         excess > LAG_MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
     }
 
@@ -356,9 +357,9 @@ impl Backlog {
 
     /// Whether the lag of a kind is higher than its longest stall explains, and still grows.
     pub fn is_overloaded(&self, kind: Kind, window: Window, is_random: bool) -> bool {
-        let [mut from, mut to] = self.steps_of(window);
+        let [mut from, mut to] = self.step_bounds(window);
         let steps = &self.kinds[kind.index()];
-        let usual = self.usual_lag(kind);
+        let baseline_lag = self.baseline_lag_steps(kind);
         // A queue may grow so long that all operations time out. Only the time before the last
         // success distinguishes this from a cluster that hangs.
         let last_success = steps.0[..to]
@@ -393,14 +394,14 @@ impl Backlog {
         let final_lag = steps.min_lag(to - part_len, to);
         // A short gap that recurs comes from a server that responds at periodic ticks. The minimum
         // lag occurs right after a tick, so only the rest of the longest gap counts as a stall.
-        let [longest, _, third_longest] = steps.longest_gaps(usual, to);
+        let [longest, _, third_longest] = steps.longest_gaps(baseline_lag, to);
         let tick = if third_longest < part_len {
             third_longest
         } else {
             0
         };
         let stall = longest - tick;
-        let unexplained_lag = final_lag - usual - stall as f64;
+        let unexplained_lag = final_lag - baseline_lag - stall as f64;
         let tolerance = 1_f64.max(margin * (to - from) as f64);
         final_lag > middle_lag && unexplained_lag > tolerance
     }

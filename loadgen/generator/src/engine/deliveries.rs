@@ -55,8 +55,8 @@ impl Deliveries {
             .listening
             .map_or(0, |listening| listening.readers());
         let mut online_members = vec![0; people.rooms()];
-        // Both pollers and listeners are the users from 0 on. A user who is both gets each message
-        // twice.
+        // Both pollers and listeners are the users with the lowest numbers. A user who is both gets
+        // each message twice.
         for user in (0..).take(pollers).chain((0..).take(listeners)) {
             for room in people.rooms_of(user) {
                 online_members[*room as usize] += 1;
@@ -76,7 +76,7 @@ impl Deliveries {
     }
 
     /// Notes a message before it is sent. It may arrive before its acknowledgement.
-    pub(crate) fn sending(&self, id: MessageId, room: u32, due: Instant) {
+    pub(crate) fn record_send(&self, id: MessageId, room: u32, due: Instant) {
         let waiting_members = self.online_members[room as usize];
         if waiting_members == 0 || !self.window.contains(due) {
             return;
@@ -96,14 +96,14 @@ impl Deliveries {
         );
     }
 
-    pub(crate) fn acknowledged(&self, id: MessageId) {
+    pub(crate) fn record_acknowledgement(&self, id: MessageId) {
         if let Some(message) = locked(&self.state).pending.get_mut(&id) {
             message.is_stored = true;
         }
     }
 
     /// Notes that one member has these messages at the moment `at`.
-    pub(crate) fn arrived(&self, ids: &[MessageId], at: Instant) {
+    pub(crate) fn record_arrival(&self, ids: &[MessageId], at: Instant) {
         let State { pending, counts } = &mut *locked(&self.state);
         for id in ids {
             let Some(message) = pending.get_mut(id) else {
@@ -123,7 +123,7 @@ impl Deliveries {
     }
 
     /// Whether a member still lacks a message that exists.
-    pub(crate) fn is_waiting(&self) -> bool {
+    pub(crate) fn has_undelivered(&self) -> bool {
         locked(&self.state)
             .pending
             .values()
@@ -167,12 +167,12 @@ mod tests {
             (unknown, from),
             (late, to),
         ] {
-            deliveries.sending(id, 0, due);
+            deliveries.record_send(id, 0, due);
         }
-        assert!(!deliveries.is_waiting());
+        assert!(!deliveries.has_undelivered());
         tokio::time::advance(Duration::from_millis(2)).await;
-        deliveries.arrived(&[early, late], Instant::now());
-        deliveries.acknowledged(acknowledged);
+        deliveries.record_arrival(&[early, late], Instant::now());
+        deliveries.record_acknowledgement(acknowledged);
         let counts = deliveries.counts();
         assert_eq!((counts.ok, counts.unfinished), (1, 2 + 3));
         assert_eq!(counts.response.max(), 2000);

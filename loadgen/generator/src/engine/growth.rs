@@ -17,9 +17,10 @@ use tokio::time::Instant;
 
 use super::client::Client;
 use super::locked;
-use crate::driver::{ATTEMPT_LIMIT, MAX_OPENED_TOGETHER, Pool, SetUpError, paced};
+use crate::driver::{ATTEMPT_LIMIT, MAX_CONCURRENT_OPENS, Pool, SetUpError, run_in_rounds};
 
-/// A response is slow if it takes this many times as long as usual.
+/// A response is slow if it takes this many times as long as its baseline: the recent mean, or the
+/// time on the idle cluster.
 pub const SLOW: u32 = 4;
 /// A shorter time never counts as slow. A cluster on a LAN reaches its peak throughput only with
 /// large batches, and a busy machine has pauses of this length.
@@ -32,7 +33,7 @@ const CLIENTS_PER_OPENING: usize = 64;
 /// No client is added if operations would then take longer than this. It stays below a replica's
 /// request timeout of 5 s.
 const MAX_SERVICE_TIME: Duration = Duration::from_secs(4);
-/// The first responses of a load do not show the usual service time, because the quick ones come
+/// The first responses of a load do not show the mean service time, because the quick ones come
 /// first.
 const START_UP_PHASE: Duration = Duration::from_millis(500);
 /// [`RecentProgress`] remembers the successes of one to two such periods.
@@ -63,7 +64,7 @@ struct State {
 
 impl Growth {
     /// Measures how long opening a session takes on the idle cluster. `clients` are the existing
-    /// clients, and further ones get the `numbers`.
+    /// clients, and additional clients get the `numbers`.
     ///
     /// # Errors
     /// When a session cannot be opened.
@@ -72,7 +73,7 @@ impl Growth {
         let mut timed_clients = Vec::new();
         for _ in 0..3 {
             let began = Instant::now();
-            let client = clients[0].another(0, &pool).await?;
+            let client = clients[0].open_another(0, &pool).await?;
             timed_clients.push((client, began.elapsed()));
         }
         // Take the median of three: one request may hit a stall, and one may arrive just before a
@@ -115,8 +116,8 @@ impl Growth {
             .as_slice()
             .partition_point(|number| *number < end);
         let numbers = state.numbers.by_ref().take(count).collect();
-        let open = |number| self.template.another(number, &pool);
-        let (opened, _) = paced(numbers, MAX_OPENED_TOGETHER, self.margin, open).await?;
+        let open = |number| self.template.open_another(number, &pool);
+        let (opened, _) = run_in_rounds(numbers, MAX_CONCURRENT_OPENS, self.margin, open).await?;
         clients.extend(opened);
         state.clients = clients.len();
         Ok(())
@@ -138,7 +139,7 @@ impl Growth {
         if state.opening >= state.max_opening {
             return None;
         }
-        let opening = self.template.another(state.numbers.next()?, pool);
+        let opening = self.template.open_another(state.numbers.next()?, pool);
         state.clients += 1;
         state.opening += 1;
         let growth = Arc::clone(self);
@@ -167,7 +168,7 @@ pub(super) struct RecentProgress {
     last_success: Instant,
     previous: Period,
     current: Period,
-    /// For each kind, whether an operation has begun, and whether one has succeeded. A kind's usual
+    /// For each kind, whether an operation has begun, and whether one has succeeded. A kind's mean
     /// service time is unknown until its first success.
     begun: [bool; Kind::ALL.len()],
     succeeded: [bool; Kind::ALL.len()],
@@ -178,7 +179,7 @@ struct Period {
     began: Instant,
     successes: u32,
     /// The sum of their service times.
-    service: Duration,
+    total_service_time: Duration,
 }
 
 impl Period {
@@ -186,7 +187,7 @@ impl Period {
         Period {
             began,
             successes: 0,
-            service: Duration::ZERO,
+            total_service_time: Duration::ZERO,
         }
     }
 }
@@ -202,11 +203,11 @@ impl RecentProgress {
         }
     }
 
-    pub(super) fn begun(&mut self, kind: Kind) {
+    pub(super) fn record_start(&mut self, kind: Kind) {
         self.begun[kind.index()] = true;
     }
 
-    pub(super) fn succeeded(&mut self, kind: Kind, taken: Instant, done: Instant) {
+    pub(super) fn record_success(&mut self, kind: Kind, taken: Instant, done: Instant) {
         self.succeeded[kind.index()] = true;
         if done >= self.current.began + PERIOD {
             self.previous = self.current;
@@ -214,14 +215,15 @@ impl RecentProgress {
         }
         self.last_success = self.last_success.max(done);
         self.current.successes += 1;
-        self.current.service += done - taken;
+        self.current.total_service_time += done - taken;
     }
 
     /// Returns the most clients that the thread can use: 0 if nothing has succeeded for several
-    /// usual service times.
-    pub(super) fn useful_clients(&self, now: Instant) -> usize {
+    /// mean service times.
+    pub(super) fn max_useful_clients(&self, now: Instant) -> usize {
         let successes = self.previous.successes + self.current.successes;
-        let mean_service = (self.previous.service + self.current.service).checked_div(successes);
+        let mean_service = (self.previous.total_service_time + self.current.total_service_time)
+            .checked_div(successes);
         let all_kinds_succeeded = self.begun == self.succeeded;
         let stall_threshold = match mean_service {
             Some(mean) if all_kinds_succeeded => LEAST_SLOW.max(mean * SLOW),
@@ -249,22 +251,22 @@ mod tests {
         let at = |ms| start + Duration::from_millis(ms);
         let mut progress = RecentProgress::new(start);
         assert_eq!(
-            progress.useful_clients(at(900)),
+            progress.max_useful_clients(at(900)),
             usize::MAX,
             "the replicas may be far"
         );
-        assert_eq!(progress.useful_clients(at(7_000)), 0);
+        assert_eq!(progress.max_useful_clients(at(7_000)), 0);
         // 100 operations a second succeed, after 50 ms each.
         for done in (100..=5_100).step_by(10) {
-            progress.begun(Kind::Send);
-            progress.succeeded(Kind::Send, at(done - 50), at(done));
+            progress.record_start(Kind::Send);
+            progress.record_success(Kind::Send, at(done - 50), at(done));
         }
-        assert!((395..=405).contains(&progress.useful_clients(at(5_100))));
-        assert!(progress.useful_clients(at(5_300)) > 300);
-        assert_eq!(progress.useful_clients(at(5_301)), 0);
-        progress.begun(Kind::Read);
+        assert!((395..=405).contains(&progress.max_useful_clients(at(5_100))));
+        assert!(progress.max_useful_clients(at(5_300)) > 300);
+        assert_eq!(progress.max_useful_clients(at(5_301)), 0);
+        progress.record_start(Kind::Read);
         assert!(
-            progress.useful_clients(at(5_301)) > 0,
+            progress.max_useful_clients(at(5_301)) > 0,
             "reads may be slower"
         );
     }

@@ -19,7 +19,8 @@ impl InboxChecker<'_> {
     /// Checks the next page. Returns its messages in the rooms that the user was in from the start.
     ///
     /// # Errors
-    /// A description of the first message that is out of place.
+    /// A description of the first message that is out of order, or from a room that the user has
+    /// not joined.
     pub(super) fn check_page(&mut self, page: &[Delivered]) -> Result<Vec<MessageId>, String> {
         let world = self.world;
         let user_id = world.users[self.user as usize];

@@ -1,4 +1,5 @@
-//! A client's record of its messages. It needs two bits per message, and one hash for all.
+//! A client's record of its messages. It needs two bits per message, and one hash over all
+//! messages.
 
 use std::ops::Range;
 
@@ -7,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// A set of small numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bitmap(#[serde(with = "super::wire::runs")] Vec<u64>);
+pub struct Bitmap(#[serde(with = "super::wire::run_length")] Vec<u64>);
 
 impl Bitmap {
     fn word_and_mask(number: u32) -> (usize, u64) {
@@ -53,7 +54,7 @@ impl Bitmap {
     }
 
     /// Adds all members of `other`.
-    pub(super) fn add(&mut self, other: &Bitmap) {
+    pub(super) fn union_with(&mut self, other: &Bitmap) {
         self.0.resize(self.0.len().max(other.0.len()), 0);
         for (word, other_word) in self.0.iter_mut().zip(&other.0) {
             *word |= other_word;

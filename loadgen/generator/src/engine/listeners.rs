@@ -27,7 +27,7 @@ use crate::driver::{Driver, Endpoint, Failed, InboxRead, Trouble};
 const MAX_CONNECTING: usize = 64;
 /// The pause before a listener tries the next replica.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
-/// How often to look whether all messages have arrived.
+/// How often to check whether all messages have arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Why the listeners cannot begin.
@@ -62,7 +62,7 @@ struct Shared {
     routes: Routes,
     /// The simulated delay from a replica to a listener.
     one_way_delay: Duration,
-    connecting: Semaphore,
+    connect_permits: Semaphore,
     findings: Mutex<Findings>,
 }
 
@@ -95,7 +95,7 @@ impl Listeners {
             world: Arc::clone(world),
             routes: Routes::to(endpoints, Targets::Any)?,
             one_way_delay: round_trip / 2,
-            connecting: Semaphore::new(MAX_CONNECTING),
+            connect_permits: Semaphore::new(MAX_CONNECTING),
             findings: Mutex::default(),
         });
         let runtime = Builder::new_multi_thread()
@@ -133,7 +133,7 @@ impl Listeners {
     pub async fn finish(&self, limit: Duration) -> Findings {
         let deadline = Instant::now() + limit;
         let deliveries = self.shared.world.deliveries.get();
-        while deliveries.is_some_and(|deliveries| deliveries.is_waiting())
+        while deliveries.is_some_and(|deliveries| deliveries.has_undelivered())
             && Instant::now() < deadline
         {
             sleep(POLL_INTERVAL).await;
@@ -171,7 +171,7 @@ async fn listen(
         cursor: None,
         subscription: None,
     };
-    let permit = shared.connecting.acquire().await;
+    let permit = shared.connect_permits.acquire().await;
     let first_page = listener.next_page().await;
     drop(permit);
     // The run may have ended; ignore the error.
@@ -227,18 +227,18 @@ impl Listener<'_> {
         let next = timeout(SILENCE_LIMIT, next).await;
         let next = next.map_err(|_| Trouble::Timeout)?;
         let (subscription, bytes) = next.map_err(|error| error.failed)?;
-        let wrong_response = |detail| Failed {
+        let violation = |detail| Failed {
             detail,
             ..Trouble::Wrong.into()
         };
         let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
-        let page = page.map_err(|error| wrong_response(format!("invalid page: {error}")))?;
+        let page = page.map_err(|error| violation(format!("invalid page: {error}")))?;
         let InboxRead { messages, cursor } = page.into();
-        let ids = self.inbox.check_page(&messages).map_err(wrong_response)?;
+        let ids = self.inbox.check_page(&messages).map_err(violation)?;
         if let Some(deliveries) = world.deliveries.get() {
             // Add the delay to the timestamp. A sleep would hold up the next page, which a real
             // network does not.
-            deliveries.arrived(&ids, Instant::now() + self.shared.one_way_delay);
+            deliveries.record_arrival(&ids, Instant::now() + self.shared.one_way_delay);
         }
         self.cursor = Some(cursor);
         self.subscription = Some(subscription);

@@ -130,7 +130,7 @@ pub struct Loaded {
     pub clients: Vec<Client>,
     /// When writes succeeded.
     pub writes: Writes,
-    /// How well the generator kept time.
+    /// The generator's own scheduling delays and CPU utilisation.
     pub timing: Timing,
     /// The operations over time; none if no load ran.
     pub backlog: Option<Backlog>,
@@ -268,8 +268,11 @@ impl Load {
         let count = self.threads.count();
         let clients = self.threads.connected;
         let threads = u32::try_from(count).expect("threads are few");
-        let is_closed = matches!(self.work, LoadPlan::Closed(_));
-        let backlog = Backlog::for_load(self.start, self.window, is_closed.then_some(clients));
+        let closed_loop_clients = match self.work {
+            LoadPlan::Closed(_) => Some(clients),
+            LoadPlan::Open { .. } => None,
+        };
+        let backlog = Backlog::for_load(self.start, self.window, closed_loop_clients);
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut by_thread = vec![Vec::new(); count];

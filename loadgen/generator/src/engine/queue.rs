@@ -36,13 +36,13 @@ struct IdleGroup {
 
 /// What an idle client does next.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Next {
+pub(super) enum NextAction {
     /// The client begins `step` at once, while `waiting` other operations are due.
     Due { step: Step, waiting: u64 },
     /// The client waits until the queue wakes it.
-    Later,
+    Wait,
     /// The client ends, because no operation is left.
-    Over,
+    Finished,
 }
 
 impl Queue {
@@ -58,17 +58,17 @@ impl Queue {
         }
     }
 
-    /// Returns what the thread's client with the index `client` does next. The client sends to
+    /// Returns the next action of the client with the index `client`. The client sends to
     /// `target`. Before the start of the load, `now_ns` is `None`, and no operation is due, not
     /// even one that is due at 0.
-    pub(super) fn next(&mut self, client: usize, target: usize, now_ns: Option<u64>) -> Next {
+    pub(super) fn next(&mut self, client: usize, target: usize, now_ns: Option<u64>) -> NextAction {
         match (self.taken.due_ns(), now_ns) {
-            (Some(due), _) if due >= self.end_ns => Next::Over,
+            (Some(due), _) if due >= self.end_ns => NextAction::Finished,
             (Some(due), Some(now_ns)) if due <= now_ns => {
                 self.advance_to(now_ns);
                 self.waiting -= 1;
                 let step = self.taken.next().expect("it has a due time");
-                Next::Due {
+                NextAction::Due {
                     step,
                     waiting: self.waiting,
                 }
@@ -81,9 +81,9 @@ impl Queue {
                         clients: vec![client],
                     }),
                 }
-                Next::Later
+                NextAction::Wait
             }
-            (None, _) => Next::Over,
+            (None, _) => NextAction::Finished,
         }
     }
 
@@ -101,7 +101,7 @@ impl Queue {
 
     /// Wakes one idle client for each operation that waits at `now_ns`. Returns whether the thread
     /// is short of clients.
-    pub(super) fn release(&mut self, now_ns: u64, mut wake: impl FnMut(usize)) -> bool {
+    pub(super) fn wake_clients(&mut self, now_ns: u64, mut wake: impl FnMut(usize)) -> bool {
         let mut unassigned = self.waiting(now_ns);
         while unassigned > 0 && self.has_idle() {
             self.last_group = (self.last_group + 1) % self.idle.len();
@@ -122,7 +122,7 @@ impl Queue {
 
     /// Returns how many more clients are needed: for waiting operations, or for the groups that
     /// were skipped since the last call.
-    pub(super) fn shortage(&mut self, now_ns: u64) -> u64 {
+    pub(super) fn client_shortage(&mut self, now_ns: u64) -> u64 {
         let waiting = if self.has_idle() {
             0
         } else {
@@ -197,9 +197,9 @@ pub(super) mod tests {
         Queue::new(timeline(due_times))
     }
 
-    fn released(queue: &mut Queue, now_ns: u64) -> Vec<usize> {
+    fn woken_clients(queue: &mut Queue, now_ns: u64) -> Vec<usize> {
         let mut woken = Vec::new();
-        queue.release(now_ns, |client| woken.push(client));
+        queue.wake_clients(now_ns, |client| woken.push(client));
         woken
     }
 
@@ -212,87 +212,87 @@ pub(super) mod tests {
     }
 
     /// Lets a client ask for an operation.
-    fn taken(queue: &mut Queue, client: usize, now_ns: u64) -> Option<Taken> {
+    fn take_operation(queue: &mut Queue, client: usize, now_ns: u64) -> Option<Taken> {
         match queue.next(client, 0, Some(now_ns)) {
-            Next::Due { step, waiting } => Some(Taken {
+            NextAction::Due { step, waiting } => Some(Taken {
                 user: step.user,
                 waiting,
             }),
-            Next::Later | Next::Over => None,
+            NextAction::Wait | NextAction::Finished => None,
         }
     }
 
     #[test]
     fn due_operations_wait_and_are_counted_while_clients_are_busy() {
         let mut queue = queue(&[10, 20, 20, 30, 90]);
-        assert_eq!(queue.next(0, 0, Some(5)), Next::Later);
-        assert_eq!(queue.next(1, 0, Some(5)), Next::Later);
+        assert_eq!(queue.next(0, 0, Some(5)), NextAction::Wait);
+        assert_eq!(queue.next(1, 0, Some(5)), NextAction::Wait);
         assert_eq!((queue.waiting(9), queue.next_due_ns()), (0, Some(10)));
         assert_eq!(
-            released(&mut queue, 10),
+            woken_clients(&mut queue, 10),
             [1],
             "the client that became idle last"
         );
         assert_eq!(
-            taken(&mut queue, 1, 11),
+            take_operation(&mut queue, 1, 11),
             Some(Taken {
                 user: 0,
                 waiting: 0
             })
         );
         // Client 1 is busy, so the other one is woken.
-        assert_eq!(released(&mut queue, 20), [0]);
+        assert_eq!(woken_clients(&mut queue, 20), [0]);
         assert_eq!(queue.waiting(20), 2);
         assert_eq!(queue.next_due_ns(), Some(30));
         assert_eq!(
-            taken(&mut queue, 0, 31),
+            take_operation(&mut queue, 0, 31),
             Some(Taken {
                 user: 1,
                 waiting: 2
             })
         );
         assert_eq!(queue.waiting(40), 2);
-        assert_eq!(released(&mut queue, 40), Vec::<usize>::new());
+        assert_eq!(woken_clients(&mut queue, 40), Vec::<usize>::new());
         assert_eq!(
-            taken(&mut queue, 0, 50),
+            take_operation(&mut queue, 0, 50),
             Some(Taken {
                 user: 2,
                 waiting: 1
             })
         );
         assert_eq!(
-            taken(&mut queue, 1, 51),
+            take_operation(&mut queue, 1, 51),
             Some(Taken {
                 user: 3,
                 waiting: 0
             })
         );
         assert_eq!(queue.waiting(60), 0);
-        assert_eq!(queue.next(0, 0, Some(60)), Next::Later);
-        assert_eq!(released(&mut queue, 90), [0]);
+        assert_eq!(queue.next(0, 0, Some(60)), NextAction::Wait);
+        assert_eq!(woken_clients(&mut queue, 90), [0]);
         assert_eq!(queue.next_due_ns(), None);
         assert_eq!(
-            taken(&mut queue, 0, 95),
+            take_operation(&mut queue, 0, 95),
             Some(Taken {
                 user: 4,
                 waiting: 0
             })
         );
-        assert_eq!(queue.next(0, 0, Some(99)), Next::Over);
+        assert_eq!(queue.next(0, 0, Some(99)), NextAction::Finished);
     }
 
     #[test]
     fn targets_are_served_round_robin_and_a_busy_one_counts_as_a_shortage() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
         for (client, target) in [(0, 0), (1, 1), (2, 1), (3, 2), (4, 2)] {
-            assert_eq!(queue.next(client, target, None), Next::Later);
+            assert_eq!(queue.next(client, target, None), NextAction::Wait);
         }
         let mut dispatch_at = |now_ns| {
-            let woken = released(&mut queue, now_ns);
+            let woken = woken_clients(&mut queue, now_ns);
             for client in &woken {
-                assert!(taken(&mut queue, *client, now_ns).is_some());
+                assert!(take_operation(&mut queue, *client, now_ns).is_some());
             }
-            (woken, queue.shortage(now_ns))
+            (woken, queue.client_shortage(now_ns))
         };
         assert_eq!(
             [10, 20, 30, 40].map(&mut dispatch_at),
@@ -303,24 +303,27 @@ pub(super) mod tests {
 
         let mut queue = self::queue(&[10, 20]);
         for (client, target) in [(0, 0), (1, 0), (2, 1)] {
-            assert_eq!(queue.next(client, target, None), Next::Later);
+            assert_eq!(queue.next(client, target, None), NextAction::Wait);
         }
         queue.idle[1].clients.clear();
         assert_eq!(
-            released(&mut queue, 10),
+            woken_clients(&mut queue, 10),
             [1],
             "it does not wait for the busy target"
         );
-        assert_eq!([queue.shortage(10), queue.shortage(10)], [1, 0]);
+        assert_eq!(
+            [queue.client_shortage(10), queue.client_shortage(10)],
+            [1, 0]
+        );
     }
 
     #[test]
     fn before_the_start_nothing_is_due() {
         let mut queue = queue(&[0, 10]);
-        assert_eq!(queue.next(0, 0, None), Next::Later);
-        assert_eq!(released(&mut queue, 0), [0]);
+        assert_eq!(queue.next(0, 0, None), NextAction::Wait);
+        assert_eq!(woken_clients(&mut queue, 0), [0]);
         assert_eq!(
-            taken(&mut queue, 0, 0),
+            take_operation(&mut queue, 0, 0),
             Some(Taken {
                 user: 0,
                 waiting: 0
@@ -349,22 +352,22 @@ pub(super) mod tests {
             let mut now = 0;
             while ended_clients < CLIENTS {
                 now += draws.below(15);
-                queue.release(now, |client| free.push(client));
+                queue.wake_clients(now, |client| free.push(client));
                 if let Some(client) = free.pop() {
                     match queue.next(client, 0, Some(now)) {
-                        Next::Due { step, waiting } => {
+                        NextAction::Due { step, waiting } => {
                             assert!(due_times[step.user as usize] <= now, "seed {seed}");
                             done.push(step.user);
                             let due = due_times.iter().filter(|due| **due <= now).count() as u64;
                             assert_eq!(waiting, due - done.len() as u64, "seed {seed}");
                             busy.push(client);
                         }
-                        Next::Later => {}
-                        Next::Over => ended_clients += 1,
+                        NextAction::Wait => {}
+                        NextAction::Finished => ended_clients += 1,
                     }
                 }
                 if !busy.is_empty() && draws.below(3) == 0 {
-                    let index = draws.place(busy.len());
+                    let index = draws.index_below(busy.len());
                     free.push(busy.swap_remove(index));
                 }
                 if queue.next_due_ns().is_none() {
@@ -382,9 +385,9 @@ pub(super) mod tests {
     #[test]
     fn the_end_returns_the_operations_that_no_client_took() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
-        assert_eq!(queue.next(7, 0, Some(0)), Next::Later);
+        assert_eq!(queue.next(7, 0, Some(0)), NextAction::Wait);
         assert_eq!(
-            taken(&mut queue, 0, 10),
+            take_operation(&mut queue, 0, 10),
             Some(Taken {
                 user: 0,
                 waiting: 0
@@ -396,7 +399,7 @@ pub(super) mod tests {
         assert_eq!(woken, [7], "no operation is left for it to wait for");
         // Clients still take what was due before the end, and nothing else.
         assert_eq!(
-            taken(&mut queue, 7, 45),
+            take_operation(&mut queue, 7, 45),
             Some(Taken {
                 user: 1,
                 waiting: 2
@@ -405,7 +408,7 @@ pub(super) mod tests {
         assert_eq!(queue.waiting(1_000), 3, "30, 40 and 50");
         assert_eq!(queue.next_due_ns(), None);
         assert!(queue.untaken().map(|step| step.due_ns).eq([30, 40, 50]));
-        assert_eq!(queue.next(7, 0, Some(1_000)), Next::Over);
+        assert_eq!(queue.next(7, 0, Some(1_000)), NextAction::Finished);
         assert_eq!(queue.untaken().count(), 0);
     }
 }

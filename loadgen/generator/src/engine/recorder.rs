@@ -1,6 +1,6 @@
-//! Records the operations of a run: counts and latencies of each second, failures by kind, and how
-//! punctual the generator was. Every runtime thread has its own recorder, and passes on each second
-//! when it is over.
+//! Records the operations of a run: counts and latencies of each second, failures by kind, and the
+//! generator's own scheduling delays. Every runtime thread has its own recorder, and passes on each
+//! second when it is over.
 //!
 //! An operation counts if it was due within the window, no matter when it completes. So every
 //! operation that was due ends as ok, failed, unknown or unfinished, and a stall at the end of the
@@ -13,7 +13,7 @@
 //! In a closed loop, nothing becomes due during a stall. If a stall begins in the warm-up, only the
 //! operations that wait into the window show it. Adding one such operation for each client would
 //! inflate the count. So the operation replaces its client's next success of the same kind, if it
-//! was much slower (`Recorder::record_closed`).
+//! was much slower (`Recorder::record_closed_loop`).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -34,7 +34,7 @@ use crate::engine::client::Ending;
 use crate::stop::Stop;
 
 /// Significant digits of a latency, as in the result files.
-const DIGITS: u8 = 3;
+const SIGNIFICANT_DIGITS: u8 = 3;
 
 /// An operation from the warm-up has stalled if it took more than this many times as long as its
 /// client's next one.
@@ -131,7 +131,7 @@ pub struct Counts {
 /// Returns an empty histogram that grows with its values. There is one for every second, so it
 /// starts small.
 fn histogram() -> Histogram<u64> {
-    Histogram::new(DIGITS).expect("a histogram may have three digits")
+    Histogram::new(SIGNIFICANT_DIGITS).expect("a histogram may have three digits")
 }
 
 impl Default for Counts {
@@ -241,9 +241,9 @@ impl Counts {
 pub type ByKind = [Counts; Kind::ALL.len()];
 
 /// Adds the counts of each kind to `sum`.
-pub fn add(sum: &mut ByKind, more: &ByKind) {
-    for (counts, more) in sum.iter_mut().zip(more) {
-        counts.add(more);
+pub fn add(sum: &mut ByKind, other: &ByKind) {
+    for (counts, other) in sum.iter_mut().zip(other) {
+        counts.add(other);
     }
 }
 
@@ -261,7 +261,7 @@ pub struct Times {
 /// A successful operation of a closed loop that began in the warm-up and ended after it. Its client
 /// holds it back until it is known whether the results include it.
 #[derive(Debug)]
-pub(super) struct Carried {
+pub(super) struct WarmupOperation {
     kind: Kind,
     times: Times,
     tries: Tries,
@@ -279,7 +279,7 @@ pub struct Second {
     pub queued: u64,
 }
 
-/// How punctual the generator was, in microseconds.
+/// The generator's own scheduling delays, in microseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Timing {
     /// How late operations started although a connection was free.
@@ -342,7 +342,7 @@ pub struct Recorder {
     pub(super) endpoint: Option<usize>,
     /// When writes waited and succeeded.
     pub writes: Writes,
-    /// How punctual the generator was.
+    /// The generator's own scheduling delays.
     pub timing: Timing,
 }
 
@@ -370,7 +370,7 @@ impl Recorder {
         self.window.until(&self.stop)
     }
 
-    fn is_open(&self) -> bool {
+    fn is_open_loop(&self) -> bool {
         self.backlog.as_ref().is_some_and(Backlog::is_open)
     }
 
@@ -417,63 +417,68 @@ impl Recorder {
             && outcome != Ending::Ok
             && let Some(backlog) = &mut self.backlog
         {
-            backlog.shed(kind, times.due);
+            backlog.record_shed(kind, times.due);
         }
         let window = self.window();
-        self.complete(window, kind, times, outcome);
+        self.record_completion(window, kind, times, outcome);
         if window.contains(times.due) {
-            self.count(kind, times, outcome, tries);
+            self.count_outcome(kind, times, outcome, tries);
         }
     }
 
-    /// Records the outcome of an operation of a closed loop. Each client has its own `carried`. If
-    /// that still holds an operation when the client ends, the client passes it to
-    /// [`Recorder::count_carried`].
-    pub(super) fn record_closed(
+    /// Records the outcome of an operation of a closed loop. Each client has its own `held_back`.
+    /// If that still holds an operation when the client ends, the client passes it to
+    /// [`Recorder::count_warmup_operation`].
+    pub(super) fn record_closed_loop(
         &mut self,
-        carried: &mut Option<Carried>,
+        held_back: &mut Option<WarmupOperation>,
         kind: Kind,
         times: Times,
         outcome: Ending,
         tries: &Tries,
     ) {
         let window = self.window();
-        self.complete(window, kind, times, outcome);
+        self.record_completion(window, kind, times, outcome);
         if !window.overlaps(times.due, times.done) {
             return;
         }
         let response_time = |times: Times| times.done - times.due;
         if outcome != Ending::Ok {
-            self.count(kind, times, outcome, tries);
+            self.count_outcome(kind, times, outcome, tries);
         } else if times.due < self.window.from {
             let tries = tries.clone();
-            *carried = Some(Carried {
+            *held_back = Some(WarmupOperation {
                 kind,
                 times,
                 tries,
                 endpoint: self.endpoint,
             });
         } else {
-            match carried.take_if(|warmup_operation| warmup_operation.kind == kind) {
+            match held_back.take_if(|warmup_operation| warmup_operation.kind == kind) {
                 Some(warmup_operation)
                     if response_time(warmup_operation.times)
                         > response_time(times) * STALL_FACTOR =>
                 {
-                    self.count_carried(&warmup_operation)
+                    self.count_warmup_operation(&warmup_operation)
                 }
-                _ => self.count(kind, times, outcome, tries),
+                _ => self.count_outcome(kind, times, outcome, tries),
             }
         }
     }
 
     /// Counts an operation from the warm-up.
-    pub(super) fn count_carried(&mut self, carried: &Carried) {
-        self.endpoint = carried.endpoint;
-        self.count(carried.kind, carried.times, Ending::Ok, &carried.tries);
+    pub(super) fn count_warmup_operation(&mut self, held_back: &WarmupOperation) {
+        self.endpoint = held_back.endpoint;
+        self.count_outcome(
+            held_back.kind,
+            held_back.times,
+            Ending::Ok,
+            &held_back.tries,
+        );
     }
 
     /// Advances to the second in which an operation ended, and adds a success to the throughput.
-    fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
+    fn record_completion(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
         let done_offset = times.done - window.from;
         if done_offset.as_secs() > self.second as u64 {
             self.advance_to(window.second_at(done_offset));
@@ -488,7 +493,7 @@ impl Recorder {
         if let Some(backlog) = &mut self.backlog {
             backlog.succeeded(kind, times);
         }
-        let completed = if self.is_open() {
+        let completed = if self.is_open_loop() {
             f64::from(window.contains(times.done))
         } else {
             window.fraction_inside(times.due, times.done)
@@ -516,10 +521,10 @@ impl Recorder {
     }
 
     /// Counts an operation with its times, in the current second.
-    fn count(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
+    fn count_outcome(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.sample(kind, times, Some(outcome));
         let Times { due, taken, done } = times;
-        let is_open = self.is_open();
+        let is_open = self.is_open_loop();
         let counts = &mut self.counts[kind.index()];
         counts.add_attempts(tries);
         match outcome {
@@ -563,7 +568,7 @@ impl Recorder {
     pub fn unfinished(&mut self, kind: Kind, due: Instant, now: Instant, tries: &Tries) {
         let window = self.window();
         if let Some(backlog) = &mut self.backlog {
-            backlog.shed(kind, due);
+            backlog.record_shed(kind, due);
         }
         if kind == Kind::Send {
             // Skip the waiting time of an operation that no client took: the operations ahead of it
@@ -572,7 +577,7 @@ impl Recorder {
             self.writes
                 .insert(due - window.from, until - window.from, false);
         }
-        let waited_into_window = !self.is_open() && window.overlaps(due, now);
+        let waited_into_window = !self.is_open_loop() && window.overlaps(due, now);
         if window.contains(due) || waited_into_window {
             self.advance_to(window.second_at(now - window.from));
             let counts = &mut self.counts[kind.index()];

@@ -77,7 +77,7 @@ pub enum SamplesError {
 /// A file of samples. Its name ends with `.partial` until it has all rows.
 #[derive(Debug)]
 pub struct SampleFile {
-    partial: PathBuf,
+    partial_path: PathBuf,
     rows: oneshot::Receiver<io::Result<u64>>,
 }
 
@@ -91,8 +91,8 @@ impl SampleFile {
     ) -> io::Result<(SampleFile, Sampler)> {
         let (batches, batch_receiver) = sync_channel(MAX_BATCHES);
         let (result_sender, rows) = oneshot::channel();
-        let partial = path.with_extension("csv.partial");
-        let writer_path = partial.clone();
+        let partial_path = path.with_extension("csv.partial");
+        let writer_path = partial_path.clone();
         let builder = std::thread::Builder::new().name("samples".to_owned());
         builder.spawn(move || {
             let result = write(&writer_path, &batch_receiver, from, first_replica);
@@ -103,7 +103,10 @@ impl SampleFile {
             result_sender.send(result)
         })?;
         let batch = Vec::new();
-        Ok((SampleFile { partial, rows }, Sampler { batch, batches }))
+        Ok((
+            SampleFile { partial_path, rows },
+            Sampler { batch, batches },
+        ))
     }
 
     /// Waits for the last rows of a load that has ended with `measured` operations, and removes the
@@ -112,14 +115,14 @@ impl SampleFile {
     /// # Errors
     /// The file is not complete.
     pub async fn finish(self, measured: u64) -> Result<(), SamplesError> {
-        let SampleFile { partial, rows } = self;
-        let io_error = |error| SamplesError::Io(partial.clone(), error);
+        let SampleFile { partial_path, rows } = self;
+        let io_error = |error| SamplesError::Io(partial_path.clone(), error);
         let rows = timeout(FINISH_LIMIT, rows).await;
         let rows = rows.map_err(|elapsed| io_error(elapsed.into()))?;
         let written = rows.expect("the writer answers").map_err(io_error)?;
         match measured - written {
-            0 => fs::rename(&partial, partial.with_extension("")).map_err(io_error),
-            missing => Err(SamplesError::Incomplete(partial, missing)),
+            0 => fs::rename(&partial_path, partial_path.with_extension("")).map_err(io_error),
+            missing => Err(SamplesError::Incomplete(partial_path, missing)),
         }
     }
 }
@@ -194,7 +197,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_file_with_all_rows_gets_its_name() {
+    async fn only_a_complete_file_loses_its_partial_suffix() {
         let directory = tempfile::tempdir().unwrap();
         let start = Instant::now();
         let from = start + Duration::from_micros(5);
@@ -233,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_disk_is_reported_and_gets_its_space_back() {
+    async fn a_full_disk_is_reported_and_the_partial_file_is_removed() {
         let directory = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink("/dev/full", directory.path().join("a.csv.partial")).unwrap();
         let path = directory.path().join("a.csv");

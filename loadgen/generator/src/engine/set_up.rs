@@ -15,7 +15,7 @@ use crate::plan::People;
 const MAX_CREATORS: usize = 64;
 /// How many prefill messages of a room may have an unknown outcome. Each election can cause one, if
 /// the system has no sessions.
-const MAX_UNKNOWN: usize = 3;
+const MAX_UNKNOWN_OUTCOMES: usize = 3;
 
 /// The ids of all users and rooms of a run, by their numbers.
 #[doc(hidden)]
@@ -151,7 +151,7 @@ async fn prefill_rooms(
                     Ok(()) => sent += 1,
                     Err(failed) => {
                         let is_outcome_unknown = failed.maybe && failed.trouble.is_transient();
-                        if !is_outcome_unknown || unknown >= MAX_UNKNOWN {
+                        if !is_outcome_unknown || unknown >= MAX_UNKNOWN_OUTCOMES {
                             return Err(SetUpError::FirstMessages(failed));
                         }
                         unknown += 1;

@@ -3,8 +3,8 @@
 //!
 //! A change must be large, so that it matters, and beyond the noise. The noise is estimated from
 //! the differences between neighbouring values (von Neumann's mean square successive difference). A
-//! drift hardly raises this estimate, while ticks and single stalls do, so they do not pass for a
-//! drift.
+//! drift hardly raises this estimate, while periodic bursts and single stalls do, so they are not
+//! mistaken for a drift.
 
 use std::fmt;
 use std::time::Duration;
@@ -26,7 +26,7 @@ const MIN_EFFECT: f64 = 0.025;
 /// A change must also outweigh a pause of this length, which any busy machine has.
 const TOLERATED_PAUSE: Duration = Duration::from_millis(50);
 /// A change is beyond the noise if it exceeds this many standard deviations.
-const SIGMAS: f64 = 4.5;
+const NOISE_SIGMAS: f64 = 4.5;
 /// Response times vary more than rates, so their median must change by this factor.
 const RESPONSE_FACTOR: f64 = 2.0;
 
@@ -114,8 +114,8 @@ pub fn judge(
     {
         return Some(Unsteady::Response(change));
     }
-    if let Some(service) = backlog.typical_service(window)
-        && let Some(reason) = too_short(service, backlog.warmup(), length)
+    if let Some(service) = backlog.median_service_time(window)
+        && let Some(reason) = check_durations(service, backlog.warmup(), length)
     {
         return Some(reason);
     }
@@ -135,7 +135,7 @@ fn response_drift(p50_us: &[u64], length: Duration) -> Option<Change> {
 }
 
 /// Checks whether the measured time or the warm-up is too short for this mean `response` time.
-fn too_short(response: Duration, warmup: Duration, duration: Duration) -> Option<Unsteady> {
+fn check_durations(response: Duration, warmup: Duration, duration: Duration) -> Option<Unsteady> {
     if duration < response * MIN_RESPONSE_TIMES {
         return Some(Unsteady::ShortDuration(response));
     }
@@ -163,7 +163,7 @@ pub fn drift(values: &[f64], length: Duration) -> Option<Change> {
         let from = mean(&values[..end_len]);
         let to = mean(&values[count - end_len..]);
         let min_change = mean(values) * LARGE.max(min_effect / fraction);
-        let noise = SIGMAS * (variance_of_difference / end_len as f64).sqrt();
+        let noise = NOISE_SIGMAS * (variance_of_difference / end_len as f64).sqrt();
         if (to - from).abs() > min_change.max(noise) {
             return Some(Change { from, to });
         }
@@ -225,8 +225,9 @@ mod tests {
     #[test]
     fn the_reasons_include_their_values() {
         let ms = Duration::from_millis;
-        let reason =
-            |warmup, duration| Some(too_short(ms(1_280), ms(warmup), ms(duration))?.to_string());
+        let reason = |warmup, duration| {
+            Some(check_durations(ms(1_280), ms(warmup), ms(duration))?.to_string())
+        };
         assert_eq!(
             reason(100, 350).unwrap(),
             "the measured time is too short for a response time of 1,280 ms"

@@ -1,5 +1,5 @@
-//! One thread of the generator: its clients, and the tasks that dispatch operations to them, pass
-//! its measurements on and watch how well it keeps time.
+//! One thread of the generator: its clients, and the tasks that dispatch operations to them,
+//! forward its measurements and measure its scheduling delay.
 
 use std::ops::Range;
 use std::pin::pin;
@@ -19,13 +19,13 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::backlog::Backlog;
 use super::growth::{Growth, MOST_OPENING, RecentProgress};
-use super::queue::{Next, Queue};
+use super::queue::{NextAction, Queue};
 use super::quota::Quota;
 use super::samples::Sampler;
 use super::{LoadError, LoadPlan, Loaded, Stop, locked};
 use crate::driver::{Pool, Tries};
 use crate::engine::client::{Client, Ending};
-use crate::engine::recorder::{Carried, Recorder, Second, Times, Window};
+use crate::engine::recorder::{Recorder, Second, Times, WarmupOperation, Window};
 use crate::plan::ClientPlan;
 
 /// How long operations in flight may take after an interruption, when the user does not want to
@@ -57,7 +57,7 @@ pub(super) struct ThreadLoad {
 
 /// How a thread connects its clients before the load.
 pub(super) struct ConnectPhase {
-    /// The number of clients to connect. The thread's further clients are spares.
+    /// The number of clients to connect. The thread's remaining clients are spares.
     pub(super) clients: usize,
     /// The most clients that connect at the same time.
     pub(super) concurrency: usize,
@@ -88,11 +88,11 @@ struct Shared {
     targets: usize,
     /// Wakes a client when there is an operation for it. Clients that may be added later have an
     /// entry too.
-    wake: Vec<Notify>,
+    client_wakeups: Vec<Notify>,
     /// The indexes of the clients that have a session, but connect only when they are first woken.
     spare: Range<usize>,
     /// The number of spare clients that are woken and not yet connected.
-    connecting: AtomicUsize,
+    connecting_spares: AtomicUsize,
     /// Wakes the task that adds clients.
     needs_clients: Notify,
     progress: Mutex<RecentProgress>,
@@ -102,20 +102,20 @@ struct Shared {
 
 impl Shared {
     /// Converts a time into nanoseconds since the start of the load; 0 before it.
-    fn nanos(&self, moment: Instant) -> u64 {
+    fn offset_ns(&self, moment: Instant) -> u64 {
         let since = moment.saturating_duration_since(self.start);
         u64::try_from(since.as_nanos()).expect("runs are bounded")
     }
 
     /// Converts nanoseconds since the start of the load into a time.
-    fn moment(&self, nanos: u64) -> Instant {
-        self.start + Duration::from_nanos(nanos)
+    fn instant_at(&self, offset_ns: u64) -> Instant {
+        self.start + Duration::from_nanos(offset_ns)
     }
 
     /// The number of due operations that wait for a client.
     fn waiting(&self, now: Instant) -> u64 {
         let queue = self.queue.as_ref();
-        queue.map_or(0, |queue| locked(queue).waiting(self.nanos(now)))
+        queue.map_or(0, |queue| locked(queue).waiting(self.offset_ns(now)))
     }
 
     /// Locks the recorder. If it writes samples, this sets the endpoint that `client` used last.
@@ -192,9 +192,9 @@ impl ThreadLoad {
             recording: Mutex::new(self.recording),
             queue: queue.map(Mutex::new),
             targets,
-            wake: (0..max_clients).map(|_| Notify::new()).collect(),
+            client_wakeups: (0..max_clients).map(|_| Notify::new()).collect(),
             spare: connected..clients.len(),
-            connecting: AtomicUsize::new(0),
+            connecting_spares: AtomicUsize::new(0),
             needs_clients: Notify::new(),
             progress: Mutex::new(RecentProgress::new(self.start)),
             give_up: Stop::default(),
@@ -264,7 +264,7 @@ impl Shared {
     /// Sends the last seconds, and returns the outcome.
     async fn finish(self, clients: Vec<Client>, seconds: &mpsc::Sender<Second>) -> Loaded {
         let now = Instant::now();
-        let end_ns = self.nanos(self.window.until(&self.stop).to);
+        let end_ns = self.offset_ns(self.window.until(&self.stop).to);
         let mut recorder = self
             .recorder
             .into_inner()
@@ -302,12 +302,12 @@ async fn client_main(
     shared: Arc<Shared>,
 ) -> Client {
     let mut in_flight = None;
-    let mut carried = None;
+    let mut held_back = None;
     {
         let operations = async {
             match plan {
                 Some(plan) => {
-                    closed_loop(&mut client, plan, &shared, &mut in_flight, &mut carried).await
+                    closed_loop(&mut client, plan, &shared, &mut in_flight, &mut held_back).await
                 }
                 None => open_loop(&mut client, index, &shared, &mut in_flight).await,
             }
@@ -318,8 +318,8 @@ async fn client_main(
             () = shared.give_up.stopped() => {}
         }
     }
-    if let Some(carried) = carried {
-        locked(&shared.recorder).count_carried(&carried);
+    if let Some(held_back) = held_back {
+        locked(&shared.recorder).count_warmup_operation(&held_back);
     }
     if let Some(InFlight { step, due }) = in_flight {
         client.give_up();
@@ -331,14 +331,14 @@ async fn client_main(
     client
 }
 
-/// Runs a client of a closed loop. The caller owns `in_flight` and `carried`, so that they survive
-/// if this future is dropped.
+/// Runs a client of a closed loop. The caller owns `in_flight` and `held_back`, so that they
+/// survive if this future is dropped.
 async fn closed_loop(
     client: &mut Client,
     mut plan: ClientPlan,
     shared: &Shared,
     in_flight: &mut Option<InFlight>,
-    carried: &mut Option<Carried>,
+    held_back: &mut Option<WarmupOperation>,
 ) {
     let mut free_since = Instant::now().max(shared.start);
     loop {
@@ -358,12 +358,12 @@ async fn closed_loop(
         if let Some(quota) = quota
             && !quota.take()
         {
-            // The thread must not end before the window, whose last operation may be on another
-            // thread.
+            // Keep this thread running until the window ends: another thread may still have the
+            // last operation in flight.
             let _ = timeout_at(shared.window.to, shared.stop.stopped()).await;
             return;
         }
-        let step = plan.next(shared.nanos(taken));
+        let step = plan.next(shared.offset_ns(taken));
         shared.record_step(&step);
         *in_flight = Some(InFlight { step, due: taken });
         client.due = Some(taken);
@@ -374,8 +374,8 @@ async fn closed_loop(
             taken,
             done: free_since,
         };
-        shared.recorder_for(client).record_closed(
-            carried,
+        shared.recorder_for(client).record_closed_loop(
+            held_back,
             step.kind,
             times,
             outcome,
@@ -401,32 +401,36 @@ async fn open_loop(
     let queue = shared.queue.as_ref().expect("an open load has a queue");
     let target = client.number() as usize % shared.targets;
     if shared.spare.contains(&index) {
-        shared.wake[index].notified().await;
+        shared.client_wakeups[index].notified().await;
         let is_load_over =
             shared.waiting(Instant::now()) == 0 && locked(queue).next_due_ns().is_none();
         if is_load_over {
             return;
         }
         client.connect().await;
-        shared.connecting.fetch_sub(1, Ordering::Relaxed);
+        shared.connecting_spares.fetch_sub(1, Ordering::Relaxed);
     }
     let mut free_since = Instant::now().max(shared.start);
     loop {
         let taken = Instant::now();
-        let now_ns = (taken >= shared.start).then(|| shared.nanos(taken));
+        let now_ns = if taken >= shared.start {
+            Some(shared.offset_ns(taken))
+        } else {
+            None
+        };
         // The lock is released before the client waits.
         let next = locked(queue).next(index, target, now_ns);
         let (step, waiting) = match next {
-            Next::Over => return,
-            Next::Due { step, waiting } => (step, waiting),
-            Next::Later => {
-                shared.wake[index].notified().await;
+            NextAction::Finished => return,
+            NextAction::Due { step, waiting } => (step, waiting),
+            NextAction::Wait => {
+                shared.client_wakeups[index].notified().await;
                 continue;
             }
         };
-        let due = shared.moment(step.due_ns);
+        let due = shared.instant_at(step.due_ns);
         locked(&shared.recorder).taken(due, free_since, taken, waiting);
-        locked(&shared.progress).begun(step.kind);
+        locked(&shared.progress).record_start(step.kind);
         shared.record_step(&step);
         *in_flight = Some(InFlight { step, due });
         client.due = Some(due);
@@ -441,7 +445,7 @@ async fn open_loop(
             .recorder_for(client)
             .record(step.kind, times, outcome, &client.tries);
         if outcome == Ending::Ok {
-            locked(&shared.progress).succeeded(step.kind, taken, free_since);
+            locked(&shared.progress).record_success(step.kind, taken, free_since);
         }
         *in_flight = None;
     }
@@ -455,43 +459,45 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
             break;
         };
         tokio::select! {
-            waited = timer.until(shared.moment(due)) => {
+            waited = timer.until(shared.instant_at(due)) => {
                 if let Err(error) = waited {
                     // Fall back to tokio's timer, which is coarse but correct. The recorded lag
                     // will show the difference.
                     tracing::warn!(%error, "the high-resolution timer failed");
-                    sleep_until(shared.moment(due)).await;
+                    sleep_until(shared.instant_at(due)).await;
                 }
             }
             () = shared.stop.stopped() => break,
         }
-        let now = shared.nanos(Instant::now());
-        let needs_clients = locked(queue).release(now, |index| shared.wake[index].notify_one());
+        let now = shared.offset_ns(Instant::now());
+        let needs_clients =
+            locked(queue).wake_clients(now, |index| shared.client_wakeups[index].notify_one());
         if needs_clients {
             shared.needs_clients.notify_one();
         }
     }
     // After a stop no operation begins, not even in the warm-up.
     let end = shared.stop.at().unwrap_or(shared.window.to);
-    let end = shared.nanos(end.min(shared.window.to));
-    locked(queue).end_at(end, |index| shared.wake[index].notify_one());
+    let end = shared.offset_ns(end.min(shared.window.to));
+    locked(queue).end_at(end, |index| shared.client_wakeups[index].notify_one());
     // The woken clients take the last operations first. Then the spare clients take any that still
     // wait, or end.
     sleep(GROWTH_PAUSE).await;
     shared
-        .connecting
+        .connecting_spares
         .fetch_add(shared.spare.len(), Ordering::Relaxed);
-    shared.wake[shared.spare.clone()]
+    shared.client_wakeups[shared.spare.clone()]
         .iter()
         .for_each(Notify::notify_one);
 }
 
-/// Adds clients while the thread has too few, and passes each to `added` once it is connected.
+/// Adds clients while the thread has too few, and passes each to `new_clients_sender` once it is
+/// connected.
 async fn add_clients(
     shared: Arc<Shared>,
     growth: Arc<Growth>,
     pool: Arc<Pool>,
-    added: mpsc::Sender<Client>,
+    new_clients_sender: mpsc::Sender<Client>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
     // Sessions are opened on separate connections, so that they never occupy a connection that an
@@ -505,34 +511,34 @@ async fn add_clients(
         sleep(GROWTH_PAUSE).await;
         let now = Instant::now();
         while opening.try_join_next().is_some() {}
-        let shortage = locked(queue).shortage(shared.nanos(now));
+        let client_shortage = locked(queue).client_shortage(shared.offset_ns(now));
         // Spare clients join even if nothing succeeds, because one replica that hangs may block all
         // of the few active clients.
-        while (shared.connecting.load(Ordering::Relaxed) as u64) < shortage
+        while (shared.connecting_spares.load(Ordering::Relaxed) as u64) < client_shortage
             && let Some(index) = spare.next()
         {
-            shared.connecting.fetch_add(1, Ordering::Relaxed);
-            shared.wake[index].notify_one();
+            shared.connecting_spares.fetch_add(1, Ordering::Relaxed);
+            shared.client_wakeups[index].notify_one();
         }
         // A queue that shrinks, as after a stall, needs no more clients.
         let is_shrinking = shared.waiting(now) < waiting_before;
-        let useful_clients = locked(&shared.progress).useful_clients(now);
+        let max_useful_clients = locked(&shared.progress).max_useful_clients(now);
         let may_grow = !is_shrinking && spare.is_empty();
         while may_grow
-            && (opening.len() as u64) < shortage
-            && client_count < useful_clients
+            && (opening.len() as u64) < client_shortage
+            && client_count < max_useful_clients
             && let Some(session) = growth.open(&session_pool)
         {
             client_count += 1;
             let pool = Arc::clone(&pool);
-            let added = added.clone();
+            let new_clients_sender = new_clients_sender.clone();
             opening.spawn(async move {
                 let mut client = session.await?.moved_to(&pool);
                 client.connect().await;
-                added.send(client).await.ok()
+                new_clients_sender.send(client).await.ok()
             });
         }
-        if shortage == 0 {
+        if client_shortage == 0 {
             // Replacing the pool closes its connections, which frees their file descriptors.
             session_pool = Pool::default();
             shared.needs_clients.notified().await;

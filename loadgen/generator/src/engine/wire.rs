@@ -77,7 +77,7 @@ pub(super) mod pairs {
 
 /// A run-length encoded list. A ledger's bitmap is nearly all ones, and most steps of a backlog are
 /// empty.
-pub(super) mod runs {
+pub(super) mod run_length {
     use std::iter::repeat_n;
 
     use serde::{Deserialize, Deserializer, Serialize, Serializer};

@@ -49,9 +49,9 @@ pub struct UserState {
     /// The cursor at which the next page of its inbox begins.
     pub(crate) cursor: Option<String>,
     /// The `seq` of the last message in its inbox, by room id.
-    pub(crate) inbox: BTreeMap<u64, u64>,
+    pub(crate) inbox_seqs: BTreeMap<u64, u64>,
     /// The `seq` up to which it has read each of its rooms, in the order of its rooms.
-    pub(crate) read: Vec<u64>,
+    pub(crate) read_seqs: Vec<u64>,
     /// The ids of rooms that it may have joined during the run.
     pub joined: Vec<u64>,
 }
@@ -75,8 +75,8 @@ pub struct World {
     /// measures deliveries.
     pub deliveries: OnceLock<Deliveries>,
     /// For each room, the highest `seq` that any client has read or that was acknowledged to it.
-    seen: Vec<AtomicU64>,
-    states: Vec<Mutex<UserState>>,
+    seen_seqs: Vec<AtomicU64>,
+    user_states: Vec<Mutex<UserState>>,
 }
 
 impl World {
@@ -89,21 +89,21 @@ impl World {
         rooms: Vec<u64>,
     ) -> Self {
         let state = |user| UserState {
-            read: vec![0; people.rooms_of(user).len()],
+            read_seqs: vec![0; people.rooms_of(user).len()],
             ..UserState::default()
         };
         let count = u32::try_from(users.len()).expect("populations are bounded");
-        let states = (0..count).map(|user| Mutex::new(state(user))).collect();
+        let user_states = (0..count).map(|user| Mutex::new(state(user))).collect();
         World {
             nonce,
             checks,
             people,
-            seen: rooms.iter().map(|_| AtomicU64::new(0)).collect(),
+            seen_seqs: rooms.iter().map(|_| AtomicU64::new(0)).collect(),
             users,
             rooms,
             users_are_shared: false,
             deliveries: OnceLock::new(),
-            states,
+            user_states,
         }
     }
 
@@ -119,17 +119,17 @@ impl World {
 
     /// Returns the highest `seq` of a room that any client knows. A fresh read that begins after
     /// this call must reach at least this `seq`.
-    pub(crate) fn seen(&self, room: u32) -> u64 {
-        self.seen[room as usize].load(Ordering::Acquire)
+    pub(crate) fn highest_seen_seq(&self, room: u32) -> u64 {
+        self.seen_seqs[room as usize].load(Ordering::Acquire)
     }
 
     /// Notes that a client has read a message of a room, or that it was acknowledged.
     pub(crate) fn mark_seen(&self, room: u32, seq: u64) {
-        self.seen[room as usize].fetch_max(seq, Ordering::AcqRel);
+        self.seen_seqs[room as usize].fetch_max(seq, Ordering::AcqRel);
     }
 
     /// Locks what a user has read. Callers hold the lock for moments only, never across a request.
     pub fn state(&self, user: u32) -> MutexGuard<'_, UserState> {
-        crate::locked(&self.states[user as usize])
+        crate::locked(&self.user_states[user as usize])
     }
 }

@@ -34,9 +34,9 @@ impl Writes {
 
     /// Adds the writes of another thread.
     pub fn add(&mut self, other: &Writes) {
-        self.succeeded.add(&other.succeeded);
-        self.waiting.add(&other.waiting);
-        self.failed.add(&other.failed);
+        self.succeeded.union_with(&other.succeeded);
+        self.waiting.union_with(&other.waiting);
+        self.failed.union_with(&other.failed);
     }
 
     /// Returns the last millisecond in which a write succeeded.

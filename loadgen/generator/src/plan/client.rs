@@ -69,7 +69,7 @@ impl ClientPlan {
         let has_sequence = self.mix.is_in_turn();
         if !has_sequence {
             let step = self.mix.drawn(now_ns, &mut draws);
-            return self.mix.with_reader_in(self.readers, step, &mut draws);
+            return self.mix.redraw_reader(self.readers, step, &mut draws);
         }
         // The client does the whole sequence for one of its users, then for the next one.
         let sequence_len = self.mix.turns() as u64;

@@ -8,15 +8,17 @@ use telegraft_formats::workload::{
 };
 
 use super::People;
-use crate::plan::draw::{DrawError, Draws, Hot, Recency, Sizes as SizeDraw, Weighted, Zipf};
+use crate::plan::draw::{
+    DrawError, Draws, Hot, Recency, Sizes as SizeDistribution, Weighted, Zipf,
+};
 
-/// Bounds the attempts to draw a reader from this machine's users, per machine of the load. The
-/// chance that all attempts fail is at most about 1 in 3,000.
+/// This number times the number of machines bounds the attempts to draw a reader from this
+/// machine's users. The chance that all attempts fail is at most about 1 in 3,000.
 const REDRAWS_PER_MACHINE: u32 = 8;
 
 /// The distribution of rooms.
 #[derive(Clone, Debug)]
-enum Rooms {
+enum RoomDistribution {
     Uniform(usize),
     Zipf(Arc<Zipf>),
     Hot(Hot),
@@ -33,8 +35,8 @@ pub struct Mix {
     kinds: Arc<[Kind]>,
     /// The weights of `kinds`. A sequence has none.
     weights: Option<Arc<Weighted>>,
-    rooms: Rooms,
-    sizes: Arc<SizeDraw>,
+    rooms: RoomDistribution,
+    sizes: Arc<SizeDistribution>,
     read_limit: u32,
     read_latest: bool,
     inbox_limit: u32,
@@ -70,20 +72,24 @@ impl Mix {
                 Some(Arc::new(Weighted::new(&weights)?))
             },
             rooms: match workload.population.popularity {
-                Popularity::Uniform => Rooms::Uniform(room_count),
+                Popularity::Uniform => RoomDistribution::Uniform(room_count),
                 Popularity::Zipf(exponent) => {
-                    Rooms::Zipf(Arc::new(Zipf::new(room_count, exponent)?))
+                    RoomDistribution::Zipf(Arc::new(Zipf::new(room_count, exponent)?))
                 }
-                Popularity::Hot { rooms, share } => Rooms::Hot(Hot::new(room_count, rooms, share)?),
-                Popularity::Latest(exponent) => Rooms::Latest(Recency::new(room_count, exponent)?),
+                Popularity::Hot { rooms, share } => {
+                    RoomDistribution::Hot(Hot::new(room_count, rooms, share)?)
+                }
+                Popularity::Latest(exponent) => {
+                    RoomDistribution::Latest(Recency::new(room_count, exponent)?)
+                }
             },
             sizes: Arc::new(match &workload.message_bytes {
-                Sizes::Fixed(bytes) => SizeDraw::uniform(*bytes, *bytes)?,
-                Sizes::Uniform(min, max) => SizeDraw::uniform(*min, *max)?,
+                Sizes::Fixed(bytes) => SizeDistribution::uniform(*bytes, *bytes)?,
+                Sizes::Uniform(min, max) => SizeDistribution::uniform(*min, *max)?,
                 Sizes::LogNormal { median, sigma, max } => {
-                    SizeDraw::log_normal(*median as f64, *sigma, MIN_BODY_BYTES, *max)?
+                    SizeDistribution::log_normal(*median as f64, *sigma, MIN_BODY_BYTES, *max)?
                 }
-                Sizes::Table(table) => SizeDraw::table(table)?,
+                Sizes::Table(table) => SizeDistribution::table(table)?,
             }),
             read_limit: to_u32(operations.read.map_or(0, |read| read.limit)),
             read_latest: operations
@@ -106,26 +112,26 @@ impl Mix {
         let kind = self.kinds[nth];
         let (user, room) = match kind {
             Kind::Send | Kind::Read => {
-                let room = self.room(draws);
-                (self.member(room, draws), room)
+                let room = self.draw_room(draws);
+                (self.draw_member(room, draws), room)
             }
-            Kind::Join => (self.user(draws), self.room(draws)),
-            Kind::Inbox | Kind::CreateRoom => (self.user(draws), NO_ROOM),
+            Kind::Join => (self.draw_user(draws), self.draw_room(draws)),
+            Kind::Inbox | Kind::CreateRoom => (self.draw_user(draws), NO_ROOM),
         };
         self.step(due_ns, kind, user, room, draws)
     }
 
     /// If the step continues from its user's reading position, redraws the user until one belongs
     /// to `share`. The step keeps its user if no draw succeeds, as in a room without such a member.
-    pub(super) fn with_reader_in(&self, share: Share, step: Step, draws: &mut Draws) -> Step {
+    pub(super) fn redraw_reader(&self, share: Share, step: Step, draws: &mut Draws) -> Step {
         let uses_position = step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest);
         if !uses_position || share.has(step.user.into()) {
             return step;
         }
         for _ in 0..REDRAWS_PER_MACHINE * share.of {
             let user = match step.kind {
-                Kind::Read => self.member(step.room, draws),
-                _ => self.user(draws),
+                Kind::Read => self.draw_member(step.room, draws),
+                _ => self.draw_user(draws),
             };
             if share.has(user.into()) {
                 return Step { user, ..step };
@@ -141,9 +147,9 @@ impl Mix {
         let room = match kind {
             Kind::Send | Kind::Read => {
                 let rooms = self.people.rooms_of(user);
-                rooms[draws.place(rooms.len())]
+                rooms[draws.index_below(rooms.len())]
             }
-            Kind::Join => self.room(draws),
+            Kind::Join => self.draw_room(draws),
             Kind::Inbox | Kind::CreateRoom => NO_ROOM,
         };
         self.step(due_ns, kind, user, room, draws)
@@ -180,21 +186,21 @@ impl Mix {
         }
     }
 
-    fn user(&self, draws: &mut Draws) -> u32 {
-        to_u32(draws.place(self.people.users()))
+    fn draw_user(&self, draws: &mut Draws) -> u32 {
+        to_u32(draws.index_below(self.people.users()))
     }
 
-    fn member(&self, room: u32, draws: &mut Draws) -> u32 {
+    fn draw_member(&self, room: u32, draws: &mut Draws) -> u32 {
         let members = self.people.members_of(room);
-        members[draws.place(members.len())]
+        members[draws.index_below(members.len())]
     }
 
-    fn room(&mut self, draws: &mut Draws) -> u32 {
+    fn draw_room(&mut self, draws: &mut Draws) -> u32 {
         to_u32(match &mut self.rooms {
-            Rooms::Uniform(count) => draws.place(*count),
-            Rooms::Zipf(zipf) => zipf.rank(draws),
-            Rooms::Hot(hot) => hot.pick(draws),
-            Rooms::Latest(recency) => recency.room(draws),
+            RoomDistribution::Uniform(count) => draws.index_below(*count),
+            RoomDistribution::Zipf(zipf) => zipf.rank(draws),
+            RoomDistribution::Hot(hot) => hot.pick(draws),
+            RoomDistribution::Latest(recency) => recency.room(draws),
         })
     }
 }

@@ -11,15 +11,15 @@ const MAX_ATTEMPTS: usize = 64;
 
 /// Lists of numbers in one allocation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Lists {
+struct PackedLists {
     /// The index in `items` at which each list starts, and the end of the last list.
     starts: Vec<usize>,
     items: Vec<u32>,
 }
 
-impl Lists {
+impl PackedLists {
     fn new(lists: impl Iterator<Item = Vec<u32>>) -> Self {
-        let mut all = Lists {
+        let mut all = PackedLists {
             starts: vec![0],
             items: Vec::new(),
         };
@@ -44,9 +44,9 @@ impl Lists {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct People {
     /// The rooms of each user, in ascending order.
-    rooms: Lists,
+    rooms: PackedLists,
     /// The members of each room, in ascending order.
-    members: Lists,
+    members: PackedLists,
     /// The creator of each room.
     creators: Vec<u32>,
     /// The number of messages in each room before the load begins.
@@ -116,8 +116,8 @@ impl People {
         }
         People {
             creators: members.iter().map(|members| members[0]).collect(),
-            rooms: Lists::new(rooms_by_user.into_iter()),
-            members: Lists::new(members.into_iter()),
+            rooms: PackedLists::new(rooms_by_user.into_iter()),
+            members: PackedLists::new(members.into_iter()),
             prefill,
         }
     }

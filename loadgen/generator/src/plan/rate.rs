@@ -11,23 +11,23 @@ use telegraft_formats::workload::Stage;
 
 /// A part of the run in which the rate is constant or changes linearly.
 #[derive(Clone, Copy, Debug)]
-struct Piece {
-    /// The piece's start, in seconds from the start of the run.
+struct Segment {
+    /// The segment's start, in seconds from the start of the run.
     start: f64,
-    /// The piece's length, in seconds.
+    /// The segment's length, in seconds.
     length: f64,
     /// The rate at its start, per second.
-    from: f64,
+    start_rate: f64,
     /// The rate at its end, per second.
-    to: f64,
-    /// The expected number of arrivals before this piece.
+    end_rate: f64,
+    /// The expected number of arrivals before this segment.
     arrivals_before: f64,
 }
 
-impl Piece {
-    /// Returns the expected number of arrivals in this piece.
+impl Segment {
+    /// Returns the expected number of arrivals in this segment.
     fn arrivals(&self) -> f64 {
-        (self.from + self.to) / 2.0 * self.length
+        (self.start_rate + self.end_rate) / 2.0 * self.length
     }
 
     /// Returns the time at which `nth` arrivals are expected, in seconds from its start.
@@ -36,22 +36,25 @@ impl Piece {
             // For a rate that rises from zero, the formula below would be 0 / 0.
             return 0.0;
         }
-        if self.from == self.to {
-            return nth / self.from;
+        if self.start_rate == self.end_rate {
+            return nth / self.start_rate;
         }
-        // The solution t of from × t + slope / 2 × t² = nth, in the form without cancellation.
-        let slope = (self.to - self.from) / self.length;
-        let root = (self.from * self.from + 2.0 * slope * nth).max(0.0).sqrt();
-        2.0 * nth / (self.from + root)
+        // The solution t of start_rate × t + slope / 2 × t² = nth, in the form without
+        // cancellation.
+        let slope = (self.end_rate - self.start_rate) / self.length;
+        let root = (self.start_rate * self.start_rate + 2.0 * slope * nth)
+            .max(0.0)
+            .sqrt();
+        2.0 * nth / (self.start_rate + root)
     }
 }
 
 /// The rate of arrivals over a run.
 #[derive(Clone, Debug)]
 pub struct Rate {
-    pieces: Vec<Piece>,
-    /// The endless piece after the others. Its rate is constant.
-    last: Piece,
+    segments: Vec<Segment>,
+    /// The endless segment after the others. Its rate is constant.
+    last: Segment,
 }
 
 impl Rate {
@@ -59,42 +62,42 @@ impl Rate {
     /// The last stage's last rate continues for ever.
     pub fn new(stages: &[Stage], warmup: Duration) -> Self {
         let first_rate = stages.first().map_or(0.0, |stage| stage.rate);
-        let mut pieces = Vec::new();
-        let mut current = Piece {
+        let mut segments = Vec::new();
+        let mut current = Segment {
             start: 0.0,
             length: warmup.as_secs_f64(),
-            from: first_rate,
-            to: first_rate,
+            start_rate: first_rate,
+            end_rate: first_rate,
             arrivals_before: 0.0,
         };
         for stage in stages {
-            let to = stage.to.unwrap_or(stage.rate);
-            let next = Piece {
+            let end_rate = stage.to.unwrap_or(stage.rate);
+            let next = Segment {
                 start: current.start + current.length,
                 length: stage
                     .length
                     .map_or(f64::INFINITY, |length| length.as_secs_f64()),
-                from: stage.rate,
-                to,
+                start_rate: stage.rate,
+                end_rate,
                 arrivals_before: current.arrivals_before + current.arrivals(),
             };
-            pieces.push(current);
+            segments.push(current);
             current = next;
         }
-        // A last stage without a length is the endless piece itself.
+        // A last stage without a length is the endless segment itself.
         if current.length.is_finite() {
-            pieces.push(current);
-            current = Piece {
+            segments.push(current);
+            current = Segment {
                 start: current.start + current.length,
                 length: f64::INFINITY,
-                from: current.to,
-                to: current.to,
+                start_rate: current.end_rate,
+                end_rate: current.end_rate,
                 arrivals_before: current.arrivals_before + current.arrivals(),
             };
         }
-        pieces.retain(|piece| piece.length > 0.0);
+        segments.retain(|segment| segment.length > 0.0);
         Rate {
-            pieces,
+            segments,
             last: current,
         }
     }
@@ -102,11 +105,13 @@ impl Rate {
     /// Returns the time at which `nth` arrivals are expected, in seconds from the start of the run.
     /// `None` if there are never so many.
     pub fn due(&self, nth: f64) -> Option<f64> {
-        let within = |piece: &&Piece| nth < piece.arrivals_before + piece.arrivals();
-        match self.pieces.iter().find(within) {
-            Some(piece) => Some(piece.start + piece.time_of_arrival(nth - piece.arrivals_before)),
-            None if self.last.from > 0.0 => {
-                Some(self.last.start + (nth - self.last.arrivals_before) / self.last.from)
+        let within = |segment: &&Segment| nth < segment.arrivals_before + segment.arrivals();
+        match self.segments.iter().find(within) {
+            Some(segment) => {
+                Some(segment.start + segment.time_of_arrival(nth - segment.arrivals_before))
+            }
+            None if self.last.start_rate > 0.0 => {
+                Some(self.last.start + (nth - self.last.arrivals_before) / self.last.start_rate)
             }
             None => None,
         }
@@ -119,14 +124,14 @@ impl Rate {
     }
 
     fn expected_by(&self, at: f64) -> f64 {
-        let within = |piece: &&Piece| at < piece.start + piece.length;
-        match self.pieces.iter().find(within) {
-            Some(piece) => {
-                let since = at - piece.start;
-                let slope = (piece.to - piece.from) / piece.length;
-                piece.arrivals_before + since * (piece.from + slope * since / 2.0)
+        let within = |segment: &&Segment| at < segment.start + segment.length;
+        match self.segments.iter().find(within) {
+            Some(segment) => {
+                let since = at - segment.start;
+                let slope = (segment.end_rate - segment.start_rate) / segment.length;
+                segment.arrivals_before + since * (segment.start_rate + slope * since / 2.0)
             }
-            None => self.last.arrivals_before + (at - self.last.start) * self.last.from,
+            None => self.last.arrivals_before + (at - self.last.start) * self.last.start_rate,
         }
     }
 }

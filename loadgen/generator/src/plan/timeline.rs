@@ -84,22 +84,26 @@ impl Drawn {
     fn next(&mut self) -> Option<Step> {
         let arrival = self.arrival_ns();
         let poll = self.polls.as_ref().map(Polls::due_ns);
-        match (arrival, poll) {
-            (None, None) => None,
-            (Some(arrival), poll) if poll.is_none_or(|poll| arrival <= poll) => {
-                let nth = self.nth;
-                self.nth += 1;
-                self.unit_time += self.gap(self.nth);
-                let mut draws = Draws::new(self.seed, stream::ARRIVALS, nth);
-                if !self.mix.is_in_turn() {
-                    return Some(self.mix.drawn(arrival, &mut draws));
-                }
-                let users = self.mix.people().users() as u64;
-                let user = u32::try_from(nth % users).expect("populations are bounded");
-                Some(self.mix.in_turn(arrival, nth / users, user, &mut draws))
-            }
-            _ => self.polls.as_mut().map(Polls::next),
+        if let Some(arrival) = arrival
+            && poll.is_none_or(|poll| arrival <= poll)
+        {
+            return Some(self.draw_arrival(arrival));
         }
+        self.polls.as_mut().map(Polls::next)
+    }
+
+    /// Draws the operation of the next arrival, and advances to the arrival after it.
+    fn draw_arrival(&mut self, due_ns: u64) -> Step {
+        let nth = self.nth;
+        self.nth += 1;
+        self.unit_time += self.gap(self.nth);
+        let mut draws = Draws::new(self.seed, stream::ARRIVALS, nth);
+        if !self.mix.is_in_turn() {
+            return self.mix.drawn(due_ns, &mut draws);
+        }
+        let users = self.mix.people().users() as u64;
+        let user = u32::try_from(nth % users).expect("populations are bounded");
+        self.mix.in_turn(due_ns, nth / users, user, &mut draws)
     }
 }
 
@@ -107,7 +111,7 @@ impl Drawn {
 /// random offset.
 #[derive(Clone, Debug)]
 struct Polls {
-    every_ns: u64,
+    interval_ns: u64,
     limit: u32,
     /// The time of each user's first poll in nanoseconds, with the user, in order of time.
     first_polls: Arc<[(u64, u32)]>,
@@ -121,9 +125,9 @@ impl Polls {
     /// Returns `None` when no user is online.
     fn new(seed: u64, polling: &Polling, users: usize) -> Option<Self> {
         let online = polling.users.unwrap_or(users).min(users);
-        let every_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
+        let interval_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
         let first_poll_ns =
-            |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(every_ns);
+            |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(interval_ns);
         let mut first_polls: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
             .map(|user| (first_poll_ns(user), user))
             .collect();
@@ -132,7 +136,7 @@ impl Polls {
             return None;
         }
         Some(Polls {
-            every_ns,
+            interval_ns,
             limit: u32::try_from(polling.limit).expect("pages are bounded"),
             first_polls: first_polls.into(),
             position: 0,
@@ -142,7 +146,7 @@ impl Polls {
 
     fn due_ns(&self) -> u64 {
         let (offset_ns, _) = self.first_polls[self.position];
-        offset_ns + self.round * self.every_ns
+        offset_ns + self.round * self.interval_ns
     }
 
     fn next(&mut self) -> Step {
@@ -277,7 +281,7 @@ impl Timeline {
                     let step = trace.steps.get(self.trace_position).copied();
                     self.trace_position += 1;
                     step.map(|step| Step {
-                        due_ns: scaled(step.due_ns, *speed),
+                        due_ns: scale_by_speed(step.due_ns, *speed),
                         ..step
                     })
                 }
@@ -305,7 +309,7 @@ impl Iterator for Timeline {
     }
 }
 
-fn scaled(due_ns: u64, speed: f64) -> u64 {
+fn scale_by_speed(due_ns: u64, speed: f64) -> u64 {
     if speed == 1.0 {
         due_ns
     } else {

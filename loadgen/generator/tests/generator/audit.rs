@@ -263,7 +263,7 @@ struct UserSystem {
     term: u64,
     /// Whether the leader has inherited an entry, which only a read commits.
     has_uncommitted: bool,
-    pages: usize,
+    page_requests: usize,
     commit_reads: usize,
 }
 
@@ -281,7 +281,7 @@ async fn audit_user_system(
         leader: 0,
         term: 1,
         has_uncommitted: false,
-        pages: 0,
+        page_requests: 0,
         commit_reads: 0,
     };
     prepare(&mut system);
@@ -310,7 +310,7 @@ async fn audit_user_system(
                 system.has_uncommitted = false;
                 return Reply::Answer(200, String::new());
             }
-            system.pages += 1;
+            system.page_requests += 1;
             interfere(&mut system).unwrap_or_else(|| system.replicas[replica].respond(request))
         },
     ));
@@ -332,7 +332,7 @@ async fn audit_user_system(
 /// breaks.
 fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut UserSystem) -> Option<Reply> {
     move |system| {
-        if system.pages != nth {
+        if system.page_requests != nth {
             return None;
         }
         system.leader = 1;
@@ -391,14 +391,18 @@ async fn retries_are_bounded() {
             tokio::time::advance(std::time::Duration::from_secs(5)).await;
             tokio::time::resume();
         });
-        (system.pages <= 12).then(|| Reply::Answer(503, String::new()))
+        if system.page_requests <= 12 {
+            Some(Reply::Answer(503, String::new()))
+        } else {
+            None
+        }
     };
     let verdict = audit_user_system(false, refuse, |_| {}).await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
 }
 
 #[tokio::test]
-async fn a_leader_without_a_no_op_gets_a_read() {
+async fn the_audit_makes_a_leader_commit_inherited_entries() {
     let verdict = audit_user_system(true, |_| None, |system| system.has_uncommitted = true).await;
     assert_eq!(verdict, Verdict::Ok { replicas: 2 });
 }

@@ -26,7 +26,7 @@ fn step(kind: Kind, user: u32, room: u32) -> Step {
     }
 }
 
-fn sent(seq: u64) -> Reply {
+fn acknowledgement(seq: u64) -> Reply {
     let body = format!(r#"{{"room_id":11,"seq":{seq},"index":{seq},"term":1}}"#);
     Reply::Answer(201, body)
 }
@@ -88,7 +88,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     let read = step(Kind::Read, 0, 0);
     // One client's message was acknowledged. The other client does not find it in the room or in an
     // inbox.
-    let replies = vec![sent(3), page(1..=2), page(1..=3)];
+    let replies = vec![acknowledgement(3), page(1..=2), page(1..=3)];
     let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
@@ -119,7 +119,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert!(finding(&other).contains("ends with seq 1, but a client had already seen seq 2"));
 
     // A new message cannot have the sequence number of a message that another client has seen.
-    let replies = vec![page(1..=3), sent(3)];
+    let replies = vec![page(1..=3), acknowledgement(3)];
     let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&read).await, Ending::Ok);
     let send = step(Kind::Send, 3, 0);
@@ -132,7 +132,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
 async fn a_stale_read_may_only_miss_messages() {
     let world = world_with(Checks::MayBeStale);
     let read = step(Kind::Read, 0, 0);
-    let replies = vec![sent(3), page(1..=2), page([1, 3])];
+    let replies = vec![acknowledgement(3), page(1..=2), page([1, 3])];
     let (server, mut one, mut other) = two_clients(&world, replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Ok);
@@ -141,7 +141,11 @@ async fn a_stale_read_may_only_miss_messages() {
     assert!(server.seen()[1].path.ends_with("&consistency=local"));
 
     // For a system that stores nothing, any inbox is right.
-    let replies = vec![inbox(&[(77, 5), (11, 9)], "9"), sent(1), sent(1)];
+    let replies = vec![
+        inbox(&[(77, 5), (11, 9)], "9"),
+        acknowledgement(1),
+        acknowledgement(1),
+    ];
     let (_server, mut one, mut other) = two_clients(&world_with(Checks::Shape), replies).await;
     let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
     assert_eq!(one.perform(&read_inbox).await, Ending::Ok);
@@ -329,7 +333,7 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
 
 #[tokio::test]
 async fn a_message_has_the_length_of_its_step() {
-    let replies = vec![sent(1), sent(2)];
+    let replies = vec![acknowledgement(1), acknowledgement(2)];
     let (server, _, mut other) = two_clients(&fully_checked_world(), replies).await;
     for size in [32, 1_000] {
         let send = Step {

@@ -14,16 +14,16 @@ use telegraft_formats::workload::{
 use telegraft_generator::plan::Scenario;
 use tempfile::TempDir;
 
-use crate::support::{TestLoad, set_up_clients, slowed, start_null, workload};
+use crate::support::{TestLoad, set_up_clients, start_delay_proxy, start_null, workload};
 
 const SEED: u64 = 7;
-const LENGTH: Duration = Duration::from_millis(400);
+const DURATION: Duration = Duration::from_millis(400);
 /// The delay of each response from a slow server. Eight connections are then too few for the due
 /// operations.
 const SLOW_DELAY: Duration = Duration::from_millis(15);
 
 /// Returns a workload that uses every random distribution. It has about 480 operations in
-/// [`LENGTH`].
+/// [`DURATION`].
 fn open_workload() -> Workload {
     let mut workload = workload(1);
     workload.message_bytes = Sizes::LogNormal {
@@ -45,7 +45,7 @@ fn open_workload() -> Workload {
         stages: vec![Stage {
             rate: 500.0,
             to: Some(1_500.0),
-            length: Some(LENGTH),
+            length: Some(DURATION),
         }],
     };
     workload.operations = Operations {
@@ -68,7 +68,7 @@ fn scenario(workload: Workload) -> Scenario {
 }
 
 /// Returns the scenario that replays the recording in `file`.
-fn replay(file: &Path, speed: f64) -> Scenario {
+fn replay_scenario(file: &Path, speed: f64) -> Scenario {
     let mut workload = open_workload();
     workload.arrival = Arrival::Trace {
         file: file.to_owned(),
@@ -104,16 +104,16 @@ impl Recordings {
         let mut url = start_null().await;
         let clients = set_up_clients(scenario, &url).await;
         let clients = if slow {
-            url = slowed(&url, SLOW_DELAY).await;
+            url = start_delay_proxy(&url, SLOW_DELAY).await;
             clients
                 .iter()
-                .map(|client| crate::support::moved(client, scenario.workload(), &url))
+                .map(|client| crate::support::redirect_client(client, scenario.workload(), &url))
                 .collect()
         } else {
             clients
         };
         let path = self.file(name);
-        let length = scenario.length().unwrap_or(LENGTH);
+        let length = scenario.length().unwrap_or(DURATION);
         let mut load_settings = TestLoad::new(scenario, SEED, length);
         load_settings.record = Some(&path);
         configure(&mut load_settings);
@@ -125,8 +125,8 @@ impl Recordings {
     }
 
     /// Writes the plan of an open scenario as a recording.
-    fn plan(&self, name: &str, scenario: &Scenario, seed: u64) -> PathBuf {
-        let length = scenario.length().unwrap_or(LENGTH);
+    fn write_plan(&self, name: &str, scenario: &Scenario, seed: u64) -> PathBuf {
+        let length = scenario.length().unwrap_or(DURATION);
         let path = self.file(name);
         let (recording, mut parts) = Recording::begin(&path, 1).unwrap();
         for step in scenario.timeline(seed, Duration::ZERO, length).unwrap() {
@@ -164,12 +164,12 @@ fn assert_same_file(one: &Path, other: &Path) {
 async fn an_open_load_follows_its_plan_on_any_number_of_threads_and_any_server() {
     let recordings = Recordings::new();
     let scenario = scenario(open_workload());
-    let plan = recordings.plan("plan.csv", &scenario, SEED);
+    let plan = recordings.write_plan("plan.csv", &scenario, SEED);
     let steps = lines(&plan).len();
     assert!((300..800).contains(&steps), "{steps} lines");
     for kind in Kind::ALL {
-        let named = format!(",{},", kind.name());
-        assert!(lines(&plan).iter().any(|line| line.contains(&named)));
+        let kind_field = format!(",{},", kind.name());
+        assert!(lines(&plan).iter().any(|line| line.contains(&kind_field)));
     }
     for threads in [1, 2, 3] {
         let name = format!("{threads}.csv");
@@ -179,7 +179,7 @@ async fn an_open_load_follows_its_plan_on_any_number_of_threads_and_any_server()
     let record = recordings.record("slow.csv", &scenario, true, |load| load.threads = 3);
     assert_same_file(&plan, &record.await);
 
-    let other = recordings.plan("other.csv", &scenario, SEED + 1);
+    let other = recordings.write_plan("other.csv", &scenario, SEED + 1);
     assert_ne!(fs::read(&plan).unwrap(), fs::read(&other).unwrap());
     let record = recordings.record("another.csv", &scenario, false, |load| load.seed = SEED + 1);
     assert_same_file(&other, &record.await);
@@ -194,7 +194,7 @@ async fn sequences_and_recent_rooms_are_the_same_on_any_number_of_threads() {
     latest.population.popularity = Popularity::Latest(1.0);
     for (nth, workload) in [sequential, latest].into_iter().enumerate() {
         let scenario = scenario(workload);
-        let plan = recordings.plan(&format!("plan-{nth}.csv"), &scenario, SEED);
+        let plan = recordings.write_plan(&format!("plan-{nth}.csv"), &scenario, SEED);
         let name = format!("{nth}.csv");
         let record = recordings.record(&name, &scenario, false, |load| load.threads = 3);
         assert_same_file(&plan, &record.await);
@@ -205,7 +205,7 @@ async fn sequences_and_recent_rooms_are_the_same_on_any_number_of_threads() {
 async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
     let recordings = Recordings::new();
     let scenario = scenario(open_workload());
-    let mut whole = lines(&recordings.plan("plan.csv", &scenario, SEED));
+    let mut whole = lines(&recordings.write_plan("plan.csv", &scenario, SEED));
     let mut parts = Vec::new();
     for nth in 0..4 {
         let share = Share { nth, of: 4 };
@@ -236,11 +236,11 @@ async fn the_recording_of_a_replay_equals_the_original() {
     let scenario = scenario(open_workload());
     let first = recordings.record("first.csv", &scenario, false, |load| load.threads = 2);
     let first = first.await;
-    let again = replay(&first, 1.0);
+    let again = replay_scenario(&first, 1.0);
     let record = recordings.record("again.csv", &again, false, |load| load.threads = 3);
     assert_same_file(&first, &record.await);
 
-    let fast = replay(&first, 2.0);
+    let fast = replay_scenario(&first, 2.0);
     let record = recordings.record("fast.csv", &fast, true, |load| load.threads = 2);
     let fast = Trace::read(&record.await).unwrap();
     let first = Trace::read(&first).unwrap();
@@ -249,8 +249,8 @@ async fn the_recording_of_a_replay_equals_the_original() {
         ..*step
     });
     assert_eq!(
-        named(&fast, fast.steps.iter().copied()),
-        named(&first, halved)
+        named_steps(&fast, fast.steps.iter().copied()),
+        named_steps(&first, halved)
     );
 }
 
@@ -265,7 +265,7 @@ struct NamedStep {
 }
 
 /// Returns the steps with names instead of numbers, sorted.
-fn named(trace: &Trace, steps: impl Iterator<Item = Step>) -> Vec<NamedStep> {
+fn named_steps(trace: &Trace, steps: impl Iterator<Item = Step>) -> Vec<NamedStep> {
     let name = |step: Step| {
         let room = match step.room {
             NO_ROOM => String::new(),
@@ -280,9 +280,9 @@ fn named(trace: &Trace, steps: impl Iterator<Item = Step>) -> Vec<NamedStep> {
             size: step.size,
         }
     };
-    let mut named: Vec<_> = steps.map(name).collect();
-    named.sort();
-    named
+    let mut named_steps: Vec<_> = steps.map(name).collect();
+    named_steps.sort();
+    named_steps
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -300,10 +300,10 @@ async fn steps_with_the_same_time_are_recorded_in_the_same_order_by_any_number_o
     }
     let file = recordings.file("coarse.csv");
     fs::write(&file, text).unwrap();
-    let scenario = replay(&file, 1.0);
-    let plan = recordings.plan("plan.csv", &scenario, SEED);
+    let scenario = replay_scenario(&file, 1.0);
+    let plan = recordings.write_plan("plan.csv", &scenario, SEED);
     assert_eq!(lines(&plan).len(), 121);
-    let again = replay(&plan, 1.0);
+    let again = replay_scenario(&plan, 1.0);
     for (threads, scenario) in [(1, &scenario), (3, &scenario), (2, &again)] {
         let name = format!("{threads}.csv");
         let record = recordings.record(&name, scenario, false, |load| load.threads = threads);

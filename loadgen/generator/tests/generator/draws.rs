@@ -74,7 +74,7 @@ fn assert_fits_cdf(
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn a_unit_is_uniform() {
+fn unit_interval_draws_are_uniform() {
     let mut units = draws(1);
     let wrong = |x: f64| (x / 1.01).min(1.0);
     assert_fits_cdf("unit", || units.unit(), |x| x, &[&wrong]);
@@ -125,9 +125,9 @@ fn a_log_normal_has_its_median_and_sigma() {
 fn below_is_uniform() {
     let mut draws = draws(6);
     for n in [2_usize, 7, 1_000, 65_537] {
-        let counts = counts(n, || draws.place(n));
+        let counts = counts(n, || draws.index_below(n));
         let uniform = vec![1.0; n];
-        // The first half has 2 % more, the second half 2 % less.
+        // A wrong distribution: the first half is 2 % more likely, the second half 2 % less.
         let tilted: Vec<f64> = (0..n)
             .map(|index| if index < n / 2 { 1.02 } else { 0.98 })
             .collect();

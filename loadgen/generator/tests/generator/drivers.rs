@@ -30,10 +30,10 @@ use crate::support::{NONCE, workload};
 enum Bug {
     None,
     Loses,
-    Doubles,
+    Duplicates,
     Alters,
     /// It keeps all messages, but reads find none.
-    Lags,
+    StaleReads,
 }
 
 #[derive(Debug)]
@@ -171,7 +171,7 @@ impl Session for InMemorySystem {
         let seq = state.sends * 10;
         match (self.bug, state.sends) {
             (Bug::Loses, 5) => {}
-            (Bug::Doubles, 5) => {
+            (Bug::Duplicates, 5) => {
                 state.store(room_id, seq, content.clone());
                 state.store(room_id, seq + 1, content);
             }
@@ -195,7 +195,7 @@ impl Session for InMemorySystem {
         page: Page,
         _: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
-        if self.bug == Bug::Lags {
+        if self.bug == Bug::StaleReads {
             return Box::pin(async { Ok(Vec::new()) });
         }
         let after = page.after.unwrap_or(0);
@@ -266,7 +266,7 @@ async fn a_driver_that_loses_doubles_or_alters_one_message_fails_the_audit() {
             Bug::Loses,
             "message 4 of client 0 was acknowledged and is lost",
         ),
-        (Bug::Doubles, "message 4 of client 0 is stored twice"),
+        (Bug::Duplicates, "message 4 of client 0 is stored twice"),
         (Bug::Alters, "seq 50 of room 2 was altered"),
     ] {
         let verdict = audit_with(bug).await;
@@ -287,8 +287,8 @@ async fn a_stale_read_is_wrong_only_if_the_system_guarantees_fresh_reads() {
     };
     for (bug, fresh, outcome) in [
         (Bug::None, true, Ending::Ok),
-        (Bug::Lags, false, Ending::Ok),
-        (Bug::Lags, true, Ending::Failed),
+        (Bug::StaleReads, false, Ending::Ok),
+        (Bug::StaleReads, true, Ending::Failed),
     ] {
         let (_, mut client) = prefilled(bug, fresh).await;
         assert_eq!(client.perform(&read).await, outcome, "{bug:?}, {fresh}");

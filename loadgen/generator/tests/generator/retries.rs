@@ -35,7 +35,7 @@ fn sent(seq: u64) -> Reply {
 }
 
 /// Returns a response with an error status and no body.
-fn refusal(status: u16) -> Reply {
+fn error_reply(status: u16) -> Reply {
     Reply::Answer(status, String::new())
 }
 
@@ -55,14 +55,14 @@ fn short_limits(caller: &mut telegraft_generator::driver::telegraft::call::Calle
 #[tokio::test]
 async fn a_write_is_retried_with_its_key_and_counted_once() {
     let cases: [(Reply, Trouble); 5] = [
-        (refusal(503), Trouble::Status(503)),
-        (refusal(504), Trouble::Status(504)),
-        (refusal(500), Trouble::Status(500)),
+        (error_reply(503), Trouble::Status(503)),
+        (error_reply(504), Trouble::Status(504)),
+        (error_reply(500), Trouble::Status(500)),
         (Reply::Reset, Trouble::Reset),
         (Reply::Hang, Trouble::Timeout),
     ];
     for (failure, trouble) in cases {
-        let server = scripted([failure, refusal(503), sent(1), sent(2)]).await;
+        let server = scripted([failure, error_reply(503), sent(1), sent(2)]).await;
         let mut client = client(&[&server.url], &workload(1), |caller| {
             // Long enough that a slow response on a busy machine is not taken for a missing one.
             if trouble == Trouble::Timeout {
@@ -126,14 +126,30 @@ async fn a_write_that_may_have_been_applied_is_unknown_and_not_failed() {
     };
     for status in [400, 403, 404, 413, 422] {
         let failed = failed_after(1);
-        assert_eq!(outcome_of(vec![refusal(status)]).await, failed, "{status}");
+        assert_eq!(
+            outcome_of(vec![error_reply(status)]).await,
+            failed,
+            "{status}"
+        );
     }
     let failed = failed_after(2);
-    assert_eq!(outcome_of(vec![refusal(503), refusal(403)]).await, failed);
+    assert_eq!(
+        outcome_of(vec![error_reply(503), error_reply(403)]).await,
+        failed
+    );
     let unknown = unknown_after(2);
-    assert_eq!(outcome_of(vec![refusal(504), refusal(410)]).await, unknown);
-    assert_eq!(outcome_of(vec![refusal(504), refusal(409)]).await, unknown);
-    assert_eq!(outcome_of(vec![Reply::Reset, refusal(403)]).await, unknown);
+    assert_eq!(
+        outcome_of(vec![error_reply(504), error_reply(410)]).await,
+        unknown
+    );
+    assert_eq!(
+        outcome_of(vec![error_reply(504), error_reply(409)]).await,
+        unknown
+    );
+    assert_eq!(
+        outcome_of(vec![Reply::Reset, error_reply(403)]).await,
+        unknown
+    );
     let garbled = Reply::Answer(201, "{\"room_id\":11".to_owned());
     assert_eq!(outcome_of(vec![garbled]).await, unknown_after(1));
 }
@@ -159,7 +175,7 @@ async fn every_operation_ends_at_its_deadline() {
         "a failed read is never unknown"
     );
 
-    let server = Scripted::start(|_| refusal(503)).await;
+    let server = Scripted::start(|_| error_reply(503)).await;
     let mut overloaded = client(&[&server.url], &workload(1), short_limits);
     assert_eq!(overloaded.perform(&SEND).await, Ending::Failed);
     assert!(overloaded.ledger.unknown.is_empty());
@@ -242,7 +258,7 @@ fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
 
 /// Does operations that all succeed except the last one, whose response contradicts the earlier
 /// ones. Returns the finding and the paths of all requests.
-async fn contradiction(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<String>) {
+async fn run_until_violation(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<String>) {
     let (steps, replies): (Vec<Step>, Vec<Reply>) = steps.into_iter().unzip();
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
@@ -275,7 +291,7 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
     let send = |reply| (SEND, reply);
     let read_inbox = |reply| (step(Kind::Inbox, 0), reply);
 
-    let (text, paths) = contradiction(
+    let (text, paths) = run_until_violation(
         false,
         vec![
             read(0, page(1..=10)),
@@ -293,7 +309,7 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
     assert_eq!(paths[1], "/v1/rooms/11/messages?limit=10&after=10");
     assert_eq!(paths[4], "/v1/rooms/11/messages?limit=10&after=12");
 
-    let (text, _) = contradiction(
+    let (text, _) = run_until_violation(
         true,
         vec![
             read(0, page(6..=15)),
@@ -306,32 +322,33 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
         text.contains("ends with seq 14, but a client had already seen seq 15"),
         "{text}"
     );
-    let (text, _) = contradiction(true, vec![send(sent(3)), read(0, page(1..=2))]).await;
+    let (text, _) = run_until_violation(true, vec![send(sent(3)), read(0, page(1..=2))]).await;
     assert!(
         text.contains("ends with seq 2, but a client had already seen seq 3"),
         "{text}"
     );
-    let (text, _) = contradiction(true, vec![read(0, page([4, 5, 7]))]).await;
+    let (text, _) = run_until_violation(true, vec![read(0, page([4, 5, 7]))]).await;
     assert!(text.contains("has a gap"), "{text}");
-    let (text, _) = contradiction(true, vec![read(0, page(1..=11))]).await;
+    let (text, _) = run_until_violation(true, vec![read(0, page(1..=11))]).await;
     assert!(text.contains("more than 10 messages"), "{text}");
-    let (text, _) = contradiction(true, vec![read(0, page(2..=3))]).await;
+    let (text, _) = run_until_violation(true, vec![read(0, page(2..=3))]).await;
     assert!(text.contains("begins with seq Some(2)"), "{text}");
-    let (text, _) = contradiction(false, vec![read(0, page(1..=2)), read(0, page(4..=5))]).await;
+    let (text, _) =
+        run_until_violation(false, vec![read(0, page(1..=2)), read(0, page(4..=5))]).await;
     assert!(
         text.contains("after Some(2) begins with seq Some(4)"),
         "{text}"
     );
-    let (text, _) = contradiction(false, vec![read(0, page(1..=9)), send(sent(9))]).await;
+    let (text, _) = run_until_violation(false, vec![read(0, page(1..=9)), send(sent(9))]).await;
     assert!(
         text.contains("got seq 9, but a client had already seen seq 9"),
         "{text}"
     );
     let elsewhere = r#"{"room_id":12,"seq":1,"index":41,"term":1}"#.to_owned();
-    let (text, _) = contradiction(false, vec![send(Reply::Answer(201, elsewhere))]).await;
+    let (text, _) = run_until_violation(false, vec![send(Reply::Answer(201, elsewhere))]).await;
     assert!(text.contains("room 11 was put into room 12"), "{text}");
 
-    let (text, paths) = contradiction(
+    let (text, paths) = run_until_violation(
         false,
         vec![
             read_inbox(inbox(&[(11, 1), (12, 1), (11, 2)], "7")),
@@ -352,9 +369,9 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
             "/v1/users/101/inbox?limit=10&after=9",
         ]
     );
-    let (text, _) = contradiction(false, vec![read_inbox(inbox(&[(13, 1)], "7"))]).await;
+    let (text, _) = run_until_violation(false, vec![read_inbox(inbox(&[(13, 1)], "7"))]).await;
     assert!(text.contains("has a message of room 13"), "{text}");
-    let (text, _) = contradiction(
+    let (text, _) = run_until_violation(
         false,
         vec![send(sent(2)), read_inbox(inbox(&[(11, 1)], "7"))],
     )

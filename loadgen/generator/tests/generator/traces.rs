@@ -148,7 +148,7 @@ fn the_hash_covers_the_bytes_of_the_file() {
 }
 
 #[test]
-fn the_columns_of_a_recording_win_over_other_usual_names() {
+fn standard_column_names_take_precedence_over_aliases() {
     let trace = read(
         b"offset,user,operation,room,size,ts,sent,author,channel,text,body\n\
           5,ada,send,lobby,,x,x,x,x,x,x\n",
@@ -249,9 +249,10 @@ fn errors_name_the_line_and_the_column() {
         error.contains("2: column user: it has 1025 bytes"),
         "{error}"
     );
-    let gone = Trace::read(Path::new("/nowhere/chat.csv")).unwrap_err();
+    let missing_file = Trace::read(Path::new("/nowhere/chat.csv")).unwrap_err();
     assert!(
-        gone.to_string()
+        missing_file
+            .to_string()
             .starts_with("cannot read /nowhere/chat.csv: ")
     );
 }
@@ -449,8 +450,8 @@ fn names() -> impl Strategy<Value = Vec<String>> {
         any::<char>().prop_map(String::from)
     ];
     let name = prop::collection::vec(pieces, 1..8).prop_map(|pieces| pieces.concat());
-    let different = prop::collection::hash_set(name, 1..6);
-    different.prop_map(|names| names.into_iter().collect())
+    let distinct_names = prop::collection::hash_set(name, 1..6);
+    distinct_names.prop_map(|names| names.into_iter().collect())
 }
 
 fn steps(users: usize, rooms: usize) -> impl Strategy<Value = Vec<Step>> {
@@ -609,7 +610,7 @@ fn manual_an_hour_of_chat_is_read_in_seconds() {
 }
 
 /// Returns the milliseconds that a replay of messages at these times of a day takes.
-fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
+fn replay_duration_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("chat.csv");
     let rows: Vec<String> = times
@@ -634,11 +635,11 @@ fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
 #[test]
 fn a_replay_lasts_as_long_as_the_period_that_it_covers() {
     let minutes = ["12:00", "12:05", "12:05", "12:09"];
-    assert_eq!(length_ms(&minutes, Some(60)), 60_000);
-    assert_eq!(length_ms(&minutes, Some(10)), 60_000);
-    assert_eq!(length_ms(&minutes, None), 600_000);
-    assert_eq!(length_ms(&["12:00:01", "12:00:01"], None), 1_000);
+    assert_eq!(replay_duration_ms(&minutes, Some(60)), 60_000);
+    assert_eq!(replay_duration_ms(&minutes, Some(10)), 60_000);
+    assert_eq!(replay_duration_ms(&minutes, None), 600_000);
+    assert_eq!(replay_duration_ms(&["12:00:01", "12:00:01"], None), 1_000);
     let subsecond_times = ["12:00:00", "12:05:00.1", "12:05:00.5"];
-    assert_eq!(length_ms(&subsecond_times, Some(60)), 60_000);
-    assert_eq!(length_ms(&subsecond_times, Some(3_600)), 300_501);
+    assert_eq!(replay_duration_ms(&subsecond_times, Some(60)), 60_000);
+    assert_eq!(replay_duration_ms(&subsecond_times, Some(3_600)), 300_501);
 }

@@ -2,8 +2,8 @@ use super::*;
 use crate::body::MessageId;
 
 /// A server whose address says what it does: `leader`, `follower`, `breaks` (at each send) or
-/// `down`. It acknowledges a message with its address's length as the `seq`, plus 100 times the
-/// message's number.
+/// `down`. It acknowledges a message with the `seq` 100 × `client_seq` + the length of its address,
+/// so a test can tell which server responded.
 #[derive(Clone, Debug)]
 struct Scripted(String);
 
@@ -15,11 +15,11 @@ impl Connection for Scripted {
         Ok(Scripted(url.to_owned()))
     }
 
-    fn share(&self) -> Self {
+    fn new_handle(&self) -> Self {
         self.clone()
     }
 
-    async fn leads(&mut self) -> Result<bool, Trouble> {
+    async fn is_leader(&mut self) -> Result<bool, Trouble> {
         Ok(self.0 == "leader")
     }
 
@@ -27,7 +27,7 @@ impl Connection for Scripted {
         if self.0 == "breaks" {
             return Err(Trouble::Reset);
         }
-        Ok(send.number * 100 + self.0.len() as u64)
+        Ok(send.client_seq * 100 + self.0.len() as u64)
     }
 
     async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
@@ -131,11 +131,11 @@ fn the_latest_page_starts_limit_messages_before_the_end() {
     };
     assert_eq!(from(3), 1);
     for seq in [7, 3, 11, 20, 15] {
-        room.add(seq);
+        room.record_acknowledged(seq);
     }
     assert_eq!([from(1), from(3), from(9)], [20, 11, 3]);
     for seq in 100..2_000 {
-        room.add(seq);
+        room.record_acknowledged(seq);
     }
     assert_eq!(locked(&room.newest).len(), MAX_LIMIT);
     assert_eq!(from(MAX_LIMIT), 1_000);

@@ -24,7 +24,7 @@ use crate::driver::{Failed, Limits, Tries, Trouble};
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// With round robin, this many clients connect to every replica before the load. Each further
-/// client adds one connection, and shares the others.
+/// client adds one connection, and uses those of other clients for the remaining replicas.
 const FULLY_CONNECTED_CLIENTS: usize = 64;
 
 /// A failed attempt, with the replica's response.
@@ -41,7 +41,7 @@ pub struct FailedTry {
 impl FailedTry {
     pub(super) fn new(trouble: Trouble, names_leader: bool, body: Bytes) -> Self {
         let failed = Failed {
-            detail: detail(&body),
+            detail: error_detail(&body),
             ..trouble.into()
         };
         FailedTry {
@@ -119,7 +119,7 @@ pub struct Keys {
     /// How many of the session's newest writes the cluster remembers; none if it remembers all.
     pub window: Option<u64>,
     /// The sequence number of the next write.
-    next: u64,
+    next_sequence: u64,
 }
 
 impl Keys {
@@ -128,14 +128,14 @@ impl Keys {
         Keys {
             session,
             window: None,
-            next: 1,
+            next_sequence: 1,
         }
     }
 
     /// Returns the key of the next write.
     pub(super) fn take(&mut self) -> SessionKey {
-        self.next += 1;
-        key(self.session, self.next - 1)
+        self.next_sequence += 1;
+        key(self.session, self.next_sequence - 1)
     }
 }
 
@@ -296,7 +296,7 @@ impl Caller {
             Some(operation) if self.delay.is_zero() => match send(operation).await {
                 Ok(pending) => pending
                     .await
-                    .map(|response| self.reply_on_socket(replica, response)),
+                    .map(|response| self.reply_from_frame(replica, response)),
                 Err(trouble) => Err(trouble),
             },
             // This future is large. Without the box, every operation would copy it.
@@ -306,9 +306,9 @@ impl Caller {
                     let reply = match socket_operation {
                         Some(operation) => {
                             let pending = send(operation).await?;
-                            self.reply_on_socket(replica, pending.await?)
+                            self.reply_from_frame(replica, pending.await?)
                         }
-                        None => self.over_http(request, replica).await?,
+                        None => self.send_over_http(request, replica).await?,
                     };
                     network_delay(self.delay).await;
                     Ok(reply)
@@ -324,7 +324,7 @@ impl Caller {
         Err(FailedTry::new(trouble, reply.names_leader, reply.body))
     }
 
-    fn reply_on_socket(&self, replica: ReplicaIndex, response: Response) -> Reply {
+    fn reply_from_frame(&self, replica: ReplicaIndex, response: Response) -> Reply {
         let leader = response.leader.as_deref().map(str::as_bytes);
         let mut reply = self.reply(replica, response.status, leader, response.body);
         // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must
@@ -355,7 +355,7 @@ impl Caller {
         }
     }
 
-    async fn over_http(
+    async fn send_over_http(
         &self,
         request: &Request<'_>,
         replica: ReplicaIndex,
@@ -400,7 +400,7 @@ fn is_overloaded(body: &[u8]) -> bool {
 }
 
 /// Returns the explanation in a problem document, or the beginning of another body.
-fn detail(body: &[u8]) -> String {
+fn error_detail(body: &[u8]) -> String {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => problem.detail,
         Err(_) => excerpt(body),

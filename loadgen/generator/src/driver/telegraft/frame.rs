@@ -77,7 +77,11 @@ fn take_success_head(text: &mut &[u8]) -> Option<(u64, u16)> {
     let is_leader_success = (200..300).contains(&status)
         && text.starts_with(b",")
         && !text.starts_with(br#","leader""#);
-    is_leader_success.then_some((id, status))
+    if is_leader_success {
+        Some((id, status))
+    } else {
+        None
+    }
 }
 
 /// Parses the response to a send, if it is exactly what a leader writes on a socket. Other
@@ -90,7 +94,7 @@ pub(super) fn parse_sent_fast(mut text: &[u8]) -> Option<MessageSent> {
         index: take_number(&mut text, r#","index":"#)?,
         term: take_number(&mut text, r#","term":"#)?,
     };
-    (text == b"}").then_some(sent)
+    if text == b"}" { Some(sent) } else { None }
 }
 
 /// Parses a path that consists of `prefix`, an id and `suffix`.
@@ -105,7 +109,7 @@ fn id_between(path: &str, prefix: &str, suffix: &str) -> Option<u64> {
 #[derive(Debug)]
 pub(super) struct Operation<'a> {
     /// The JSON fragment that precedes `subject_id`, such as `,"op":"send","room_id":`.
-    op: &'static str,
+    op_fragment: &'static str,
     /// The id of the room or user.
     subject_id: u64,
     query: &'a str,
@@ -115,7 +119,7 @@ pub(super) struct Operation<'a> {
 impl<'a> Operation<'a> {
     /// Returns `None` for a route that only HTTP has.
     pub(super) fn from_request(request: &'a Request<'a>) -> Option<Self> {
-        let (op, subject_id, query) = match request.route {
+        let (op_fragment, subject_id, query) = match request.route {
             Route::Send(room_id) => (r#","op":"send","room_id":"#, room_id, ""),
             Route::Other(method, path) if method == Method::GET => {
                 let (path, query) = path.split_once('?').unwrap_or((path, ""));
@@ -129,7 +133,7 @@ impl<'a> Operation<'a> {
             Route::Other(..) => return None,
         };
         Some(Operation {
-            op,
+            op_fragment,
             subject_id,
             query,
             request,
@@ -139,7 +143,7 @@ impl<'a> Operation<'a> {
     /// Appends the text of the frame. Nothing in our own paths and keys needs escaping.
     pub(super) fn write(&self, id: u64, frame: &mut BytesMut) {
         put_field(frame, r#"{"id":"#, id);
-        put_field(frame, self.op, self.subject_id);
+        put_field(frame, self.op_fragment, self.subject_id);
         if !self.query.is_empty() {
             for (name, value) in self
                 .query
@@ -226,13 +230,13 @@ mod tests {
 
     #[test]
     fn the_fast_path_parses_a_send_correctly_or_declines() {
-        let usual = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
+        let canonical = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
         let fields = |sent: MessageSent| [sent.room_id, sent.seq, sent.index, sent.term];
         assert_eq!(
-            parse_sent_fast(usual.as_bytes()).map(fields),
+            parse_sent_fast(canonical.as_bytes()).map(fields),
             Some([5, 60, 700, 8])
         );
-        for (part, other) in [
+        for (part, replacement) in [
             ("60", "-60"),
             ("60", "6.0"),
             ("60", ""),
@@ -241,7 +245,7 @@ mod tests {
             ("}", ""),
             ("201", "503"),
         ] {
-            let text = usual.replace(part, other);
+            let text = canonical.replace(part, replacement);
             assert!(parse_sent_fast(text.as_bytes()).is_none(), "{text}");
         }
     }

@@ -61,7 +61,7 @@ pub fn leader(statuses: &Statuses) -> Option<(u64, u64)> {
 }
 
 /// Whether a replica is ready for requests.
-pub(super) async fn serves(url: &str) -> bool {
+pub(super) async fn is_ready(url: &str) -> bool {
     ReplicaClient::new(REQUEST_TIMEOUT).ready(url).await.is_ok()
 }
 

@@ -69,7 +69,7 @@ impl Driver for Telegraft {
     }
 
     fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool> {
-        Box::pin(inspector::serves(url))
+        Box::pin(inspector::is_ready(url))
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {

@@ -15,7 +15,7 @@ use super::call::Caller;
 use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
-use crate::driver::set_up::{MAX_OPENED_TOGETHER, distribute, paced, to_u32};
+use crate::driver::set_up::{MAX_CONCURRENT_OPENS, distribute, run_in_rounds, to_u32};
 use crate::driver::{Endpoint, Populated, Session, SetUpError, SetUpParams};
 
 /// Implements `Driver::populate` over HTTP. In a system without accounts, the rooms get the ids
@@ -33,12 +33,13 @@ pub(in crate::driver) async fn populate(
     // Sessions are opened over HTTP. With WebSockets, limit how many are opened at once, so that
     // not every client needs a file descriptor.
     let max_round_size = match params.transport {
-        Transport::WebSocket => MAX_OPENED_TOGETHER,
+        Transport::WebSocket => MAX_CONCURRENT_OPENS,
         _ => usize::MAX,
     };
     let callers = params.clients().map(caller).collect();
     let open = |caller| Builder::open(caller, promises);
-    let (mut builders, round_size) = paced(callers, max_round_size, routes.margin, open).await?;
+    let (mut builders, round_size) =
+        run_in_rounds(callers, max_round_size, routes.margin, open).await?;
     // Create the population with only as many parallel requests as the cluster handled well for the
     // sessions.
     let idle = builders.split_off(round_size.min(builders.len()));

@@ -21,7 +21,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// The error for a page whose JSON does not follow the HTTP interface.
 #[derive(Debug, thiserror::Error)]
 #[error("GET {path}: invalid response: {reason}")]
-struct Unreadable {
+struct InvalidPage {
     path: String,
     reason: serde_json::Error,
 }
@@ -121,13 +121,14 @@ pub(in crate::driver) async fn read_back(
                 response => response?,
             };
             let page: MessagePage<'_> =
-                serde_json::from_slice(&bytes).map_err(|reason| Unreadable { path, reason })?;
+                serde_json::from_slice(&bytes).map_err(|reason| InvalidPage { path, reason })?;
             let previous_after = after;
             for message in &page.messages {
                 sink.message(room, message);
                 after = after.max(message.seq);
             }
-            // A page without a new message ends the room, whether it is empty or wrong.
+            // A page without a new message is the last one, whether it is empty or repeats old
+            // messages.
             if page.messages.len() < full_page_len || after == previous_after {
                 break;
             }

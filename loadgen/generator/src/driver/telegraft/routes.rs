@@ -24,7 +24,7 @@ pub struct Routes {
     targets: Targets,
     leader: AtomicUsize,
     /// The first leader named in a response that is not among these replicas.
-    outsider: OnceLock<String>,
+    outside_leader: OnceLock<String>,
 }
 
 /// The index of a replica among the addresses.
@@ -64,7 +64,7 @@ impl Routes {
                 .collect(),
             targets,
             leader: AtomicUsize::new(0),
-            outsider: OnceLock::new(),
+            outside_leader: OnceLock::new(),
         })
     }
 
@@ -124,7 +124,7 @@ impl Routes {
             None if self.targets != Targets::Leader => {}
             None => {
                 let name = || String::from_utf8_lossy(leader_url).into_owned();
-                self.outsider.get_or_init(name);
+                self.outside_leader.get_or_init(name);
             }
         }
     }
@@ -132,7 +132,7 @@ impl Routes {
     /// Returns the first leader named in a response that is not among these replicas. Requests for
     /// the leader went to these replicas instead, which forwarded them.
     pub fn outsider(&self) -> Option<&str> {
-        self.outsider.get().map(String::as_str)
+        self.outside_leader.get().map(String::as_str)
     }
 
     /// Returns where a request goes next after it failed at `replica`. If the response has named a

@@ -91,12 +91,19 @@ struct Slot {
     address: String,
     /// The number of this socket among those to the same replica.
     number: usize,
-    socket: OnceCell<(Arc<Mutex<Socket>>, AbortHandle)>,
+    socket: OnceCell<RunningSocket>,
+}
+
+/// An open socket, and the task that drives it.
+#[derive(Debug)]
+struct RunningSocket {
+    socket: Arc<Mutex<Socket>>,
+    task: AbortHandle,
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        if let Some((_, task)) = self.socket.get() {
+        if let Some(RunningSocket { task, .. }) = self.socket.get() {
             task.abort();
         }
     }
@@ -129,9 +136,10 @@ impl Sockets {
                 // This future is large. Without the box, every operation would copy it.
                 let opening = Box::pin(timeout_at(
                     deadline,
-                    slot.socket.get_or_try_init(|| start(routes, to)),
+                    slot.socket.get_or_try_init(|| open_and_spawn(routes, to)),
                 ));
-                let (socket, _) = opening.await.unwrap_or(Err(Trouble::Timeout))?;
+                let RunningSocket { socket, .. } =
+                    opening.await.unwrap_or(Err(Trouble::Timeout))?;
                 Arc::clone(socket)
             }
         };
@@ -143,7 +151,10 @@ impl Sockets {
     pub(super) async fn open(&self, routes: &Routes, to: ReplicaIndex, client: usize) {
         if let Lookup::Unopened(slot) = self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
             // Ignore a failure: the first request connects again.
-            let _ = slot.socket.get_or_try_init(|| start(routes, to)).await;
+            let _ = slot
+                .socket
+                .get_or_try_init(|| open_and_spawn(routes, to))
+                .await;
         }
     }
 
@@ -156,7 +167,7 @@ impl Sockets {
         {
             match slots[index].socket.get() {
                 None => return Lookup::Unopened(Arc::clone(&slots[index])),
-                Some((socket, _)) if !locked(socket).has_ended => {
+                Some(RunningSocket { socket, .. }) if !locked(socket).is_closed => {
                     return Lookup::Open(Arc::clone(socket));
                 }
                 Some(_) => drop(slots.swap_remove(index)),
@@ -173,17 +184,14 @@ impl Sockets {
 }
 
 /// Opens a socket, and starts its task.
-async fn start(
-    routes: &Routes,
-    to: ReplicaIndex,
-) -> Result<(Arc<Mutex<Socket>>, AbortHandle), Trouble> {
+async fn open_and_spawn(routes: &Routes, to: ReplicaIndex) -> Result<RunningSocket, Trouble> {
     let mut stream = open(routes, to, READ_BYTES).await?;
     let socket = Arc::new(Mutex::new(Socket {
-        has_ended: false,
+        is_closed: false,
         unwritten: BytesMut::new(),
         unwritten_lengths: VecDeque::new(),
         pending: Slab::new(),
-        sent: 0,
+        request_count: 0,
         next_timeout: Instant::now(),
         task_waker: None,
     }));
@@ -200,16 +208,19 @@ async fn start(
         .await;
         drop(guard);
     });
-    Ok((socket, task.abort_handle()))
+    Ok(RunningSocket {
+        socket,
+        task: task.abort_handle(),
+    })
 }
 
-/// Closes a socket when its task ends for any reason, and tells the open requests.
+/// Closes a socket when its task ends for any reason, and fails its pending requests.
 struct CloseGuard(Arc<Mutex<Socket>>);
 
 impl Drop for CloseGuard {
     fn drop(&mut self) {
         let mut socket = locked(&self.0);
-        socket.has_ended = true;
+        socket.is_closed = true;
         for (_, request) in &mut socket.pending {
             request.end(Err(Trouble::Reset));
         }
@@ -260,14 +271,14 @@ impl Drop for PendingResponse {
 /// What the clients of a socket share with its task.
 #[derive(Debug)]
 struct Socket {
-    has_ended: bool,
+    is_closed: bool,
     /// The texts of the requests that the WebSocket has not taken yet, and the length of each.
     unwritten: BytesMut,
     unwritten_lengths: VecDeque<usize>,
     pending: Slab<OpenRequest>,
     /// The number of requests so far. It is part of each id, so that a late response cannot match a
     /// later request.
-    sent: u64,
+    request_count: u64,
     /// A lower bound for the deadlines of all open requests.
     next_timeout: Instant,
     /// Wakes the task; none if it is woken already.
@@ -278,11 +289,11 @@ impl Socket {
     /// Writes a request into the buffer, and returns its key in `pending`.
     fn send(&mut self, operation: &Operation<'_>, deadline: Instant) -> Result<usize, Trouble> {
         let start_offset = self.unwritten.len();
-        if self.has_ended || start_offset >= MAX_UNWRITTEN_BYTES {
+        if self.is_closed || start_offset >= MAX_UNWRITTEN_BYTES {
             return Err(Trouble::Refused);
         }
-        self.sent += 1;
-        let id = self.sent * KEY_MODULUS + self.pending.vacant_key() as u64;
+        self.request_count += 1;
+        let id = self.request_count * KEY_MODULUS + self.pending.vacant_key() as u64;
         operation.write(id, &mut self.unwritten);
         self.unwritten_lengths
             .push_back(self.unwritten.len() - start_offset);
@@ -332,12 +343,12 @@ impl Socket {
                 self.task_waker = Some(context.waker().clone());
                 return Some(());
             }
-            self.time_out();
+            self.expire_requests();
         }
     }
 
     /// Ends the requests whose deadline has passed, and finds the next timeout.
-    fn time_out(&mut self) {
+    fn expire_requests(&mut self) {
         let now = Instant::now();
         self.next_timeout = now + OPERATION_DEADLINE;
         for (_, request) in &mut self.pending {

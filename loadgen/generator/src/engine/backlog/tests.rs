@@ -4,12 +4,12 @@ use super::*;
 use crate::plan::draw::Draws;
 
 /// The due times of a constant rate for `seconds`.
-fn constant(rate: f64, seconds: f64) -> Vec<f64> {
+fn constant_arrivals(rate: f64, seconds: f64) -> Vec<f64> {
     let due_times = (0..).map(|nth| f64::from(nth) / rate);
     due_times.take_while(|due| *due < seconds).collect()
 }
 
-fn poisson(rate: f64, seconds: f64, seed: u64) -> Vec<f64> {
+fn poisson_arrivals(rate: f64, seconds: f64, seed: u64) -> Vec<f64> {
     let mut draws = Draws::new(seed, 0, 0);
     let mut due = 0.0;
     let due_times = std::iter::repeat_with(|| {
@@ -21,7 +21,7 @@ fn poisson(rate: f64, seconds: f64, seed: u64) -> Vec<f64> {
 
 /// A server that does one operation after the other, and refuses those that would wait for more
 /// than `max_wait` seconds.
-fn serial(capacity: f64, max_wait: f64) -> impl FnMut(f64) -> Option<f64> {
+fn serial_server(capacity: f64, max_wait: f64) -> impl FnMut(f64) -> Option<f64> {
     let mut free_at = 0.0_f64;
     move |due| {
         if free_at - due > max_wait {
@@ -72,7 +72,7 @@ fn simulate(
             counts.ok += u64::from(window.contains(due));
             counts.completed += f64::from(window.contains(done));
         } else {
-            backlog.shed(Kind::Send, due);
+            backlog.record_shed(Kind::Send, due);
             counts.failed += u64::from(window.contains(due));
         }
     }
@@ -93,20 +93,20 @@ fn a_load_above_the_capacity_is_overloaded_and_completes_the_capacity() {
             (0.0, 0.8, 99.0),
             (1.0, 0.0, 0.02),
         ] {
-            let mut server = serial(200.0, max_wait);
+            let mut server = serial_server(200.0, max_wait);
             let delayed_server = |due| Some(server(due)? + latency);
             let verdict = simulate(
-                &constant(rate, warmup + 3.0),
+                &constant_arrivals(rate, warmup + 3.0),
                 warmup,
                 3.0,
                 false,
                 delayed_server,
             );
-            let is_right = verdict.ends_behind
+            let is_as_expected = verdict.ends_behind
                 && verdict.is_overloaded
                 && (verdict.ok_per_s - 200.0).abs() < 2.0;
             assert!(
-                is_right,
+                is_as_expected,
                 "{rate} {warmup} {latency} {max_wait}: {verdict:?}"
             );
         }
@@ -118,11 +118,11 @@ fn random_arrivals_are_overloaded_only_above_the_capacity() {
     for seed in 0..100 {
         for (rate, is_overloaded) in [(180.0, false), (230.0, true)] {
             let verdict = simulate(
-                &poisson(rate, 11.0, seed),
+                &poisson_arrivals(rate, 11.0, seed),
                 1.0,
                 10.0,
                 true,
-                serial(200.0, 99.0),
+                serial_server(200.0, 99.0),
             );
             assert_eq!(
                 verdict.is_overloaded, is_overloaded,
@@ -135,10 +135,10 @@ fn random_arrivals_are_overloaded_only_above_the_capacity() {
 #[test]
 fn wan_latency_ticks_and_ramps_cause_no_backlog_even_without_a_warm_up() {
     for seconds in [0.45, 1.0, 4.0] {
-        let ramp = constant(1_000.0, seconds)
+        let ramp = constant_arrivals(1_000.0, seconds)
             .into_iter()
             .map(|due| (due * seconds).sqrt());
-        for due_times in [constant(400.0, seconds), ramp.collect()] {
+        for due_times in [constant_arrivals(400.0, seconds), ramp.collect()] {
             let assert_keeps_up = |name: &str, server: &mut dyn FnMut(f64) -> Option<f64>| {
                 let verdict = simulate(&due_times, 0.0, seconds, false, server);
                 assert!(
@@ -156,7 +156,7 @@ fn wan_latency_ticks_and_ramps_cause_no_backlog_even_without_a_warm_up() {
 
 #[test]
 fn one_stall_is_no_overload_but_lowers_the_rate_if_it_outlasts_the_measured_time() {
-    for (began, length) in [
+    for (stall_start, stall_length) in [
         (0.2, 1.0),
         (1.5, 1.0),
         (2.9, 1.0),
@@ -165,25 +165,25 @@ fn one_stall_is_no_overload_but_lowers_the_rate_if_it_outlasts_the_measured_time
         (1.2, 5.0),
     ] {
         for (rate, is_lost) in [(20.0, false), (190.0, false), (190.0, true)] {
-            let mut server = serial(200.0, 99.0);
+            let mut server = serial_server(200.0, 99.0);
             let stalling = |due: f64| {
-                if !(began..began + length).contains(&due) {
+                if !(stall_start..stall_start + stall_length).contains(&due) {
                     server(due)
                 } else if is_lost {
                     None
                 } else {
-                    server(began + length)
+                    server(stall_start + stall_length)
                 }
             };
-            let verdict = simulate(&constant(rate, 4.0), 1.0, 3.0, false, stalling);
+            let verdict = simulate(&constant_arrivals(rate, 4.0), 1.0, 3.0, false, stalling);
             assert!(
                 !verdict.is_overloaded,
-                "{began} {length} {rate} {is_lost}: {verdict:?}"
+                "{stall_start} {stall_length} {rate} {is_lost}: {verdict:?}"
             );
-            if length > 4.0 {
+            if stall_length > 4.0 {
                 assert!(
                     verdict.ends_behind
-                        && (verdict.ok_per_s - rate * (began - 1.0) / 3.0).abs() < 1.0,
+                        && (verdict.ok_per_s - rate * (stall_start - 1.0) / 3.0).abs() < 1.0,
                     "{verdict:?}"
                 );
             }
@@ -198,7 +198,7 @@ fn assert_overloaded(
     duration: f64,
     server: impl FnMut(f64) -> Option<f64>,
 ) {
-    let due_times = constant(rate, warmup + duration);
+    let due_times = constant_arrivals(rate, warmup + duration);
     let verdict = simulate(&due_times, warmup, duration, false, server);
     assert!(
         verdict.ends_behind && verdict.is_overloaded,
@@ -208,16 +208,16 @@ fn assert_overloaded(
 
 #[test]
 fn few_operations_a_tick_an_early_stall_and_a_collapse_do_not_hide_an_overload() {
-    assert_overloaded("few", 8.0, 0.0, 2.0, serial(4.0, 99.0));
-    let mut server = serial(100.0, 99.0);
+    assert_overloaded("few", 8.0, 0.0, 2.0, serial_server(4.0, 99.0));
+    let mut server = serial_server(100.0, 99.0);
     assert_overloaded("tick", 112.0, 0.0, 4.0, |due| {
         Some((server(due)? / 0.4).ceil() * 0.4)
     });
-    let mut server = serial(100.0, 99.0);
+    let mut server = serial_server(100.0, 99.0);
     assert_overloaded("stall", 130.0, 0.0, 4.0, |due| {
         server(if due < 0.02 { due } else { due.max(1.0) })
     });
-    let mut server = serial(50.0, 99.0);
+    let mut server = serial_server(50.0, 99.0);
     assert_overloaded("collapse", 200.0, 5.0, 10.0, |due| {
         server(due).filter(|done| done - due < 6.0)
     });

@@ -5,19 +5,24 @@ use crate::driver::{Failed, Page, Sent, Trouble};
 use crate::engine::world::Checks;
 
 impl Client {
-    /// Checks the acknowledgement of a message. `seen` is the highest `seq` of the room that was
-    /// known before.
-    pub(super) fn check_sent(&mut self, room: u32, seen: u64, sent: &Sent) -> Result<(), Failed> {
+    /// Checks the acknowledgement of a message. `seen_seq` is the highest `seq` of the room that
+    /// was known before.
+    pub(super) fn check_sent(
+        &mut self,
+        room: u32,
+        seen_seq: u64,
+        sent: &Sent,
+    ) -> Result<(), Failed> {
         let room_id = self.world.rooms[room as usize];
         if sent.room_id != room_id {
-            return Err(self.report_wrong(format!(
+            return Err(self.report_violation(format!(
                 "a message to room {room_id} was put into room {}",
                 sent.room_id
             )));
         }
-        if sent.seq <= seen && self.world.checks_consistency() {
-            return Err(self.report_wrong(format!(
-                "a new message of room {room_id} got seq {}, but a client had already seen seq {seen}",
+        if sent.seq <= seen_seq && self.world.checks_consistency() {
+            return Err(self.report_violation(format!(
+                "a new message of room {room_id} got seq {}, but a client had already seen seq {seen_seq}",
                 sent.seq
             )));
         }
@@ -25,20 +30,20 @@ impl Client {
         Ok(())
     }
 
-    /// Checks the `seqs` on a page of a room. `seen` is the highest `seq` of the room that any
+    /// Checks the `seqs` on a page of a room. `seen_seq` is the highest `seq` of the room that any
     /// client knew before the request. Returns the highest one that the reader knows now.
     pub(super) fn check_page(
         &mut self,
         page: Page,
-        seen: u64,
+        seen_seq: u64,
         seqs: &[u64],
     ) -> Result<u64, Failed> {
         match self.world.checks {
             Checks::Ascending { fresh } => {
-                let known_seq = if fresh { seen } else { 0 };
+                let known_seq = if fresh { seen_seq } else { 0 };
                 self.check_ascending(page, known_seq, seqs)
             }
-            _ => self.check_gapless(page, seen, seqs),
+            _ => self.check_gapless(page, seen_seq, seqs),
         }
     }
 
@@ -50,12 +55,12 @@ impl Client {
             .chain(seqs)
             .is_sorted_by(|a, b| a < b);
         if seqs.len() > limit || !ascends {
-            return Err(self.report_wrong(format!(
+            return Err(self.report_violation(format!(
                 "a page of room {room_id} is out of order, or has more than {limit} messages"
             )));
         }
         if seqs.is_empty() && known_seq > after {
-            return Err(self.report_wrong(format!(
+            return Err(self.report_violation(format!(
                 "room {room_id} has nothing after seq {after}, but a client had already seen seq {known_seq}"
             )));
         }
@@ -63,7 +68,7 @@ impl Client {
     }
 
     /// Checks a page whose `seqs` must have no gaps.
-    fn check_gapless(&mut self, page: Page, seen: u64, seqs: &[u64]) -> Result<u64, Failed> {
+    fn check_gapless(&mut self, page: Page, seen_seq: u64, seqs: &[u64]) -> Result<u64, Failed> {
         let Page {
             room_id,
             after,
@@ -73,7 +78,7 @@ impl Client {
         let first = seqs.first().copied();
         let is_consecutive = seqs.is_sorted_by(|one, next| one.checked_add(1) == Some(*next));
         if count > limit || !is_consecutive {
-            return Err(self.report_wrong(format!(
+            return Err(self.report_violation(format!(
                 "a page of room {room_id} has a gap or more than {limit} messages"
             )));
         }
@@ -82,7 +87,7 @@ impl Client {
             None => first.is_none_or(|first| first == 1 || count == limit),
         };
         if !begins_correctly && self.world.checks_consistency() {
-            return Err(self.report_wrong(format!(
+            return Err(self.report_violation(format!(
                 "a page of room {room_id} after {after:?} begins with seq {first:?}"
             )));
         }
@@ -91,9 +96,9 @@ impl Client {
             None => after.unwrap_or(0),
         };
         let reaches_end = after.is_none() || count < limit;
-        if self.world.requires_fresh_reads() && reaches_end && last < seen {
-            return Err(self.report_wrong(format!(
-                "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen}"
+        if self.world.requires_fresh_reads() && reaches_end && last < seen_seq {
+            return Err(self.report_violation(format!(
+                "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen_seq}"
             )));
         }
         Ok(last)
@@ -101,7 +106,7 @@ impl Client {
 
     /// Notes a finding: a response that contradicts an earlier one. Returns the failure of the
     /// operation.
-    pub(super) fn report_wrong(&mut self, text: String) -> Failed {
+    pub(super) fn report_violation(&mut self, text: String) -> Failed {
         self.tries.troubles.push(Trouble::Wrong);
         let client = self.number;
         self.findings

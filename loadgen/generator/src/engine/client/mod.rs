@@ -27,7 +27,7 @@ const MAX_PAGES: usize = 100;
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The operation succeeded, and its response is right.
+    /// The operation succeeded, and its response passed the checks.
     Ok,
     /// The operation certainly had no effect.
     Failed,
@@ -77,8 +77,8 @@ impl Client {
         }
     }
 
-    /// Opens a session for a further client of the same run.
-    pub(super) fn another(
+    /// Opens a session for an additional client of the same run.
+    pub(super) fn open_another(
         &self,
         number: usize,
         pool: &Pool,
@@ -168,18 +168,18 @@ impl Client {
     /// # Errors
     /// When it was not acknowledged. The ledger has the outcome, too.
     pub async fn send(&mut self, user: u32, room: u32, bytes: usize) -> Result<(), Failed> {
-        let seen = self.world.seen(room);
+        let seen = self.world.highest_seen_seq(room);
         let room_id = self.world.rooms[room as usize];
         let id = MessageId {
             client: self.number,
             number: self.ledger.sent,
         };
         if let (Some(deliveries), Some(due)) = (self.world.deliveries.get(), self.due) {
-            deliveries.sending(id, room, due);
+            deliveries.record_send(id, room, due);
         }
         let sent = self.send_to(user, room_id, bytes).await?;
         if let Some(deliveries) = self.world.deliveries.get() {
-            deliveries.acknowledged(id);
+            deliveries.record_acknowledgement(id);
         }
         self.check_sent(room, seen, &sent)
     }
@@ -194,7 +194,7 @@ impl Client {
         let message = NewMessage {
             id,
             room_id,
-            content: self.content(author, id, bytes),
+            content: self.message_json(author, id, bytes),
         };
         self.in_flight = Some(id.number);
         let sent = self.session.send(message, &mut self.tries).await;
@@ -220,7 +220,7 @@ impl Client {
     }
 
     /// Returns the JSON of a new message. Nothing in it needs escaping.
-    fn content(&self, author: u64, id: MessageId, bytes: usize) -> Bytes {
+    fn message_json(&self, author: u64, id: MessageId, bytes: usize) -> Bytes {
         let digits = author.checked_ilog10().unwrap_or(0) as usize + 1;
         // `Bytes` takes over a vector without a further allocation only if its length equals its
         // capacity.
@@ -237,14 +237,14 @@ impl Client {
         let Step { user, room, .. } = *step;
         let limit = step.size as usize;
         let room_id = self.world.rooms[room as usize];
-        let seen = self.world.seen(room);
+        let seen = self.world.highest_seen_seq(room);
         let rooms = self.world.people.rooms_of(user);
         let room_index = rooms.binary_search(&room);
         let room_index = room_index.expect("a user reads rooms that it is a member of");
         let after = if step.latest {
             None
         } else {
-            Some(self.world.state(user).read[room_index])
+            Some(self.world.state(user).read_seqs[room_index])
         };
         let page = Page {
             room_id,
@@ -256,7 +256,7 @@ impl Client {
         self.world.mark_seen(room, last);
         if after.is_some() {
             let mut state = self.world.state(user);
-            state.read[room_index] = state.read[room_index].max(last);
+            state.read_seqs[room_index] = state.read_seqs[room_index].max(last);
         }
         Ok(())
     }
@@ -279,10 +279,13 @@ impl Client {
         let user_id = self.world.users[user as usize];
         let world = Arc::clone(&self.world);
         let rooms = world.people.rooms_of(user);
-        let seen: Vec<u64> = rooms.iter().map(|room| world.seen(*room)).collect();
+        let seen: Vec<u64> = rooms
+            .iter()
+            .map(|room| world.highest_seen_seq(*room))
+            .collect();
         let (cursor, last_seqs) = {
             let state = world.state(user);
-            (state.cursor.clone(), state.inbox.clone())
+            (state.cursor.clone(), state.inbox_seqs.clone())
         };
         let reading = self
             .session
@@ -298,12 +301,12 @@ impl Client {
         if world.checks_consistency() {
             ids = inbox
                 .check_page(&page.messages)
-                .map_err(|reason| self.report_wrong(reason))?;
+                .map_err(|reason| self.report_violation(reason))?;
             for (room, seen) in rooms.iter().zip(seen) {
                 let room_id = world.rooms[*room as usize];
                 let last = inbox.last_seqs.get(&room_id).copied().unwrap_or(0);
                 if world.requires_fresh_reads() && reaches_end && last < seen {
-                    return Err(self.report_wrong(format!(
+                    return Err(self.report_violation(format!(
                         "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
                              but a client had already seen seq {seen}"
                     )));
@@ -315,11 +318,11 @@ impl Client {
         // If another client of this user has advanced the cursor meanwhile, keep the newer state.
         if state.cursor == cursor {
             state.cursor = Some(page.cursor);
-            state.inbox = inbox.last_seqs;
+            state.inbox_seqs = inbox.last_seqs;
             if let Some(deliveries) = world.deliveries.get()
                 && deliveries.is_poller(user)
             {
-                deliveries.arrived(&ids, Instant::now());
+                deliveries.record_arrival(&ids, Instant::now());
             }
         }
         Ok(!reaches_end)

@@ -13,7 +13,7 @@ use std::time::Duration;
 use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
-use self::server::{Load, Served, Server, Shape};
+use self::server::{Load, LoggedOperation, Server, ServiceDistribution};
 use super::backlog::Backlog;
 use super::client::Ending;
 use super::recorder::{ByKind, Recorder, Times, Window};
@@ -31,7 +31,7 @@ struct Reported {
 }
 
 /// Passes the operations to a recorder, as a thread of the generator does.
-fn report(server: &Server, log: &[Served]) -> Reported {
+fn report(server: &Server, log: &[LoggedOperation]) -> Reported {
     let start = Instant::now();
     let at = |seconds: f64| start + Duration::from_secs_f64(seconds);
     let window = Window {
@@ -47,7 +47,7 @@ fn report(server: &Server, log: &[Served]) -> Reported {
         Stop::default(),
         Some(Backlog::for_load(start, window, clients)),
     );
-    let mut carried: Vec<_> = (0..clients.unwrap_or(0)).map(|_| None).collect();
+    let mut held_back: Vec<_> = (0..clients.unwrap_or(0)).map(|_| None).collect();
     let mut total = ByKind::default();
     let mut p50_us = Vec::new();
     let mut collect = |recorder: &mut Recorder| {
@@ -61,24 +61,24 @@ fn report(server: &Server, log: &[Served]) -> Reported {
             sum.completed += counts.completed;
         }
     };
-    for served in log {
+    for operation in log {
         let times = Times {
-            due: at(served.due),
-            taken: at(served.sent),
-            done: at(served.done),
+            due: at(operation.due),
+            taken: at(operation.sent),
+            done: at(operation.done),
         };
         let tries = Tries {
             attempts: 1,
-            troubles: served.trouble.into_iter().collect(),
+            troubles: operation.trouble.into_iter().collect(),
         };
-        let outcome = match served.trouble {
+        let outcome = match operation.trouble {
             None => Ending::Ok,
             Some(_) => Ending::Failed,
         };
         if times.done > window.to + DRAIN {
             recorder.unfinished(Kind::Send, times.due, window.to + DRAIN, &tries);
-        } else if let Some(carried) = carried.get_mut(served.client) {
-            recorder.record_closed(carried, Kind::Send, times, outcome, &tries);
+        } else if let Some(held_back) = held_back.get_mut(operation.client) {
+            recorder.record_closed_loop(held_back, Kind::Send, times, outcome, &tries);
         } else {
             recorder.record(Kind::Send, times, outcome, &tries);
         }
@@ -99,36 +99,36 @@ fn report(server: &Server, log: &[Served]) -> Reported {
 
 /// Returns the successful operations within the window. An operation at an edge counts with the
 /// fraction of its time inside the window, without its wait in the queue.
-fn true_work(log: &[Served], window: &Range<f64>) -> f64 {
-    let fraction_inside = |served: &Served| {
-        let inside = served.done.min(window.end) - served.begun.max(window.start);
-        inside.max(0.0) / (served.done - served.begun)
+fn true_completed(log: &[LoggedOperation], window: &Range<f64>) -> f64 {
+    let fraction_inside = |operation: &LoggedOperation| {
+        let inside = operation.done.min(window.end) - operation.begun.max(window.start);
+        inside.max(0.0) / (operation.done - operation.begun)
     };
     log.iter()
-        .filter(|served| served.trouble.is_none())
+        .filter(|operation| operation.trouble.is_none())
         .map(fraction_inside)
         .sum()
 }
 
 /// Returns the longest time between two successes for which some operation was due and had not
 /// succeeded.
-fn true_outage(log: &[Served], window: &Range<f64>) -> f64 {
+fn true_outage(log: &[LoggedOperation], window: &Range<f64>) -> f64 {
     let drain_end = window.end + DRAIN.as_secs_f64();
     let mut next_success = window.end;
     let mut first_due = f64::INFINITY;
     let mut longest = 0.0_f64;
-    for served in log
+    for operation in log
         .iter()
         .rev()
-        .take_while(|served| served.done >= window.start)
+        .take_while(|operation| operation.done >= window.start)
     {
-        if served.trouble.is_none() && served.done <= drain_end {
-            if served.done < window.end {
-                longest = longest.max(next_success - first_due.max(served.done));
+        if operation.trouble.is_none() && operation.done <= drain_end {
+            if operation.done < window.end {
+                longest = longest.max(next_success - first_due.max(operation.done));
             }
-            next_success = served.done;
+            next_success = operation.done;
         }
-        first_due = first_due.min(served.due);
+        first_due = first_due.min(operation.due);
     }
     longest.max(next_success - first_due.max(window.start))
 }
@@ -156,17 +156,19 @@ fn claims(server: &Server) -> Vec<Claim> {
     let log = server.simulate();
     let window = &server.window;
     let reported = report(server, &log);
-    let truth = true_work(&log, window);
+    let expected_completed = true_completed(&log, window);
     let duration = window.end - window.start;
     let operations = log
         .iter()
-        .filter(|served| window.contains(&served.due))
+        .filter(|operation| window.contains(&operation.due))
         .count();
     let load_factor = match server.load {
         Load::Closed { .. } => None,
         Load::Open { factor, .. } => Some(factor),
     };
-    let is_near = |truth: f64| (reported.completed - truth).abs() <= 0.05 * truth;
+    let is_near = |expected_completed: f64| {
+        (reported.completed - expected_completed).abs() <= 0.05 * expected_completed
+    };
     // A server that keeps up has the offered rate. With few operations, chance decides which of
     // them it finishes within the window.
     let ends_paused = server
@@ -176,8 +178,9 @@ fn claims(server: &Server) -> Vec<Claim> {
     let keeps_up = load_factor.is_some_and(|factor| factor < 1.0) && !ends_paused;
     let successes = log
         .iter()
-        .filter(|served| window.contains(&served.due) && served.trouble.is_none());
-    let is_rate_correct = is_near(truth) || (keeps_up && is_near(successes.count() as f64));
+        .filter(|operation| window.contains(&operation.due) && operation.trouble.is_none());
+    let is_rate_correct =
+        is_near(expected_completed) || (keeps_up && is_near(successes.count() as f64));
     let warns = reported.unsteady.is_some() || reported.is_overloaded;
     let outage_ms = reported
         .writes
@@ -186,7 +189,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         Claim::new(
             "the rate is within 5 % of the work in the window alone, or the run says why not",
             97,
-            is_near(truth) || warns,
+            is_near(expected_completed) || warns,
         ),
         Claim::new(
             "the rate is within 5 %, or the run says why not",
@@ -206,7 +209,7 @@ fn claims(server: &Server) -> Vec<Claim> {
     }
     let is_long_run = operations >= 2_000
         && duration >= 50.0 * server.response
-        && server.shape != Shape::HeavyTail
+        && server.distribution != ServiceDistribution::HeavyTail
         && server.pause.is_none();
     match (load_factor, is_long_run) {
         (Some(1.15..), true) => claims.push(Claim::new(
@@ -241,7 +244,7 @@ fn claims(server: &Server) -> Vec<Claim> {
     if server.slow_start.is_some() && operations >= 500 && duration >= 1.0 {
         let mut warm = server.clone();
         warm.slow_start = None;
-        if reported.completed < 0.9 * true_work(&warm.simulate(), window) {
+        if reported.completed < 0.9 * true_completed(&warm.simulate(), window) {
             claims.push(Claim::new(
                 "a slow start that costs 10 % gets a warning",
                 90,

@@ -10,12 +10,12 @@ use crate::plan::draw::Draws;
 
 /// The distribution of the service times.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Shape {
+pub(super) enum ServiceDistribution {
     Constant,
     Exponential,
     /// One operation in ten takes ten times as long.
-    TwoModes,
-    /// Pareto's distribution with the index 1.5, whose variance is infinite.
+    Bimodal,
+    /// A Pareto distribution with shape 1.5, whose variance is infinite.
     HeavyTail,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Server {
     workers: usize,
     /// The mean service time.
     service: f64,
-    pub(super) shape: Shape,
+    pub(super) distribution: ServiceDistribution,
     /// Responses leave only at multiples of this time.
     tick: Option<f64>,
     /// The network delay from the server to its clients.
@@ -73,7 +73,7 @@ pub(super) struct Server {
 
 /// An operation in the server's own log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Served {
+pub(super) struct LoggedOperation {
     pub(super) client: usize,
     pub(super) due: f64,
     pub(super) sent: f64,
@@ -133,9 +133,9 @@ impl Server {
                 clients as f64 / response,
             )
         } else {
-            // Overload must be reported from 1.15 on, and not up to 0.8. These bounds are the
-            // hardest cases, so they are drawn often.
-            let factor = match draws.place(10) {
+            // Overload must be reported for a load factor of at least 1.15, and must not be for one
+            // of at most 0.8. These bounds are the hardest cases, so they are drawn often.
+            let factor = match draws.index_below(10) {
                 0 => 0.8,
                 1 => 1.15,
                 _ => log_uniform(draws, 0.2, 4.0),
@@ -161,17 +161,17 @@ impl Server {
             seed,
             workers: workers as usize,
             service,
-            shape: [
-                Shape::Constant,
-                Shape::Exponential,
-                Shape::TwoModes,
-                Shape::HeavyTail,
-            ][draws.place(4)],
+            distribution: [
+                ServiceDistribution::Constant,
+                ServiceDistribution::Exponential,
+                ServiceDistribution::Bimodal,
+                ServiceDistribution::HeavyTail,
+            ][draws.index_below(4)],
             tick,
             latency: latency.unwrap_or(0.0),
             outlier: optional_log_uniform(draws, 1.0, 500.0).map(|nth| Outlier {
                 operation: nth as usize - 1,
-                response: [1e-6, 3.0][draws.place(2)],
+                response: [1e-6, 3.0][draws.index_below(2)],
             }),
             pause: optional_log_uniform(draws, 0.01, 0.4)
                 .map(|share| paused_at..paused_at + share * duration),
@@ -191,11 +191,11 @@ impl Server {
     /// Returns when a worker finishes an operation that it has `begun`.
     fn finish_time(&self, draws: &mut Draws, begun: f64) -> f64 {
         // Each distribution is scaled to a mean of 1.
-        let factor = match self.shape {
-            Shape::Constant => 1.0,
-            Shape::Exponential => draws.exponential(),
-            Shape::TwoModes => (if draws.below(10) == 0 { 10.0 } else { 1.0 }) / 1.9,
-            Shape::HeavyTail => draws.open_unit().powf(-1.0 / 1.5) / 3.0,
+        let factor = match self.distribution {
+            ServiceDistribution::Constant => 1.0,
+            ServiceDistribution::Exponential => draws.exponential(),
+            ServiceDistribution::Bimodal => (if draws.below(10) == 0 { 10.0 } else { 1.0 }) / 1.9,
+            ServiceDistribution::HeavyTail => draws.open_unit().powf(-1.0 / 1.5) / 3.0,
         };
         let slowdown = match self.slow_start {
             Some(slow_start) if begun < slow_start.until => slow_start.factor,
@@ -211,7 +211,7 @@ impl Server {
     }
 
     /// Runs the load, and returns its operations in the order of their completion.
-    pub(super) fn simulate(&self) -> Vec<Served> {
+    pub(super) fn simulate(&self) -> Vec<LoggedOperation> {
         let draws = &mut Draws::new(self.seed, 1, 0);
         let capacity = self.workers as f64 / self.service;
         let mut clients = FreeTimes::new(match self.load {
@@ -220,7 +220,7 @@ impl Server {
             Load::Open { .. } => ((capacity * self.response.max(4.0)) as usize).clamp(64, 4_096),
         });
         let mut workers = FreeTimes::new(self.workers);
-        let mut log = Vec::<Served>::new();
+        let mut log = Vec::<LoggedOperation>::new();
         let mut due = 0.0;
         loop {
             let (free, client) = clients.first();
@@ -251,7 +251,11 @@ impl Server {
                 let end = self.finish_time(draws, begun);
                 workers.occupy_first(end);
                 done = self.tick.map_or(end, |tick| (end / tick).ceil() * tick) + self.latency;
-                trouble = (draws.unit() < self.error_rate).then_some(Trouble::Status(500));
+                trouble = if draws.unit() < self.error_rate {
+                    Some(Trouble::Status(500))
+                } else {
+                    None
+                };
             }
             let deadline = sent + OPERATION_DEADLINE.as_secs_f64();
             if done > deadline {
@@ -259,7 +263,7 @@ impl Server {
                 trouble = Some(Trouble::Timeout);
             }
             clients.occupy_first(done);
-            log.push(Served {
+            log.push(LoggedOperation {
                 client,
                 due,
                 sent,

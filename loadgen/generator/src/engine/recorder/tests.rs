@@ -1,6 +1,6 @@
 use super::*;
 
-fn open_loop(window: Window) -> Recorder {
+fn open_recorder(window: Window) -> Recorder {
     let backlog = Backlog::for_load(window.from, window, None);
     Recorder::new(window, Stop::default(), Some(backlog))
 }
@@ -86,17 +86,17 @@ fn an_operation_counts_when_it_was_due_in_the_window() {
 /// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10
 /// ms, except for the `stalls`, each given as its start and its length in ms. Returns the number of
 /// successes, and the response times of the slow ones.
-fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
+fn simulate_closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
     let start = Instant::now();
     let mut recorder = closed_recorder(start, 100, 450);
-    let mut carried = None;
+    let mut held_back = None;
     let mut at = 5;
     while at < 450 {
         let stall = stalls.iter().find(|(begin, _)| *begin == at);
         let done = at + stall.map_or(10, |(_, length)| *length);
         let times = times(start + millis(at), start + millis(done));
-        recorder.record_closed(
-            &mut carried,
+        recorder.record_closed_loop(
+            &mut held_back,
             Kind::Send,
             times,
             Ending::Ok,
@@ -104,8 +104,8 @@ fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
         );
         at = done;
     }
-    if let Some(carried) = carried {
-        recorder.count_carried(&carried);
+    if let Some(held_back) = held_back {
+        recorder.count_warmup_operation(&held_back);
     }
     recorder.finish();
     let [send, ..] = total(&finished_seconds(&mut recorder));
@@ -119,17 +119,20 @@ fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
 
 #[test]
 fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
-    assert_eq!(closed_loop(&[]), (35, vec![]));
+    assert_eq!(simulate_closed_loop(&[]), (35, vec![]));
     assert_eq!(
-        closed_loop(&[(5, 80)]),
+        simulate_closed_loop(&[(5, 80)]),
         (35, vec![]),
         "it ends in the warm-up"
     );
-    assert_eq!(closed_loop(&[(55, 250)]), (15, vec![250]));
-    assert_eq!(closed_loop(&[(405, 900)]), (31, vec![900]));
-    assert_eq!(closed_loop(&[(55, 250), (405, 900)]), (11, vec![250, 900]));
+    assert_eq!(simulate_closed_loop(&[(55, 250)]), (15, vec![250]));
+    assert_eq!(simulate_closed_loop(&[(405, 900)]), (31, vec![900]));
     assert_eq!(
-        closed_loop(&[(55, 1_000)]),
+        simulate_closed_loop(&[(55, 250), (405, 900)]),
+        (11, vec![250, 900])
+    );
+    assert_eq!(
+        simulate_closed_loop(&[(55, 1_000)]),
         (1, vec![1_000]),
         "it spans the window"
     );
@@ -139,11 +142,11 @@ fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
 fn closed_loop_throughput_counts_fractions_at_the_edges_but_tenths_count_whole_operations() {
     let start = Instant::now();
     let mut recorder = closed_recorder(start, 200, 1_200);
-    let mut carried = None;
+    let mut held_back = None;
     for due in (0..1_200).step_by(230) {
         let times = times(start + millis(due), start + millis(due + 230));
-        recorder.record_closed(
-            &mut carried,
+        recorder.record_closed_loop(
+            &mut held_back,
             Kind::Send,
             times,
             Ending::Ok,
@@ -161,14 +164,14 @@ fn closed_loop_throughput_counts_fractions_at_the_edges_but_tenths_count_whole_o
 fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
     let start = Instant::now();
     let mut recorder = closed_recorder(start, 100, 450);
-    let mut carried = None;
+    let mut held_back = None;
     for (kind, due, done) in [
         (Kind::Send, 80, 120),
         (Kind::Read, 120, 121),
         (Kind::Send, 121, 161),
     ] {
         let times = times(start + millis(due), start + millis(done));
-        recorder.record_closed(&mut carried, kind, times, Ending::Ok, &Tries::default());
+        recorder.record_closed_loop(&mut held_back, kind, times, Ending::Ok, &Tries::default());
     }
     recorder.finish();
     let counts = total(&finished_seconds(&mut recorder));
@@ -176,17 +179,17 @@ fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
         [Kind::Send, Kind::Read].map(|kind| counts[kind.index()].ok),
         [1, 1]
     );
-    assert!(carried.is_none());
+    assert!(held_back.is_none());
 }
 
 #[test]
-fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
+fn a_closed_loop_counts_warm_up_operations_that_fail_after_the_warm_up() {
     let due = Instant::now();
     let mut recorder = closed_recorder(due, 100, 450);
     let late = due + millis(9_000);
     let tries = Tries::default();
     for done in [due + millis(50), late] {
-        recorder.record_closed(
+        recorder.record_closed_loop(
             &mut None,
             Kind::Send,
             times(due, done),
@@ -204,7 +207,7 @@ fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
 fn response_times_count_from_the_due_time_and_service_times_from_the_start() {
     let from = Instant::now();
     let to = from + millis(1_000);
-    let mut recorder = open_loop(Window { from, to });
+    let mut recorder = open_recorder(Window { from, to });
     let due = from + millis(10);
     let taken = from + millis(700);
     let done = from + millis(702);
@@ -277,10 +280,10 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
 }
 
 #[test]
-fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
+fn counts_per_100ms_show_an_outage_that_counts_per_second_hide() {
     let from = Instant::now();
     let to = from + millis(2_000);
-    let mut recorder = open_loop(Window { from, to });
+    let mut recorder = open_recorder(Window { from, to });
     // An operation is due every 10 ms. The responses from 110 to 950 ms all come at 950 ms.
     for due in (0..2_000).step_by(10) {
         let done = if (110..950).contains(&due) { 950 } else { due };

@@ -78,7 +78,8 @@ impl Draws {
     ///
     /// # Panics
     /// When `n` is 0.
-    pub fn place(&mut self, n: usize) -> usize {
+    #[doc(hidden)]
+    pub fn index_below(&mut self, n: usize) -> usize {
         // The result is below n, which is a usize.
         self.below(n as u64) as usize
     }
@@ -87,7 +88,7 @@ impl Draws {
     /// permutation", CACM 7(7), 1964).
     pub fn shuffle<T>(&mut self, list: &mut [T]) {
         for last in (1..list.len()).rev() {
-            list.swap(last, self.place(last + 1));
+            list.swap(last, self.index_below(last + 1));
         }
     }
 

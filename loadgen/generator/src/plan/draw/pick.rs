@@ -54,7 +54,7 @@ impl Weighted {
 
     /// Draws the index of one item.
     pub fn pick(&self, draws: &mut Draws) -> usize {
-        let item = draws.place(self.columns.len());
+        let item = draws.index_below(self.columns.len());
         let column = self.columns[item];
         // The draw is in [0, 1), so a column with probability 0 never yields its own item, and one
         // with 1 always does.
@@ -180,9 +180,9 @@ impl Hot {
         // The draw is in [0, 1), so a share of 0 never picks a hot item, and a share of 1 always
         // does.
         if draws.unit() < self.share {
-            draws.place(self.hot)
+            draws.index_below(self.hot)
         } else {
-            self.hot + draws.place(self.n - self.hot)
+            self.hot + draws.index_below(self.n - self.hot)
         }
     }
 }

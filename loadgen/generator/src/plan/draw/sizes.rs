@@ -81,7 +81,7 @@ impl Sizes {
     pub fn size(&self, draws: &mut Draws) -> usize {
         match self {
             Sizes::Uniform { min, max } => match (max - min).checked_add(1) {
-                Some(n) => min + draws.place(n),
+                Some(n) => min + draws.index_below(n),
                 // The range has all values of a usize.
                 None => draws.u64() as usize,
             },
@@ -129,17 +129,17 @@ mod tests {
     #[test]
     fn the_smallest_and_the_largest_size_are_drawn() {
         let mut draws = Draws::new(8, 0, 0);
-        let one = Sizes::uniform(7, 7).expect("one size");
-        let all = Sizes::uniform(0, usize::MAX).expect("every size");
-        let same = Sizes::log_normal(100.0, 0.0, 1, 1_000).expect("no spread");
-        let wide = Sizes::log_normal(100.0, 500.0, 32, 4_096).expect("mostly at the ends");
+        let single_size = Sizes::uniform(7, 7).expect("one size");
+        let full_range = Sizes::uniform(0, usize::MAX).expect("every size");
+        let zero_sigma = Sizes::log_normal(100.0, 0.0, 1, 1_000).expect("no spread");
+        let huge_sigma = Sizes::log_normal(100.0, 500.0, 32, 4_096).expect("mostly at the ends");
         let mut smallest = usize::MAX;
         let mut largest = 0;
         for _ in 0..10_000 {
-            assert_eq!(one.size(&mut draws), 7);
-            assert_eq!(same.size(&mut draws), 100);
-            let _ = all.size(&mut draws);
-            let size = wide.size(&mut draws);
+            assert_eq!(single_size.size(&mut draws), 7);
+            assert_eq!(zero_sigma.size(&mut draws), 100);
+            let _ = full_range.size(&mut draws);
+            let size = huge_sigma.size(&mut draws);
             smallest = smallest.min(size);
             largest = largest.max(size);
         }

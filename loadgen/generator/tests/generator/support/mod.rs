@@ -66,7 +66,7 @@ pub enum Reply {
 /// A server that answers every request as its script says. It ends when it is dropped.
 pub struct Scripted {
     pub url: String,
-    seen: Arc<Mutex<Vec<ReceivedRequest>>>,
+    requests: Arc<Mutex<Vec<ReceivedRequest>>>,
     connections: Arc<AtomicUsize>,
     task: tokio::task::JoinHandle<()>,
 }
@@ -75,8 +75,8 @@ impl Scripted {
     pub async fn start(script: impl FnMut(&ReceivedRequest) -> Reply + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let seen = Arc::new(Mutex::new(Vec::new()));
-        let log = Arc::clone(&seen);
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let log = Arc::clone(&requests);
         let connections = Arc::new(AtomicUsize::new(0));
         let accepted = Arc::clone(&connections);
         let script = Arc::new(Mutex::new(script));
@@ -97,7 +97,7 @@ impl Scripted {
         });
         Scripted {
             url,
-            seen,
+            requests,
             connections,
             task,
         }
@@ -110,7 +110,7 @@ impl Scripted {
 
     /// Returns all requests so far.
     pub fn seen(&self) -> Vec<ReceivedRequest> {
-        self.seen.lock().unwrap().clone()
+        self.requests.lock().unwrap().clone()
     }
 }
 
@@ -331,7 +331,7 @@ impl<'a> TestLoad<'a> {
         }
     }
 
-    fn work(&self, clients: &[Client]) -> LoadPlan {
+    fn plan(&self, clients: &[Client]) -> LoadPlan {
         if self.scenario.workload().is_closed() {
             let plan = |client: &Client| {
                 let number = client.number() as usize;
@@ -351,7 +351,7 @@ impl<'a> TestLoad<'a> {
 
     /// Runs the load. Returns its outcome, and the measurements of every thread for every second.
     pub async fn run(self, clients: Vec<Client>) -> (Loaded, Vec<Second>) {
-        let work = self.work(&clients);
+        let work = self.plan(&clients);
         let (recording, parts) = match self.record {
             Some(path) => {
                 let (recording, parts) = Recording::begin(path, self.threads).unwrap();
@@ -413,7 +413,7 @@ pub fn total(seconds: &[Second]) -> ByKind {
 }
 
 /// Returns a client with the number and the world of `client` that talks to the server at `url`.
-pub fn moved(client: &Client, workload: &Workload, url: &str) -> Client {
+pub fn redirect_client(client: &Client, workload: &Workload, url: &str) -> Client {
     client_in(
         client.world(),
         client.number(),
@@ -424,7 +424,7 @@ pub fn moved(client: &Client, workload: &Workload, url: &str) -> Client {
 }
 
 /// Starts a proxy that delays every response of the server at `url`. Returns the proxy's URL.
-pub async fn slowed(url: &str, delay: Duration) -> String {
+pub async fn start_delay_proxy(url: &str, delay: Duration) -> String {
     let address = url.strip_prefix("http://").unwrap().to_owned();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

@@ -17,7 +17,7 @@ use crate::driver::Endpoint;
 /// How long a replica may take to report its status.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why the targets cannot be loaded.
+/// Why the targets cannot be benchmarked.
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
     /// There is no target.
