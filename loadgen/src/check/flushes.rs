@@ -40,7 +40,10 @@ impl Disk {
     pub(crate) async fn find(directory: &Path) -> Option<Self> {
         let directory = directory.to_owned();
         let found = spawn_blocking(move || Disk::find_blocking(&directory)).await;
-        found.ok()?.ok()?
+        match found {
+            Ok(Ok(disk)) => disk,
+            _ => None,
+        }
     }
 
     fn find_blocking(directory: &Path) -> io::Result<Option<Self>> {
@@ -72,7 +75,7 @@ impl Disk {
     }
 
     fn flushes(&self) -> Option<u64> {
-        flushes(&fs::read_to_string(&self.stat).ok()?)
+        parse_flushes(&fs::read_to_string(&self.stat).ok()?)
     }
 
     /// Counts the flushes in the window. A stop ends it early.
@@ -109,7 +112,7 @@ impl Disk {
 }
 
 /// Returns the 16th number of a disk's statistics: the flushes that it has completed.
-fn flushes(stat: &str) -> Option<u64> {
+fn parse_flushes(stat: &str) -> Option<u64> {
     stat.split_ascii_whitespace().nth(15)?.parse().ok()
 }
 
@@ -129,7 +132,8 @@ fn caused_by_writes(rounds: [Round; ROUNDS]) -> Option<f64> {
     let busy = rounds.iter().map(|round| round.busy).reduce(f64::min)?;
     let idle = rounds.iter().map(|round| round.idle).sum::<f64>() / ROUNDS as f64;
     let rounded = ((busy - idle).max(0.0) * 1e3).round() / 1e3;
-    (idle <= TOLERATED_IDLE_FLUSHES.max(busy / 3.0)).then_some(rounded)
+    let is_reliable = idle <= TOLERATED_IDLE_FLUSHES.max(busy / 3.0);
+    if is_reliable { Some(rounded) } else { None }
 }
 
 #[cfg(test)]
@@ -155,8 +159,8 @@ mod tests {
     #[test]
     fn flushes_are_the_16th_number() {
         let stat = "  1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 4711 17\n";
-        assert_eq!(flushes(stat), Some(4711));
+        assert_eq!(parse_flushes(stat), Some(4711));
         // Kernels before 5.5 do not count them.
-        assert_eq!(flushes("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"), None);
+        assert_eq!(parse_flushes("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"), None);
     }
 }

@@ -1,6 +1,7 @@
 //! Injects a workload's faults during the load, and measures the cluster's CPU time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
@@ -34,12 +35,12 @@ const NEED_AN_ELECTION: [FaultAction; 3] = [
 #[derive(Debug)]
 pub(crate) struct Injected {
     /// The cluster's resource usage in the measurement window.
-    pub(crate) used: ResourceUsage,
-    /// When faults hit replicas, each with the time of the next fault or the window's end.
-    pub(crate) hits: Vec<(Instant, Instant)>,
+    pub(crate) usage: ResourceUsage,
+    /// For each fault, the time from its start to the next fault or to the window's end.
+    pub(crate) fault_periods: Vec<Range<Instant>>,
     /// The longest time from a fault of the leader until another replica led; `None` unless every
     /// such fault led to a new leader.
-    pub(crate) new_leader: Option<Duration>,
+    pub(crate) longest_election: Option<Duration>,
     /// The replicas that are down. They have to be restarted before the audit.
     pub(crate) down: Vec<NodeId>,
     /// The replicas that have all messages, or will have them soon.
@@ -55,9 +56,19 @@ async fn sleep_unless_stopped(moment: Instant, stop: &Stop) -> bool {
     stop.unless_stopped(sleep_until(moment)).await.is_some()
 }
 
+/// When a run's faults are injected.
+#[derive(Clone, Copy)]
+pub(crate) struct FaultTiming {
+    pub(crate) window: Window,
+    /// Whether the window lasts as long as planned. Only then do remote hosts measure their own
+    /// usage, because their agents wait until the planned end.
+    pub(crate) has_fixed_end: bool,
+    /// The factor by which a long election timeout lengthens the wait for a leader.
+    pub(crate) slowness: u32,
+}
+
 /// Injects the faults at their times in the window, and measures the CPU time until the window ends
-/// or the load is stopped. Remote hosts measure their own usage only if the window `is_fixed`,
-/// because their agents wait until its planned end.
+/// or the load is stopped.
 ///
 /// # Errors
 /// When a fault cannot be injected.
@@ -65,12 +76,16 @@ pub(crate) async fn inject(
     driver: &'static dyn Driver,
     cluster: &mut dyn Launcher,
     run_id: &str,
-    (window, is_fixed): (Window, bool),
     faults: &[Fault],
-    slowness: u32,
+    timing: FaultTiming,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
-    let host_measurement = if is_fixed {
+    let FaultTiming {
+        window,
+        has_fixed_end,
+        slowness,
+    } = timing;
+    let host_measurement = if has_fixed_end {
         cluster.measure_hosts(window.from, window.to)
     } else {
         None
@@ -92,7 +107,7 @@ pub(crate) async fn inject(
     let mut fault_starts = Vec::new();
     let mut notes = Vec::new();
     // A membership change is measured by response times and not by the outage, so such a run has no
-    // `hits`.
+    // `fault_periods`.
     let changes_members = faults.iter().any(|fault| fault.action.changes_members());
     let begins =
         (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
@@ -120,14 +135,14 @@ pub(crate) async fn inject(
             .find(|(_, edge)| matches!(edge, FaultEdge::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
         let finding = timeout_at(next_end.unwrap_or(deadline), injection.target(fault.to));
-        let target = match (stop.unless_stopped(finding).await, next_end) {
-            (None, _) => break,
-            (Some(Ok(target)), _) => target?,
-            (Some(Err(_)), Some(next_end)) => {
-                edges.insert((next_end, edge));
+        let target = match stop.unless_stopped(finding).await {
+            None => break,
+            Some(Ok(target)) => target?,
+            Some(Err(_timed_out)) => {
+                let retry_at = next_end.ok_or(FaultError::NoLeader(fault.at))?;
+                edges.insert((retry_at, edge));
                 continue;
             }
-            (Some(Err(_)), None) => return Err(FaultError::NoLeader(fault.at)),
         };
         if fault.action == FaultAction::Restart {
             let ids = [target];
@@ -154,7 +169,7 @@ pub(crate) async fn inject(
         sleep_unless_stopped(window.to, stop).await;
     }
     let ended_at = Instant::now().clamp(window.from, window.to);
-    let used = match host_measurement {
+    let usage = match host_measurement {
         Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
         None => ResourceUsage {
             cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
@@ -171,9 +186,13 @@ pub(crate) async fn inject(
     let ids = members.iter().map(|member| member.id);
     let ends = fault_starts.iter().skip(1).copied().chain([ended_at]);
     Ok(Injected {
-        used,
-        new_leader: injection.longest_election(),
-        hits: fault_starts.iter().copied().zip(ends).collect(),
+        usage,
+        longest_election: injection.longest_election(),
+        fault_periods: fault_starts
+            .iter()
+            .zip(ends)
+            .map(|(&start, end)| start..end)
+            .collect(),
         down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
         events: injection.injector.events,
@@ -284,16 +303,16 @@ impl Injection<'_> {
                 self.set_cuts()?;
             }
             FaultAction::Add => {
-                let added = self.add(None)?;
-                self.injector.record_at(began, EventKind::Add, added, "");
-                return Ok(added);
+                let new_id = self.add(None)?;
+                self.injector.record_at(began, EventKind::Add, new_id, "");
+                return Ok(new_id);
             }
             FaultAction::Replace => {
                 self.injector.kill(&[id]).await?;
                 self.non_voters.insert(id);
-                let added = self.add(Some(id))?;
+                let new_id = self.add(Some(id))?;
                 self.injector
-                    .record_at(began, EventKind::Replace, added, role);
+                    .record_at(began, EventKind::Replace, new_id, role);
             }
             other => unreachable!("every fault is handled above, but not {other}"),
         }
@@ -315,8 +334,10 @@ impl Injection<'_> {
 
     /// Returns the replicas that a partition has cut off.
     fn partitioned_replicas(&self) -> impl Iterator<Item = NodeId> {
-        let active = self.active.values();
-        active.filter_map(|(action, id)| (*action == FaultAction::Partition).then_some(*id))
+        self.active
+            .values()
+            .filter(|(action, _)| *action == FaultAction::Partition)
+            .map(|(_, id)| *id)
     }
 
     /// Silently drops all traffic of the partitioned replicas, and heals the other links.

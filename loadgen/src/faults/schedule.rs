@@ -23,11 +23,11 @@ pub(crate) const LEAD_IN: Duration = Duration::from_secs(1);
 pub(crate) const TAIL: Duration = Duration::from_secs(1);
 /// The shortest and the longest time from the beginning of a fault to that of the next.
 const GAP_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3));
-/// The pause after all earlier faults have ended, if there is no time for a usual gap.
+/// The pause after all earlier faults have ended, if there is no time for a random gap.
 const SHORTEST_GAP: Duration = Duration::from_millis(500);
 /// The highest number of faults at the same time.
 pub(crate) const MAX_AT_ONCE: usize = 3;
-/// The number of faults in a storm is between these two.
+/// The bounds for the number of faults in a storm, which is a series without a quiet window.
 const MIN_STORM_FAULTS: u64 = 4;
 const MAX_STORM_FAULTS: u64 = 10;
 /// The shortest and the longest quiet window after a storm. It has time for an election and some

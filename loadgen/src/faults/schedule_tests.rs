@@ -214,10 +214,24 @@ fn the_history_counts_the_beginnings_of_faults_but_not_their_ends() {
 #[test]
 fn making_partitions_silent_changes_nothing_else() {
     let drawn = draw(&options(3, 60, 3, &[FaultKind::Partition, FaultKind::Kill]));
-    let reset = |schedule: &Schedule| schedule.to_string().matches("connections reset").count();
+    let reset_count = |schedule: &Schedule| {
+        let is_reset = |fault: &&ScheduledFault| {
+            matches!(
+                fault.action,
+                Action::Partition {
+                    style: Style::Reset,
+                    ..
+                }
+            )
+        };
+        schedule.faults.iter().filter(is_reset).count()
+    };
     let mut silent = drawn.clone();
     silent.make_partitions_silent();
-    assert!(reset(&drawn) > 0 && reset(&silent) == 0, "{drawn}");
+    assert!(
+        reset_count(&drawn) > 0 && reset_count(&silent) == 0,
+        "{drawn}"
+    );
     let text = drawn
         .to_string()
         .replace("connections reset", "silent drop");

@@ -76,13 +76,13 @@ impl TargetPicker {
         Draws::new(self.draw, STREAM, 0)
     }
 
-    /// Returns the leader, or a random replica of `among` if the leader is not known or not among
-    /// them.
-    fn leader_or_random(&self, among: &[NodeId]) -> Option<NodeId> {
-        match self.leader.filter(|leader| among.contains(leader)) {
+    /// Returns the leader, or a random replica of `candidates` if the leader is not known or not
+    /// among them.
+    fn leader_or_random(&self, candidates: &[NodeId]) -> Option<NodeId> {
+        match self.leader.filter(|leader| candidates.contains(leader)) {
             Some(leader) => Some(leader),
-            None if among.is_empty() => None,
-            None => Some(among[self.draws().place(among.len())]),
+            None if candidates.is_empty() => None,
+            None => Some(candidates[self.draws().place(candidates.len())]),
         }
     }
 

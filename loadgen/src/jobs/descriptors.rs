@@ -10,14 +10,14 @@ pub(super) const GENERATOR_RESERVE: u64 = 128;
 /// clients share.
 const FILES_PER_THREAD: usize = 12;
 
-/// Returns the most clients that can each have a connection, if `others` files are open already and
-/// each of the `threads` needs its own. The replicas on this machine have the same limit. A client
-/// with an added round trip also needs a file for its timer.
-pub(super) fn max_clients(others: usize, threads: usize, have_timers: bool) -> usize {
+/// Returns the most clients that can each have a connection, if `other_files` are open
+/// already and each of the `threads` needs its own. The replicas on this machine have the same
+/// limit. A client with an added round trip also needs a file for its timer.
+pub(super) fn max_clients(other_files: usize, threads: usize, have_timers: bool) -> usize {
     let reserve =
         GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * FILES_PER_THREAD) as u64);
-    let server = available_files(SERVER_RESERVE).saturating_sub(others);
-    let generator = available_files(reserve).saturating_sub(others);
+    let server = available_files(SERVER_RESERVE).saturating_sub(other_files);
+    let generator = available_files(reserve).saturating_sub(other_files);
     let files_per_client = if have_timers { 2 } else { 1 };
     server.min(generator / files_per_client)
 }
@@ -48,7 +48,7 @@ fn check_limit(clients: u64, reserve: u64, allowed: u64) -> Result<(), String> {
     }
     let advice = match allowed.saturating_sub(reserve) {
         0 => String::new(),
-        most => format!(", or use at most {most} clients (--clients)"),
+        max_clients => format!(", or use at most {max_clients} clients (--clients)"),
     };
     Err(format!(
         "{clients} clients need {needed} open files, but the limit is {allowed} ({} too few). Raise the hard limit (ulimit -Hn){advice}",

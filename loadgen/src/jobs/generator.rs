@@ -1,7 +1,7 @@
 //! Moves a job's runs to the first generator's host.
 //!
 //! The user's command checks the job, and prepares the result directory. The agent makes the runs,
-//! and hands their files over after each one. So the load, the audit and the history have one
+//! and sends the result files back after each one. So the load, the audit and the history have one
 //! clock, and a lost host costs one run.
 
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ use telegraft_generator::engine::findings::Findings;
 use tokio::runtime::Handle;
 
 use super::run::RunError;
-use super::run::generators::{FurtherGenerator, prepare_remote_generators};
+use super::run::generators::{GeneratorWorker, prepare_remote_generators};
 use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::note_distances;
@@ -70,10 +70,9 @@ pub async fn serve_as_agent(
     build: BuildInfo,
     interrupt: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    let remote_generator = FurtherGenerator::new();
-    let execute_order: agent::ExecuteOrder = Box::new(move |hosts, directory, order| {
-        remote_generator.execute_order(hosts, directory, order)
-    });
+    let worker = GeneratorWorker::new();
+    let execute_order: agent::ExecuteOrder =
+        Box::new(move |hosts, directory, order| worker.execute_order(hosts, directory, order));
     agent::serve(directory, binary, build, execute, execute_order, interrupt).await
 }
 
@@ -97,7 +96,10 @@ impl JobContext {
         let (hosts, generator) = self.generator().expect("the caller has asked for it");
         hosts.receive_in(self.results.path());
         let mut suite = suite.cloned();
-        let recordings = suite.as_mut().map(move_recordings).unwrap_or_default();
+        let recordings = suite
+            .as_mut()
+            .map(use_remote_recording_paths)
+            .unwrap_or_default();
         let systems = suite.iter().flat_map(|suite| &suite.systems);
         let task = Task {
             work,
@@ -146,23 +148,23 @@ impl JobContext {
 
 /// Points the suite's recordings to their paths on the generator's host. Returns the local and the
 /// remote path of each file.
-fn move_recordings(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
-    let mut moved: Vec<(PathBuf, PathBuf)> = Vec::new();
+fn use_remote_recording_paths(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
+    let mut uploads: Vec<(PathBuf, PathBuf)> = Vec::new();
     let part_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
     for workload in suite.workloads.iter_mut().chain(part_workloads) {
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
-            let known = moved.iter().position(|(local, _)| local == file);
-            let nth = known.unwrap_or(moved.len());
+            let earlier_index = uploads.iter().position(|(local, _)| local == file);
+            let nth = earlier_index.unwrap_or(uploads.len());
             let path = Path::new("recordings")
                 .join(nth.to_string())
                 .join(file.file_name().unwrap_or_default());
             let file = std::mem::replace(file, path.clone());
-            if known.is_none() {
-                moved.push((file, path));
+            if earlier_index.is_none() {
+                uploads.push((file, path));
             }
         }
     }
-    moved
+    uploads
 }
 
 /// Does a task on the generator's host, whose agent has this `directory`.
@@ -208,13 +210,15 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
     let with_user_paths = |text: &str| text.replace(&path.display().to_string(), &task.results);
     let mut outcome = json(match work() {
         Ok(done) => Outcome::Done(done),
-        Err(error) => wrong_in_pilot(&*error).ok_or_else(|| with_user_paths(&error.to_string()))?,
+        Err(error) => {
+            pilot_violation(&*error).ok_or_else(|| with_user_paths(&error.to_string()))?
+        }
     });
     rewrite_strings(&mut outcome, &with_user_paths);
     Ok(outcome)
 }
 
-fn wrong_in_pilot(error: &(dyn std::error::Error + 'static)) -> Option<Outcome<Value>> {
+fn pilot_violation(error: &(dyn std::error::Error + 'static)) -> Option<Outcome<Value>> {
     match error.downcast_ref()? {
         JobError::Run { run_id, reason } => match &**reason {
             RunError::WrongInPilot(findings) => {

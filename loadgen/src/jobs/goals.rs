@@ -125,7 +125,7 @@ struct SystemRuns<'a> {
 struct PooledTrials {
     trials: usize,
     total: ByKind,
-    seen: Counts,
+    deliveries: Counts,
     length: Duration,
 }
 
@@ -150,7 +150,7 @@ impl PooledTrials {
         for row in rows {
             let counts = match row.op.known() {
                 Some(Operation::Kind(kind)) => &mut pool.total[kind.index()],
-                None if row.op.as_str() == SEEN => &mut pool.seen,
+                None if row.op.as_str() == SEEN => &mut pool.deliveries,
                 _ => continue,
             };
             counts.ok = row.ok;
@@ -168,7 +168,7 @@ impl PooledTrials {
     fn add(&mut self, other: &PooledTrials) {
         self.trials += other.trials;
         recorder::add(&mut self.total, &other.total);
-        self.seen.add(&other.seen);
+        self.deliveries.add(&other.deliveries);
         self.length = self.length.saturating_add(other.length);
     }
 
@@ -176,7 +176,7 @@ impl PooledTrials {
         if self.trials == 0 {
             return Vec::new();
         }
-        misses(workload, &self.total, &self.seen, self.length)
+        misses(workload, &self.total, &self.deliveries, self.length)
     }
 }
 
@@ -210,7 +210,8 @@ impl Configuration<'_> {
         // A trial that is invalid because the generator was late says nothing about the cluster, so
         // as many valid trials can replace it. Failed operations do say something about the
         // cluster.
-        let has_failed = sum_of_kinds(&invalid.total).missed() > 0 || invalid.seen.missed() > 0;
+        let has_failed =
+            sum_of_kinds(&invalid.total).missed() > 0 || invalid.deliveries.missed() > 0;
         if valid.trials >= invalid.trials && !has_failed {
             return GoalOutcome::Passed;
         }

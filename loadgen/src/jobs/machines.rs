@@ -146,9 +146,12 @@ impl Machines {
     ) -> Result<Arc<Machines>, JobError> {
         let mut machines = Machines::new(list.map(|list| Hosts::from_list(list, stop.clone())));
         binary.clone_into(&mut machines.binary);
-        let cert_files = tls.then(|| machines.make_certs()).transpose();
-        let cert_files =
-            cert_files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;
+        let cert_files = if tls {
+            let created = machines.make_certs();
+            Some(created.map_err(|error| JobError::in_run("certificates")(error.to_string()))?)
+        } else {
+            None
+        };
         let Some((hosts, list)) = machines.hosts.clone().zip(list.cloned()) else {
             return Ok(Arc::new(machines));
         };
@@ -164,7 +167,7 @@ impl Machines {
             survey_hosts.connect(&list, program, quiet)?;
             survey_hosts.survey(&list, replicas, cert_files.as_ref(), &programs)
         });
-        let survey = machines.unless_ended(stop, checking).await??;
+        let survey = machines.unless_stopped_or_lost(stop, checking).await??;
         note_distances(&survey.testbed);
         overview::show(&survey, replicas, quiet);
         machines.survey = Some(survey);
@@ -176,13 +179,13 @@ impl Machines {
         }
         if !uploads.is_empty() {
             let installing = machines.install(hosts, uploads, replicas, quiet);
-            machines.unless_ended(stop, installing).await??;
+            machines.unless_stopped_or_lost(stop, installing).await??;
         }
         Ok(Arc::new(machines))
     }
 
     /// Waits for a step of the preparation, unless the user interrupts it or a host is lost.
-    async fn unless_ended<T>(
+    async fn unless_stopped_or_lost<T>(
         &self,
         stop: &Stop,
         step: impl Future<Output = T>,
@@ -264,8 +267,10 @@ impl Machines {
         programs: &Programs,
         durabilities: &[Durability],
     ) -> Option<Result<Installed, NotInstalled>> {
-        let (Some(hosts), Some(_)) = (&self.hosts, driver::of(system).package()) else {
-            return find(system, programs, durabilities);
+        let needs_package = driver::of(system).package().is_some();
+        let hosts = match &self.hosts {
+            Some(hosts) if needs_package => hosts,
+            _ => return find(system, programs, durabilities),
         };
         let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
         let installations = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);

@@ -115,9 +115,9 @@ pub fn lengths(
 }
 
 /// Warns if a run ends before the stages of its workload, or before its recording of the length
-/// `recorded`.
-fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: RunDurations) {
-    let (what, needed) = match recorded {
+/// `recording_length`.
+fn warn_if_cut_off(workload: &Workload, recording_length: Option<Duration>, lengths: RunDurations) {
+    let (what, needed) = match recording_length {
         Some(length) => ("recording", Some(length.saturating_sub(lengths.warmup))),
         None => (
             "stages",
@@ -134,7 +134,7 @@ fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Run
     }
 }
 
-/// Describes the first workload of `suite`, and how its recording is understood if it has one.
+/// Describes the first workload of `suite`, and how its recording is parsed if it has one.
 ///
 /// # Errors
 /// When the recording is wrong or too long, or the operations cannot be drawn.
@@ -143,7 +143,8 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let (replay, description) = Scenario::read_and_describe(workload)?.unzip();
     let scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
     let description = description.unwrap_or_default();
-    let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&description))?;
+    let lengths = lengths(&scenario, overrides, suite)
+        .inspect_err(|_| print_recording_description(&description))?;
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
     if let Some(count) = suite.sweep.added().operations() {
         let count = counted(count as usize, "operation");
@@ -152,8 +153,8 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     Ok(text + &description)
 }
 
-/// Prints how a recording was understood before it is refused as too long. Its span helps to choose
-/// a stretch or a speed.
-pub(crate) fn show_span(description: &str) {
+/// Prints how a recording was parsed, before it is refused as too long. Its time span helps the
+/// user to choose a window or a replay speed.
+pub(crate) fn print_recording_description(description: &str) {
     say!("{}", description.trim_start());
 }

@@ -38,7 +38,12 @@ pub(super) async fn check(
         return Err(JobError::in_run(&cluster)(RunError::Interrupted));
     };
     let waits_for_ack = checked.map_err(JobError::in_run(&cluster))?;
-    Ok(waits_for_ack.then(|| format!("warning: {system} {DELAYED_ACK}. {DELAYED_ACK_ADVICE}")))
+    if !waits_for_ack {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "warning: {system} {DELAYED_ACK}. {DELAYED_ACK_ADVICE}"
+    )))
 }
 
 /// Copies the files of these systems into the result directory.
@@ -63,7 +68,7 @@ pub(super) fn warn_of_changes(directory: &Path, systems: &[System]) {
 }
 
 /// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built
-/// in must be among the `given` ones, with the same file as then.
+/// in must be among the `given` ones, and its system file must be unchanged.
 pub(super) fn resumed(
     directory: &Path,
     names: &[&str],

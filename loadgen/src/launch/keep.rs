@@ -11,7 +11,7 @@ const KEPT: &str = "kept";
 ///
 /// # Errors
 /// When a file cannot be copied.
-pub(super) fn keep(data_dir: &Path, replicas: usize) -> io::Result<PathBuf> {
+pub(super) fn copy_replica_data(data_dir: &Path, replicas: usize) -> io::Result<PathBuf> {
     for id in 1..=replicas {
         let name = format!("node-{id}");
         copy(&data_dir.join(&name), &data_dir.join(KEPT).join(&name))?;
@@ -47,10 +47,13 @@ mod tests {
         fs::create_dir_all(&log).expect("it is made");
         fs::create_dir_all(dir.path().join("node-1")).expect("it is made");
         fs::write(log.join("1.seg"), "entries").expect("it is written");
-        keep(dir.path(), 2).expect("it is copied");
+        copy_replica_data(dir.path(), 2).expect("it is copied");
         let kept = fs::read_to_string(dir.path().join("kept/node-2/log/1.seg"));
         assert_eq!(kept.expect("the file was copied"), "entries");
         assert!(dir.path().join("kept/node-1").is_dir());
-        assert!(keep(dir.path(), 3).is_err(), "there are two replicas");
+        assert!(
+            copy_replica_data(dir.path(), 3).is_err(),
+            "there are two replicas"
+        );
     }
 }

@@ -10,7 +10,7 @@ use telegraft_cluster::local::{
 };
 use telegraft_cluster::raft::NodeId;
 
-use super::keep::keep;
+use super::keep::copy_replica_data;
 use super::{Launcher, Launching, combine_faults, delay_links};
 
 /// Starts a cluster, and waits until it serves. From then on, all links have `delay`.
@@ -135,7 +135,7 @@ impl Launcher for Local {
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
         let data_dir = self.volatile_data_dir.as_ref();
-        let kept = data_dir.map(|data_dir| keep(data_dir, self.replicas().len()));
+        let kept = data_dir.map(|data_dir| copy_replica_data(data_dir, self.replicas().len()));
         kept.transpose()
     }
 

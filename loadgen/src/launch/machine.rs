@@ -41,12 +41,12 @@ impl Reading {
 
     /// Returns the CPU use since `earlier`; none if no tick has passed.
     pub(crate) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
-        let used = self.ticks.since(earlier.ticks)?;
+        let cpu_use = self.ticks.since(earlier.ticks)?;
         let quotas = self.quotas.iter().zip(&earlier.quotas);
         let shares = quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));
         Some(MachineUse {
-            busy: shares.fold(used.busy, f64::max),
-            ..used
+            busy: shares.fold(cpu_use.busy, f64::max),
+            ..cpu_use
         })
     }
 }
@@ -70,7 +70,10 @@ fn is_allowed(status: &str, cpu: u32) -> bool {
     };
     list.trim().split(',').any(|range| {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
-        matches!((first.parse(), last.parse()), (Ok(first), Ok(last)) if (first..=last).contains(&cpu))
+        match (first.parse::<u32>(), last.parse::<u32>()) {
+            (Ok(first_cpu), Ok(last_cpu)) => (first_cpu..=last_cpu).contains(&cpu),
+            _ => false,
+        }
     })
 }
 
@@ -141,9 +144,9 @@ mod tests {
         let after = parse(
             "cpu  9 9 9 9 9 9 9 9\ncpu0 140 5 60 820 60 2 3 20 9 0\ncpu1 0 0 0 100 0 0 0 0\n",
         );
-        let used = after.since(before).unwrap();
-        assert!((used.busy - 0.6).abs() < 1e-9, "{used:?}");
-        assert!((used.stolen - 0.1).abs() < 1e-9, "{used:?}");
+        let cpu_use = after.since(before).unwrap();
+        assert!((cpu_use.busy - 0.6).abs() < 1e-9, "{cpu_use:?}");
+        assert!((cpu_use.stolen - 0.1).abs() < 1e-9, "{cpu_use:?}");
         assert_eq!(before.since(before), None);
     }
 

@@ -104,7 +104,7 @@ pub(crate) trait Launcher: Send + Sync {
         self.set_links(&links)
     }
 
-    /// Returns what the links have done so far.
+    /// Returns the counters of the links.
     fn link_counts(&self) -> Result<LinkCounts, LocalError>;
 
     /// Whether [`link_counts`](Self::link_counts) shows the effect of cuts.
@@ -124,7 +124,7 @@ pub(crate) trait Launcher: Send + Sync {
     /// itself, the last reading is used.
     fn cpu_s(&mut self) -> f64;
 
-    /// Makes the replicas' data outlive the cluster. Returns its place, unless that is the
+    /// Makes the replicas' data outlive the cluster. Returns its path, unless that is the
     /// cluster's directory on this machine.
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>>;
 

@@ -30,7 +30,7 @@ pub(crate) struct Spec {
     pub(crate) replicas: usize,
     /// The number of replicas per machine for which HTTP threads are sized; by default the
     /// cluster's size.
-    pub(crate) threads_for: Option<usize>,
+    pub(crate) replicas_for_thread_count: Option<usize>,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
@@ -80,7 +80,7 @@ impl Spec {
             segment_bytes: self.segment_bytes,
             retention: self.retention,
             http_threads: self
-                .threads_for
+                .replicas_for_thread_count
                 .map(|replicas| http_threads(replicas).min(max_threads).max(min_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
@@ -88,13 +88,14 @@ impl Spec {
         options
     }
 
-    /// Returns the further options. `certs` is the directory of the job's certificates.
+    /// Returns the options that [`LocalOptions`] lacks. `certs` is the directory of the job's
+    /// certificates.
     pub(crate) fn extras(&self, certs: Option<PathBuf>) -> Extras {
         assert!(
             self.tls == Tls::Off || certs.is_some(),
             "a job with TLS makes certificates"
         );
-        let places = Places::of(&self.added, self.replicas).expect("the suite has checked them");
+        let placement = Places::of(&self.added, self.replicas).expect("the suite has checked them");
         let mut arguments = self.added.node_arguments();
         if self.added.loss().is_some() {
             arguments.push(format!("--loss-seed={}", self.loss_seed));
@@ -102,7 +103,9 @@ impl Spec {
         Extras {
             elects_early: self.elects_early,
             byte_proxies: self.byte_proxies,
-            uneven: places.map(|places| places.uneven()).unwrap_or_default(),
+            uneven: placement
+                .map(|placement| placement.uneven())
+                .unwrap_or_default(),
             certs: if self.tls == Tls::On { certs } else { None },
             arguments,
             ..Extras::default()
@@ -120,7 +123,7 @@ mod tests {
             for replicas in [1, 3, 5] {
                 let spec = Spec {
                     replicas,
-                    threads_for: Some(5),
+                    replicas_for_thread_count: Some(5),
                     is_overloaded,
                     ..Spec::default()
                 };

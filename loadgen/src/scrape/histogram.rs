@@ -42,9 +42,9 @@ impl Histogram {
     /// Returns the difference from an earlier state of this histogram; none if `earlier` cannot be
     /// one.
     pub(super) fn since(&self, earlier: &Histogram) -> Option<Histogram> {
-        let mut added = self.combined(earlier, |now, before| now - before)?;
-        added.sum = added.sum.filter(|sum| *sum >= 0.0);
-        Some(added)
+        let mut delta = self.combined(earlier, |now, before| now - before)?;
+        delta.sum = delta.sum.filter(|sum| *sum >= 0.0);
+        Some(delta)
     }
 
     /// Returns the sum of two histograms; none if their buckets differ.
@@ -58,12 +58,20 @@ impl Histogram {
         if self.buckets.len() != other.buckets.len() {
             return None;
         }
-        let pairs = self.buckets.iter().zip(&other.buckets);
-        let buckets = pairs.map(|((bound, own), (other_bound, other))| {
-            (bound == other_bound).then_some((*bound, combine(*own, *other)))
-        });
-        let sum = self.sum.zip(other.sum).map(|(own, sum)| combine(own, sum));
-        Some(Histogram::from_buckets(buckets.collect::<Option<_>>()?)?.with_sum(sum))
+        let mut buckets = Vec::new();
+        for (&(bound, count), &(other_bound, other_count)) in
+            self.buckets.iter().zip(&other.buckets)
+        {
+            if bound != other_bound {
+                return None;
+            }
+            buckets.push((bound, combine(count, other_count)));
+        }
+        let sum = self
+            .sum
+            .zip(other.sum)
+            .map(|(sum, other_sum)| combine(sum, other_sum));
+        Some(Histogram::from_buckets(buckets)?.with_sum(sum))
     }
 
     /// Returns the mean; none if there are no observations or their sum is unknown.
@@ -137,9 +145,9 @@ mod tests {
     fn the_difference_of_two_states_is_a_histogram() {
         let before = histogram(&[(1.0, 1000.0), (2.0, 1000.0), (INF, 1000.0)]);
         let after = histogram(&[(1.0, 1000.0), (2.0, 1004.0), (INF, 1004.0)]);
-        let added = after.since(&before).expect("it was added to");
-        assert_eq!(added, histogram(&[(1.0, 0.0), (2.0, 4.0), (INF, 4.0)]));
-        assert_eq!(added.quantile(0.5), Some(1.5));
+        let delta = after.since(&before).expect("it was added to");
+        assert_eq!(delta, histogram(&[(1.0, 0.0), (2.0, 4.0), (INF, 4.0)]));
+        assert_eq!(delta.quantile(0.5), Some(1.5));
         assert_eq!(before.since(&before).map(|none| none.count()), Some(0.0));
         assert_eq!(before.since(&after), None, "it went backwards");
         let other = histogram(&[(1.0, 0.0), (3.0, 0.0), (INF, 0.0)]);
@@ -157,24 +165,24 @@ mod tests {
         };
         let before = with_counts(10.0, 0.0, Some(5.0));
         let after = with_counts(13.0, 1.0, Some(8.0));
-        let added = after.since(&before).expect("it was added to");
-        assert_eq!((added.count(), added.mean()), (4.0, Some(0.75)));
-        let both = added
+        let delta = after.since(&before).expect("it was added to");
+        assert_eq!((delta.count(), delta.mean()), (4.0, Some(0.75)));
+        let both = delta
             .plus(&with_counts(0.0, 2.0, Some(3.0)))
             .expect("same buckets");
         assert_eq!((both.count(), both.mean()), (6.0, Some(1.0)));
         assert_eq!(both.quantile(0.5), Some(1.0));
         assert_eq!(
-            added
+            delta
                 .plus(&with_counts(1.0, 1.0, None))
                 .expect("same")
                 .mean(),
             None
         );
         assert_eq!(before.since(&before).expect("same").mean(), None);
-        assert_eq!(added.plus(&histogram(&[(1.0, 1.0), (INF, 1.0)])), None);
+        assert_eq!(delta.plus(&histogram(&[(1.0, 1.0), (INF, 1.0)])), None);
         let other = histogram(&[(1.0, 1.0), (3.0, 1.0), (INF, 1.0)]);
-        assert_eq!(added.plus(&other), None);
+        assert_eq!(delta.plus(&other), None);
     }
 
     #[test]

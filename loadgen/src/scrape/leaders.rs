@@ -76,7 +76,7 @@ impl Changes {
         }
         self.term = Some(term);
         if self.rounds > 1 {
-            self.note(at, EventKind::Leader, id, format!("term {term}"));
+            self.record_event(at, EventKind::Leader, id, format!("term {term}"));
         }
     }
 
@@ -92,12 +92,12 @@ impl Changes {
             let is_new = before.metrics.checkpoint < now.metrics.checkpoint;
             if is_new && let Some(seconds) = now.metrics.checkpoint_s {
                 let detail = format!("{seconds:.3} s");
-                self.note(now.at, EventKind::Checkpoint, now.status.id, detail);
+                self.record_event(now.at, EventKind::Checkpoint, now.status.id, detail);
             }
         }
     }
 
-    fn note(&mut self, at: Instant, event: EventKind, replica: u64, detail: String) {
+    fn record_event(&mut self, at: Instant, event: EventKind, replica: u64, detail: String) {
         self.events.push(EventRow {
             schema_version: SCHEMA_VERSION,
             run_id: self.run_id.clone(),

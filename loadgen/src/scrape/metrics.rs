@@ -36,7 +36,7 @@ pub(super) struct Metrics {
     pub(super) stages: [Option<Histogram>; STAGES.len()],
     /// In the order of [`ACTOR_HISTOGRAMS`].
     pub(super) actor: [Option<Histogram>; ACTOR_HISTOGRAMS.len()],
-    /// The requests that were refused at a bound, by their reason.
+    /// The requests that were refused by admission control, by their reason.
     refusals: BTreeMap<String, u64>,
 }
 
@@ -47,7 +47,11 @@ impl Metrics {
             Default::default();
         let mut sums = [None; STAGES.len() + ACTOR_HISTOGRAMS.len()];
         for sample in samples(text) {
-            let value = Some(sample.value).filter(|value| value.is_finite() && *value >= 0.0);
+            let value = if sample.value.is_finite() && sample.value >= 0.0 {
+                Some(sample.value)
+            } else {
+                None
+            };
             match sample.name {
                 "process_cpu_seconds_total" => metrics.cpu_s = value,
                 "process_resident_anonymous_bytes" => {

@@ -33,7 +33,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use self::leaders::{Changes, leader};
-use self::replica::{Scrape, unreachable};
+use self::replica::{Scrape, unreachable_row};
 use self::stages::Stages;
 
 /// The time between two scrapes.
@@ -141,7 +141,7 @@ impl Scraper {
             // A late scrape belongs to the second in which it happens.
             let late = due.elapsed().as_secs();
             round_number = round_number.saturating_add(u32::try_from(late).unwrap_or(u32::MAX));
-            let mut scraping = pin!(ask_all(self.client.clone(), self.replicas.clone()));
+            let mut scraping = pin!(scrape_all(self.client.clone(), self.replicas.clone()));
             let round = loop {
                 tokio::select! {
                     biased;
@@ -187,11 +187,11 @@ impl Scraper {
 }
 
 /// Asks every replica at once.
-async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
-    let mut asking = JoinSet::new();
+async fn scrape_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
+    let mut tasks = JoinSet::new();
     for (index, replica) in replicas.iter().cloned().enumerate() {
         let client = client.clone();
-        asking.spawn(async move {
+        tasks.spawn(async move {
             let scrape = Scrape::take(&client, &replica);
             let scrape = timeout(limit_at(&replica, SCRAPE_TIMEOUT), scrape).await;
             (
@@ -201,8 +201,8 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
         });
     }
     let mut round: Round = replicas.iter().map(|_| None).collect();
-    while let Some(asked) = asking.join_next().await {
-        match asked {
+    while let Some(outcome) = tasks.join_next().await {
+        match outcome {
             Ok((index, Ok(scrape))) => round[index] = Some(scrape),
             Ok((index, Err(why))) => {
                 tracing::debug!(place = index, why, "a replica did not respond")
@@ -272,9 +272,12 @@ impl ScrapedRows {
                         highest_last_index.unwrap_or(0),
                         earlier,
                     ),
-                    None => ClusterLine::new(unreachable(&self.run_id, second), None),
+                    None => ClusterLine::new(unreachable_row(&self.run_id, second), None),
                 };
-                if let (Some(now), Some(earlier), Some(_)) = (scrape, earlier, row.refusals_per_s) {
+                if row.refusals_per_s.is_some()
+                    && let Some(now) = scrape
+                    && let Some(earlier) = earlier
+                {
                     for (reason, increase) in now.metrics.refusals_since(&earlier.metrics) {
                         let sum = self.refusals.entry((index, reason.to_owned())).or_default();
                         *sum = sum.saturating_add(increase);

@@ -82,7 +82,7 @@ impl Scrape {
             last_index: Some(status.last_index),
             lag_entries: Some(highest_last_index.saturating_sub(status.last_index)),
             anon_bytes: self.metrics.anon_bytes,
-            ..unreachable(run_id, second)
+            ..unreachable_row(run_id, second)
         };
         let Some(earlier) = earlier else {
             return ClusterLine::new(row, None);
@@ -98,11 +98,11 @@ impl Scrape {
         row.log_bytes_per_s = rate(now.log_bytes, before.log_bytes).map(|rate| rounded(rate, 1e1));
         row.fdatasyncs_per_s = rate(now.syncs, before.syncs).map(|rate| rounded(rate, 1e1));
         let percentiles = |stage: usize| {
-            let added = match (&now.stages[stage], &before.stages[stage]) {
+            let delta = match (&now.stages[stage], &before.stages[stage]) {
                 (Some(now), Some(before)) => now.since(before),
                 _ => None,
             };
-            [0.5, 0.99].map(|q| added.as_ref()?.quantile(q).map(microseconds))
+            [0.5, 0.99].map(|q| delta.as_ref()?.quantile(q).map(microseconds))
         };
         [row.queue_p50_us, row.queue_p99_us] = percentiles(0);
         [row.log_write_p50_us, row.log_write_p99_us] = percentiles(1);
@@ -129,7 +129,7 @@ impl Scrape {
 }
 
 /// Returns the row of a replica that did not answer. The caller sets its id.
-pub(super) fn unreachable(run_id: &str, second: u32) -> ClusterRow {
+pub(super) fn unreachable_row(run_id: &str, second: u32) -> ClusterRow {
     ClusterRow {
         schema_version: SCHEMA_VERSION,
         run_id: run_id.to_owned(),

@@ -18,14 +18,14 @@ pub(super) struct Stages {
 #[derive(Debug, Default)]
 struct StageTotal {
     /// The sum over the processes that have ended.
-    ended: Option<Histogram>,
+    past_processes: Option<Histogram>,
     /// The current process's histogram in its first scrape. None if the process started within the
     /// window: then everything in its histogram counts.
     first: Option<Histogram>,
     /// The current process's histogram in its last scrape.
     last: Option<Histogram>,
     /// Whether the current process started within the window.
-    began_within: bool,
+    began_in_window: bool,
     /// Whether two processes had different buckets, so that there is no sum.
     has_mismatch: bool,
 }
@@ -35,7 +35,7 @@ impl Stages {
     pub(super) fn observe(&mut self, now: &Metrics) {
         let last = self.last.replace(now.clone());
         if last.is_some_and(|last| now.are_of_new_process(&last)) {
-            self.sums.iter_mut().for_each(StageTotal::end);
+            self.sums.iter_mut().for_each(StageTotal::end_process);
         }
         for (sum, stage) in self.sums.iter_mut().zip(&now.stages) {
             if let Some(stage) = stage {
@@ -48,10 +48,10 @@ impl Stages {
     pub(super) fn rows(self, run_id: &str, replica: u64) -> impl Iterator<Item = StageRow> {
         let stages = STAGES.into_iter().zip(self.sums);
         stages.filter_map(move |(stage, sum)| {
-            let added = sum.total()?;
+            let delta = sum.total()?;
             // Prometheus counts in whole numbers.
-            let count = added.count() as u64;
-            let percentile_us = |q: f64| added.quantile(q).map(microseconds);
+            let count = delta.count() as u64;
+            let percentile_us = |q: f64| delta.quantile(q).map(microseconds);
             Some(StageRow {
                 schema_version: SCHEMA_VERSION,
                 run_id: run_id.to_owned(),
@@ -59,7 +59,7 @@ impl Stages {
                 stage: stage.to_owned(),
                 count,
                 // Rounded to a nanosecond.
-                mean_us: added.mean().map(|seconds| rounded(seconds * 1e6, 1e3)),
+                mean_us: delta.mean().map(|seconds| rounded(seconds * 1e6, 1e3)),
                 p50_us: percentile_us(0.5),
                 p90_us: percentile_us(0.9),
                 p99_us: percentile_us(0.99),
@@ -72,9 +72,9 @@ impl StageTotal {
     fn observe(&mut self, now: &Histogram) {
         let before = self.last.as_ref().or(self.first.as_ref());
         if before.is_some_and(|before| now.since(before).is_none()) {
-            self.end();
+            self.end_process();
         }
-        if self.first.is_none() && !self.began_within {
+        if self.first.is_none() && !self.began_in_window {
             self.first = Some(now.clone());
         } else {
             self.last = Some(now.clone());
@@ -82,27 +82,31 @@ impl StageTotal {
     }
 
     /// Adds the current process to the sum, because another one has started.
-    fn end(&mut self) {
-        let added = match (self.first.take(), self.last.take()) {
+    fn end_process(&mut self) {
+        let delta = match (self.first.take(), self.last.take()) {
             (Some(first), Some(last)) => last.since(&first),
             // There was only one scrape, and everything in it may be from before the window.
             (Some(_), None) => None,
             (None, last) => last,
         };
-        self.ended = match (self.ended.take(), added) {
-            (Some(ended), Some(added)) => {
-                let sum = ended.plus(&added);
+        self.past_processes = match (self.past_processes.take(), delta) {
+            (Some(past_processes), Some(delta)) => {
+                let sum = past_processes.plus(&delta);
                 self.has_mismatch |= sum.is_none();
                 sum
             }
-            (ended, added) => ended.or(added),
+            (past_processes, delta) => past_processes.or(delta),
         };
-        self.began_within = true;
+        self.began_in_window = true;
     }
 
     fn total(mut self) -> Option<Histogram> {
-        self.end();
-        if self.has_mismatch { None } else { self.ended }
+        self.end_process();
+        if self.has_mismatch {
+            None
+        } else {
+            self.past_processes
+        }
     }
 }
 
@@ -178,15 +182,18 @@ mod tests {
             metrics(0.2, 8, 2),
             metrics(0.1, 500, 0),
         ];
-        assert_eq!(commit(&scrapes).map(|all| all.0), Some(4 + 10 + 500));
+        assert_eq!(
+            commit(&scrapes).map(|(count, ..)| count),
+            Some(4 + 10 + 500)
+        );
         // The first process has only one scrape, so its counts may be from before the window.
         let once = [metrics(9.0, 100, 0), metrics(0.1, 3, 0)];
-        assert_eq!(commit(&once).map(|all| all.0), Some(3));
+        assert_eq!(commit(&once).map(|(count, ..)| count), Some(3));
         // Only the stage's own count shows this restart.
         let mut backwards = metrics(9.1, 200, 0);
         backwards.stages[2] = metrics(0.0, 0, 300).stages[2].clone();
         let scrapes = [metrics(9.0, 100, 100), metrics(9.0, 110, 100), backwards];
-        assert_eq!(commit(&scrapes).map(|all| all.0), Some(10 + 300));
+        assert_eq!(commit(&scrapes).map(|(count, ..)| count), Some(10 + 300));
     }
 
     #[test]

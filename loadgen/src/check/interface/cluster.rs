@@ -43,11 +43,11 @@ pub(super) struct Cluster<'a> {
     term: u64,
     /// The first and the highest term that were seen since the start, or since a replica last
     /// stopped responding.
-    terms: Option<(u64, u64)>,
+    term_range: Option<(u64, u64)>,
 }
 
 /// Returns the first replica that has ended.
-pub(super) fn ended(launcher: &Local) -> Option<Mistake> {
+pub(super) fn first_exit(launcher: &Local) -> Option<Mistake> {
     let (replica, status) = launcher.cluster.exits().into_iter().next()?;
     let defect = Defect::Ended(status.to_string());
     Some(Mistake { replica, defect })
@@ -65,7 +65,7 @@ impl<'a> Cluster<'a> {
             urls,
             leader: 0,
             term: 0,
-            terms: None,
+            term_range: None,
         };
         cluster.find_leader(Instant::now() + START_LIMIT).await?;
         Ok(cluster)
@@ -135,7 +135,7 @@ impl<'a> Cluster<'a> {
 
     /// Waits until each replica has applied its whole log, with the room's last message. Returns
     /// the lowest applied index.
-    pub(super) async fn settle(&mut self, room: &Room) -> Result<u64, Mistake> {
+    pub(super) async fn wait_until_applied(&mut self, room: &Room) -> Result<u64, Mistake> {
         let mut stall_detector = StallDetector::new(TIMEOUT);
         loop {
             let mut statuses = Statuses::new();
@@ -221,14 +221,14 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    fn note_term(&mut self, term: u64) {
-        let (_, highest) = self.terms.get_or_insert((term, term));
+    fn record_term(&mut self, term: u64) {
+        let (_, highest) = self.term_range.get_or_insert((term, term));
         *highest = term.max(*highest);
     }
 
     /// Returns the first and the highest term, if they show repeated elections.
     fn term_rise(&self) -> Option<(u64, u64)> {
-        self.terms
+        self.term_range
             .filter(|(first, last)| last - first >= REPEATED_ELECTION_TERMS)
     }
 
@@ -241,8 +241,8 @@ impl<'a> Cluster<'a> {
     ) -> Result<(Exchange, Status), Mistake> {
         let mut unanswered = 0;
         loop {
-            if let Some(ended) = ended(self.launcher) {
-                return Err(ended);
+            if let Some(exit) = first_exit(self.launcher) {
+                return Err(exit);
             }
             let exchange = self.ask_once(replica, &Request::get("/v1/status")).await;
             let is_starting = exchange.was_refused() || exchange.status() == Some(503);
@@ -250,11 +250,11 @@ impl<'a> Cluster<'a> {
             if matches!(exchange.status(), None | Some(504)) && !exchange.was_refused() {
                 if unanswered == 0 {
                     // Only the elections from now on can explain the missing responses.
-                    self.terms = None;
+                    self.term_range = None;
                 }
                 let others = Inspector::new(&self.urls).statuses().await;
                 if let Some(term) = others.values().map(|status| status.term).max() {
-                    self.note_term(term);
+                    self.record_term(term);
                 }
                 unanswered += 1;
                 if unanswered < STATUS_TRIES {
@@ -282,7 +282,7 @@ impl<'a> Cluster<'a> {
                 let status: Status = exchange.body(200, STATUS_EXAMPLE)?;
                 let is_misspelt = status.role.eq_ignore_ascii_case("leader") && !status.leads();
                 exchange.expect(!is_misspelt, "the role \"leader\" in lower case")?;
-                self.note_term(status.term);
+                self.record_term(status.term);
                 return Ok((exchange, status));
             }
         }

@@ -99,10 +99,10 @@ impl Exchange {
     }
 
     /// The value of the header that names the leader.
-    pub(super) fn named_leader(&self) -> Option<String> {
+    pub(super) fn leader_header(&self) -> Option<String> {
         let (head, _) = self.response.as_ref().ok()?;
-        let named = head.headers.get(LEADER_HEADER)?;
-        Some(excerpt(named.as_bytes()))
+        let leader_url = head.headers.get(LEADER_HEADER)?;
+        Some(excerpt(leader_url.as_bytes()))
     }
 
     pub(super) fn mismatch(&self, expected: impl Display) -> Mistake {

@@ -100,7 +100,7 @@ pub enum InterfaceError {
 impl InterfaceError {
     /// Returns the cluster's directory, if the error is only that a single replica does not elect
     /// itself.
-    pub(crate) fn data_of_lone_replica(&self) -> Option<&Path> {
+    pub(crate) fn data_dir_if_single_replica_is_leaderless(&self) -> Option<&Path> {
         let InterfaceError::Replica { mistake, kept, .. } = self else {
             return None;
         };
@@ -252,7 +252,7 @@ async fn check_once(
     // A crash explains a wrong response, so report the crash instead. A replica's connections may
     // close a moment before it has exited.
     tokio::time::sleep(EXIT_GRACE).await;
-    let mistake = cluster::ended(&launcher).unwrap_or(mistake);
+    let mistake = cluster::first_exit(&launcher).unwrap_or(mistake);
     Err(InterfaceError::Replica {
         output: launcher.cluster.last_log_lines(mistake.replica),
         mistake: Box::new(mistake),

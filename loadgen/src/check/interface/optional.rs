@@ -67,7 +67,7 @@ pub(super) async fn check(
         let request = room.read_request("after=0&limit=1000&consistency=lease");
         room.check_all_messages(&cluster.ask_leader(&request).await?)?;
     }
-    let index = cluster.settle(room).await?;
+    let index = cluster.wait_until_applied(room).await?;
     if promises.has(Promise::LocalReads) {
         let query = format!("after=0&limit=1000&consistency=local&min_index={index}");
         for replica in 0..cluster.urls.len() {

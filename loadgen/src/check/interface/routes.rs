@@ -150,7 +150,7 @@ async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(
         if !is_refusal(cluster, &sent)? {
             room.check_sent(&sent)?;
         }
-        cluster.settle(room).await?;
+        cluster.wait_until_applied(room).await?;
         let page = cluster
             .ask(follower, &room.read_request("after=0&limit=1000"))
             .await?;
@@ -158,16 +158,16 @@ async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(
             room.check_all_messages(&page)?;
         }
     }
-    cluster.settle(room).await.map(drop)
+    cluster.wait_until_applied(room).await.map(drop)
 }
 
 /// Whether a follower has refused a request, as it may.
 fn is_refusal(cluster: &Cluster<'_>, exchange: &Exchange) -> Result<bool, Mistake> {
-    if let Some(named) = exchange.named_leader() {
+    if let Some(leader_url) = exchange.leader_header() {
         let url = &cluster.urls[cluster.leader];
         let expected =
-            format_args!("the header Telegraft-Leader: {url}, or none, but it is {named:?}");
-        exchange.expect(cluster.urls.contains(&named), expected)?;
+            format_args!("the header Telegraft-Leader: {url}, or none, but it is {leader_url:?}");
+        exchange.expect(cluster.urls.contains(&leader_url), expected)?;
     }
     let status = exchange.status();
     let expected = "503 from a follower, or the same response as from the leader";

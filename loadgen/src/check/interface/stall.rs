@@ -193,8 +193,8 @@ fn diagnose(first: &Statuses, last: &Statuses, ids: &[NodeId]) -> Option<&'stati
     {
         return None;
     }
-    let has_stuck_log = first.values().zip(last.values()).any(|(then, now)| {
-        then.last_index == now.last_index && now.last_index != leader.last_index
+    let has_stuck_log = first.values().zip(last.values()).any(|(before, now)| {
+        before.last_index == now.last_index && now.last_index != leader.last_index
     });
     let all_have_next_entry = last
         .values()

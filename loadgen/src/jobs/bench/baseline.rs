@@ -28,7 +28,7 @@ use crate::jobs::run::PlannedRun;
 const BASELINE: Value = Value::Word("baseline");
 
 /// The time limit for `--version`.
-const VERSION_LIMIT: Duration = Duration::from_secs(10);
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 const VERSION_POLL: Duration = Duration::from_millis(5);
 /// The most bytes that are read from the output of `--version`.
 const MAX_VERSION_BYTES: u64 = 100;
@@ -40,7 +40,7 @@ pub fn sweep_builds(overrides: &mut Overrides) {
 
 impl PlannedRun {
     /// Whether the replicas are those of the baseline.
-    pub(super) fn has_baseline(&self) -> bool {
+    pub(super) fn is_baseline(&self) -> bool {
         self.settings.added.value(Setting::Build) == Some(BASELINE)
     }
 }
@@ -48,12 +48,13 @@ impl PlannedRun {
 /// Returns the baseline's program, if the job has one.
 ///
 /// # Errors
-/// When only the job or only its runs have a baseline.
+/// When the job has a baseline binary but no baseline runs, or the reverse.
 pub(super) fn program<'a>(
     job: &'a Job,
     runs: &[PlannedRun],
 ) -> Result<Option<&'a Path>, SuiteError> {
-    let why = match (&job.baseline, runs.iter().any(PlannedRun::has_baseline)) {
+    let has_baseline_runs = runs.iter().any(PlannedRun::is_baseline);
+    let why = match (&job.baseline, has_baseline_runs) {
         (None, false) | (Some(_), true) => return Ok(job.baseline.as_deref()),
         (None, true) => "the suite has baseline runs: give their binary with --baseline-bin FILE",
         (Some(_), false) if job.resume.is_some() => {
@@ -81,7 +82,7 @@ pub(super) async fn find(job: &Job, runs: &[PlannedRun]) -> Result<Option<Instal
         installed.version += SAME_BUILD;
     }
     if let Some(directory) = &job.resume
-        && let Some(earlier) = other_version(directory, &installed)
+        && let Some(earlier) = conflicting_version(directory, &installed)
     {
         let why = format!(
             "the finished runs used the baseline {}, but {} is {}: use the same binary",
@@ -107,7 +108,7 @@ async fn identify(path: &Path) -> io::Result<Installed> {
     if !binary.is_file() {
         return Err(io::Error::other("it is not a file"));
     }
-    let printed = ask_version(&binary).await?;
+    let printed = read_version(&binary).await?;
     let first_line = printed.lines().next().unwrap_or_default();
     let version = first_line.strip_prefix("telegraft ");
     let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
@@ -131,7 +132,7 @@ fn content_hash(path: &Path) -> io::Result<u64> {
 }
 
 /// Returns the start of what the program prints for `--version`.
-async fn ask_version(binary: &Path) -> io::Result<String> {
+async fn read_version(binary: &Path) -> io::Result<String> {
     // Unlike a pipe, a file never blocks its reader. This file is in memory, so it needs no
     // temporary directory.
     let mut output = File::from(memfd_create("version", MemfdFlags::CLOEXEC)?);
@@ -141,7 +142,7 @@ async fn ask_version(binary: &Path) -> io::Result<String> {
         .stdin(Stdio::null())
         .stderr(Stdio::null());
     let mut child = command.stdout(output.try_clone()?).spawn()?;
-    let deadline = Instant::now() + VERSION_LIMIT;
+    let deadline = Instant::now() + VERSION_TIMEOUT;
     while child.try_wait()?.is_none() {
         if Instant::now() > deadline || output.metadata()?.len() > MAX_VERSION_BYTES {
             child.kill()?;
@@ -155,7 +156,7 @@ async fn ask_version(binary: &Path) -> io::Result<String> {
 }
 
 /// Returns the version of another baseline that has runs in the result directory.
-fn other_version(directory: &Path, baseline: &Installed) -> Option<String> {
+fn conflicting_version(directory: &Path, baseline: &Installed) -> Option<String> {
     // Ignore read errors here, because the resume reports them.
     let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
     let expected = baseline.version.trim_end_matches(SAME_BUILD);

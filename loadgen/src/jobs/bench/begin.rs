@@ -18,7 +18,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     let mut plan = Plan::new(job, open_suite(job)?)?;
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::validate_runs(job, &plan.runs)?;
-    lengths::fit(&mut plan, &job.overrides)?;
+    lengths::fit_to_recordings(&mut plan, &job.overrides)?;
     // This comes first, because a suite without its hosts or programs must not leave an empty
     // result directory.
     let (machines, mut installed) = programs::prepare(job, &mut plan, stop).await?;
@@ -32,7 +32,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
         job.quiet,
     )?;
     let probed = context.probe(&job.build, plan.measured_time()).await?;
-    pilots::fit(&mut plan, &context, &installed).await?;
+    pilots::calibrate(&mut plan, &context, &installed).await?;
 
     system_files::copy(&plan.suite.systems, &context.results)?;
     plan.replayed().write(&context.results)?;
@@ -91,16 +91,17 @@ fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
 fn warn_of_timing(configurations: &[RunSettings]) {
     let mut warnings = BTreeSet::new();
     for settings in configurations {
-        let added = &settings.added;
+        let extra_settings = &settings.added;
         let mut round_trip = settings.conditions.cluster.network.round_trip;
-        if let Some(places) = settings.places() {
-            round_trip += places.longest_round_trip();
-            warnings.extend(places.warnings());
+        if let Some(placement) = settings.places() {
+            round_trip += placement.longest_round_trip();
+            warnings.extend(placement.warnings());
         }
-        let is_given = added.election_timeout().is_some() || added.heartbeat().is_some();
-        if let Ok(timing) = added.timing()
-            && is_given
-            && added.elections() == 0
+        let has_custom_timing =
+            extra_settings.election_timeout().is_some() || extra_settings.heartbeat().is_some();
+        if let Ok(timing) = extra_settings.timing()
+            && has_custom_timing
+            && extra_settings.elections() == 0
         {
             warnings.extend(timing.warnings(round_trip));
         }
@@ -142,9 +143,9 @@ fn skipped_workload_notes(system: System, suite: &Suite) -> impl Iterator<Item =
     ];
     reasons.into_iter().filter_map(move |(promise, why)| {
         let workloads = suite.workloads.iter();
-        let left_out =
+        let skipped =
             workloads.filter(|workload| system.promises().missing_for(workload) == Some(promise));
-        let names: Vec<&str> = left_out.map(|workload| workload.name.as_str()).collect();
+        let names: Vec<&str> = skipped.map(|workload| workload.name.as_str()).collect();
         let why = match system.file() {
             Some(file) if matches!(promise, Promise::Accounts | Promise::Inbox) => {
                 format!("{why}, because {}", file.lacks(promise))

@@ -49,7 +49,7 @@ fn may_write(workload: &Workload) -> bool {
 pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     let workloads = runs.iter().map(|run| &run.settings.workload);
     recordings::check_record(job.record.as_deref(), workloads)?;
-    on_hosts(job, runs)?;
+    check_hosts(job, runs)?;
     for PlannedRun { id, settings, .. } in runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
@@ -66,12 +66,12 @@ pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobErr
 
 /// Refuses what the job's hosts cannot run. It needs no login, so `--explain` gives the same
 /// answer.
-pub(super) fn on_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
+pub(super) fn check_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     if job.hosts.is_some() && job.baseline.is_some() {
         let why = "--baseline-bin cannot be used with --hosts: only this build is copied to them";
         return Err(SuiteError::Override(why.to_owned()));
     }
-    check_places(job, runs)?;
+    check_simulated_sites(job, runs)?;
     check_tls(job, runs)
 }
 
@@ -95,7 +95,7 @@ fn check_tls(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
 }
 
 /// Refuses simulated sites and disks if the replicas run on real hosts.
-fn check_places(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
+fn check_simulated_sites(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     if job.hosts.is_none() {
         return Ok(());
     }

@@ -11,27 +11,27 @@ use super::{reuse, stress};
 /// The durations of the steps other than the load, in seconds.
 struct Overhead {
     /// The start of a cluster, with its first election and its sync check.
-    cluster: f64,
+    cluster_start_s: f64,
     /// The set-up and the audit of a load.
-    load: f64,
+    set_up_and_audit_s: f64,
     /// The restart after an election.
-    restart: f64,
+    restart_s: f64,
     /// The start of a stress run, its recovery and its check.
-    stress: f64,
+    stress_s: f64,
 }
 
 const BUILT_IN_OVERHEAD: Overhead = Overhead {
-    cluster: 0.2,
-    load: 0.2,
-    restart: 0.1,
-    stress: 10.0,
+    cluster_start_s: 0.2,
+    set_up_and_audit_s: 0.2,
+    restart_s: 0.1,
+    stress_s: 10.0,
 };
 /// These are the times of a Raft in Java on two cores.
 const USER_PROGRAM_OVERHEAD: Overhead = Overhead {
-    cluster: 5.0,
-    load: 2.0,
-    restart: 1.0,
-    stress: 45.0,
+    cluster_start_s: 5.0,
+    set_up_and_audit_s: 2.0,
+    restart_s: 1.0,
+    stress_s: 45.0,
 };
 /// The duration of one situation (a scripted fault scenario) with the same Java program.
 const SITUATION_S: f64 = 9.0;
@@ -64,19 +64,19 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
         let settings = &run.settings;
         let overhead = overhead_for(settings.system);
         let load = settings.warmup + settings.duration + settings.added.time_of_elections();
-        seconds += load.as_secs_f64() + overhead.load;
-        seconds += overhead.restart * settings.added.elections() as f64;
+        seconds += load.as_secs_f64() + overhead.set_up_and_audit_s;
+        seconds += overhead.restart_s * settings.added.elections() as f64;
         let shares_cluster = preheat.is_some() && reuse::can_share(run);
         if let Some(time) = reuse::preheat_before(&runs, nth, preheat) {
-            seconds += overhead.cluster + time.as_secs_f64() + overhead.load;
+            seconds += overhead.cluster_start_s + time.as_secs_f64() + overhead.set_up_and_audit_s;
         } else if !shares_cluster {
-            seconds += overhead.cluster;
+            seconds += overhead.cluster_start_s;
         }
     }
     let situations_s = stress::situation_names(&plan.options).len() as f64 * SITUATION_S;
     for system in stress::systems(&plan.suite) {
         let length = plan.suite.stress.as_ref().map(|stress| stress.duration);
-        seconds += length.unwrap_or_default().as_secs_f64() + overhead_for(system).stress;
+        seconds += length.unwrap_or_default().as_secs_f64() + overhead_for(system).stress_s;
         if system.file().is_some() {
             seconds += situations_s;
         }
@@ -95,9 +95,9 @@ pub(super) fn describe(plan: &Plan) -> Option<String> {
         .rounds
         .and_then(|rounds| estimate(plan, rounds.min_trials))
         .map(format_time);
-    let time = match shortest.filter(|shortest| *shortest != longest) {
-        Some(shortest) => format!("from about {shortest} to {longest}"),
-        None => format!("about {longest}"),
+    let time = match shortest {
+        Some(shortest) if shortest != longest => format!("from about {shortest} to {longest}"),
+        _ => format!("about {longest}"),
     };
     Some(format!(
         "Estimated total time: {time}, including start-up and audits.\n"

@@ -26,7 +26,7 @@ pub(super) fn whole_suite(
 ) -> Result<(), ResultsError> {
     results.for_each(|_, row: RunRow| {
         if row.op == Operation::All && plan.finished.contains(&row.run_id) {
-            totals.add_earlier(&row, results);
+            totals.add_run_before_resume(&row, results);
         }
     })?;
     for row in failures::recorded(results, FailureKind::Violation)? {
@@ -43,7 +43,7 @@ pub(super) fn whole_suite(
     };
     let mut configurations = BTreeMap::new();
     // Do not judge the baseline: it may miss an SLO that this build was changed to meet.
-    for run in plan.runs.iter().filter(|run| !run.has_baseline()) {
+    for run in plan.runs.iter().filter(|run| !run.is_baseline()) {
         let new_configuration = || Configuration {
             name: &run.settings.name,
             workload: &run.settings.workload,
@@ -73,7 +73,7 @@ fn has_slos_and_duration_from(suite: &Suite, run: &PlannedRun) -> bool {
 
 impl SuiteTotals {
     /// Counts what went wrong in a run from before a resume.
-    fn add_earlier(&mut self, row: &RunRow, results: &ResultDir) {
+    fn add_run_before_resume(&mut self, row: &RunRow, results: &ResultDir) {
         let id = &row.run_id;
         if row.verdict == RunVerdict::AuditFailed {
             if row.audit.as_str().starts_with(AuditResult::IMPOSSIBLE) {

@@ -15,11 +15,11 @@ use crate::jobs::{DATA, ResumeError};
 /// What killed runs have left in the data directory of a suite that is resumed.
 #[derive(Debug)]
 pub(super) struct Leftovers {
-    data: PathBuf,
+    data_dir: PathBuf,
     /// The directories of the killed runs.
-    runs: Vec<PathBuf>,
+    run_dirs: Vec<PathBuf>,
     /// The files with which the disk was measured.
-    probes: Vec<PathBuf>,
+    probe_files: Vec<PathBuf>,
 }
 
 impl Leftovers {
@@ -32,31 +32,39 @@ impl Leftovers {
         results: &ResultDir,
         killed: &BTreeSet<String>,
     ) -> Result<Leftovers, ResumeError> {
-        let data = results.path().join(DATA);
-        let mut runs = Vec::new();
-        let mut probes = Vec::new();
+        let data_dir = results.path().join(DATA);
+        let mut run_dirs = Vec::new();
+        let mut probe_files = Vec::new();
         // Do not follow symbolic links: a run makes none.
-        if !is_directory(&data)? {
-            return Ok(Leftovers { data, runs, probes });
+        if !is_directory(&data_dir)? {
+            return Ok(Leftovers {
+                data_dir,
+                run_dirs,
+                probe_files,
+            });
         }
-        for entry in fs::read_dir(&data).map_err(ResultsError::io("read", &data))? {
-            let entry = entry.map_err(ResultsError::io("read", &data))?;
+        for entry in fs::read_dir(&data_dir).map_err(ResultsError::io("read", &data_dir))? {
+            let entry = entry.map_err(ResultsError::io("read", &data_dir))?;
             if is_probe(&entry).map_err(ResultsError::io("inspect", &entry.path()))? {
-                probes.push(entry.path());
+                probe_files.push(entry.path());
             }
         }
         for run in killed {
-            let path = data.join(run);
+            let path = data_dir.join(run);
             if is_directory(&path)? {
                 check_run(&path)?;
-                runs.push(path);
+                run_dirs.push(path);
             }
         }
-        Ok(Leftovers { data, runs, probes })
+        Ok(Leftovers {
+            data_dir,
+            run_dirs,
+            probe_files,
+        })
     }
 
     pub(super) fn has_data(&self, run: &str) -> bool {
-        self.data.join(run).exists()
+        self.data_dir.join(run).exists()
     }
 
     /// Moves the replicas' data and logs of the `repeated` runs into `backup`. They may show why a
@@ -68,7 +76,7 @@ impl Leftovers {
     ) -> Result<(), ResultsError> {
         let backup = backup.join(DATA);
         for run in repeated.iter().filter(|run| self.has_data(run)) {
-            let from = self.data.join(run);
+            let from = self.data_dir.join(run);
             fs::create_dir_all(&backup).map_err(ResultsError::io("make", &backup))?;
             fs::rename(&from, backup.join(run)).map_err(ResultsError::io("move", &from))?;
         }
@@ -80,13 +88,13 @@ impl Leftovers {
     /// # Errors
     /// When a directory cannot be removed or created.
     pub(super) fn clear(self) -> Result<(), ResultsError> {
-        for run in &self.runs {
+        for run in &self.run_dirs {
             fs::remove_dir_all(run).map_err(ResultsError::io("remove", run))?;
         }
-        for probe in &self.probes {
+        for probe in &self.probe_files {
             fs::remove_file(probe).map_err(ResultsError::io("remove", probe))?;
         }
-        fs::create_dir_all(&self.data).map_err(ResultsError::io("make", &self.data))
+        fs::create_dir_all(&self.data_dir).map_err(ResultsError::io("make", &self.data_dir))
     }
 }
 
@@ -116,9 +124,9 @@ fn is_directory(path: &Path) -> Result<bool, ResumeError> {
 /// Whether the entry is a file with which a killed job measured the disk.
 fn is_probe(entry: &DirEntry) -> io::Result<bool> {
     let name = entry.file_name();
-    let process = name.to_str().and_then(|name| name.strip_prefix(PROBE_FILE));
-    let is_named = process.is_some_and(|id| id.parse::<u32>().is_ok());
-    Ok(is_named && entry.file_type()?.is_file())
+    let pid = name.to_str().and_then(|name| name.strip_prefix(PROBE_FILE));
+    let has_probe_name = pid.is_some_and(|id| id.parse::<u32>().is_ok());
+    Ok(has_probe_name && entry.file_type()?.is_file())
 }
 
 /// Whether a local cluster makes an entry of this name and type in its directory: `cluster.json`,

@@ -10,9 +10,12 @@ use crate::jobs::{JobError, lengths, warn_if_cut_off};
 
 /// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each
 /// workload that is cut off.
-pub(super) fn fit(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError> {
+pub(super) fn fit_to_recordings(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError> {
     let Plan {
-        suite, runs, given, ..
+        suite,
+        runs,
+        explicit,
+        ..
     } = plan;
     let original_duration = suite.duration;
     let mut seen_workloads = BTreeSet::new();
@@ -29,7 +32,7 @@ pub(super) fn fit(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError
             let lengths = lengths(&scenario, overrides, suite)?;
             suite.warmup = lengths.warmup;
             suite.duration = lengths.duration;
-        } else if given.duration {
+        } else if explicit.duration {
             warn_if_cut_off(&run.settings.workload, scenario.length(), run.lengths());
         } else {
             let length = scenario.length().unwrap_or_default();

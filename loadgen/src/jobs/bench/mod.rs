@@ -168,7 +168,7 @@ fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, Job
         for stress_job in stress::jobs(&prepared.plan.suite, &job) {
             if stress_job.system.file().is_some() && !totals.interrupted {
                 let names = stress::situation_names(&prepared.plan.options);
-                stress::play_situations(stress_job, &names, &stop, &mut totals).await?;
+                stress::run_situations(stress_job, &names, &stop, &mut totals).await?;
             }
         }
         Ok(totals)
@@ -182,15 +182,16 @@ fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, Job
 pub fn explain(job: &Job) -> Result<String, JobError> {
     let mut plan = plan::Plan::new(job, begin::open_suite(job)?)?;
     baseline::program(job, &plan.runs)?;
-    checks::on_hosts(job, &plan.runs)?;
-    let fitted = lengths::fit(&mut plan, &job.overrides);
-    fitted.inspect_err(|_| crate::jobs::show_span(&plan.recordings))?;
+    checks::check_hosts(job, &plan.runs)?;
+    let fitted = lengths::fit_to_recordings(&mut plan, &job.overrides);
+    fitted
+        .inspect_err(|_| crate::jobs::print_recording_description(&plan.recording_description))?;
     let mut text = plan.outline()?;
     if let Some(rounds) = plan.rounds {
         text += &(rounds.describe() + "\n");
     }
     if !pilots::runs_to_pilot(&plan, &plan.runs).is_empty() {
-        text += if plan.given.warmup {
+        text += if plan.explicit.warmup {
             "A pilot run comes first, to check your warm-up.\n"
         } else if plan.is_user_program_exam && !plan.options.draft {
             "Pilot runs come first, and may lengthen these times to half an hour for each program.\n"
@@ -198,5 +199,5 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
             "Pilot runs come first, and may lengthen these times.\n"
         };
     }
-    Ok(text + &plan.recordings + &Upload::explain(&plan.uploads))
+    Ok(text + &plan.recording_description + &Upload::explain(&plan.uploads))
 }

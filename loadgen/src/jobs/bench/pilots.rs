@@ -25,10 +25,10 @@ const MAX_TRIALS: u32 = 10;
 
 /// Returns those of the plan's `runs` that get a pilot.
 pub(super) fn runs_to_pilot<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a PlannedRun> {
-    let mut chosen = pilot_candidates(runs, plan.given);
+    let mut chosen = pilot_candidates(runs, plan.explicit);
     if plan.is_user_program_exam && plan.options.draft {
         chosen.retain(|run| run.settings.system.file().is_none());
-    } else if plan.is_user_program_exam && plan.given.warmup {
+    } else if plan.is_user_program_exam && plan.explicit.warmup {
         // A paper must say if its warm-up was too short, and short runs of a cold program can look
         // steady.
         let candidates = pilot_candidates(runs, ExplicitOptions::default());
@@ -46,7 +46,7 @@ pub(super) fn runs_to_pilot<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a 
 
 /// Returns the runs whose warm-up needs calibration. Of clusters that differ only in size, the
 /// largest is taken as the slowest.
-fn pilot_candidates(runs: &[PlannedRun], given: ExplicitOptions) -> Vec<&PlannedRun> {
+fn pilot_candidates(runs: &[PlannedRun], explicit: ExplicitOptions) -> Vec<&PlannedRun> {
     // A longer warm-up would leave more of a recording unmeasured.
     if runs.iter().any(|run| run.replay.is_some()) {
         return Vec::new();
@@ -55,7 +55,7 @@ fn pilot_candidates(runs: &[PlannedRun], given: ExplicitOptions) -> Vec<&Planned
     let mut chosen = Vec::new();
     for run in first_trial() {
         let settings = &run.settings;
-        if given.needs_pilot(settings.system, &settings.workload)
+        if explicit.needs_pilot(settings.system, &settings.workload)
             && !first_trial().any(|other| is_larger_variant(&other.settings, settings))
         {
             chosen.push(run);
@@ -102,12 +102,12 @@ impl PilotList {
         runner.installed = self.installed;
         // The programs that reached full throughput at once. Their later pilots only look for slow
         // responses.
-        let mut warm = Vec::new();
-        let mut preheated = Vec::new();
+        let mut warm_systems = Vec::new();
+        let mut preheated_systems = Vec::new();
         for (nth, run) in (1..).zip(&chosen) {
             let name = run.settings.name.as_str();
             let system = run.settings.system;
-            if preheated.contains(&system) {
+            if preheated_systems.contains(&system) {
                 continue;
             }
             if !context.quiet {
@@ -116,13 +116,13 @@ impl PilotList {
                     chosen.len()
                 );
             }
-            let may_be_cold = system.file().is_some() && !warm.contains(&system);
+            let may_be_cold = system.file().is_some() && !warm_systems.contains(&system);
             if let Some(settling) = runner.pilot(run, may_be_cold).await? {
                 if is_unthrottled(&run.settings) && !settling.was_cold() {
-                    warm.push(system);
+                    warm_systems.push(system);
                 }
                 if self.may_preheat && settling.rises_slowly() {
-                    preheated.push(system);
+                    preheated_systems.push(system);
                 }
                 pilot_results.push((name.to_owned(), settling));
             }
@@ -146,7 +146,7 @@ impl PilotList {
 
 /// Makes the pilot runs on the machine that generates the load. If they ask for longer times, plans
 /// the runs anew.
-pub(super) async fn fit(
+pub(super) async fn calibrate(
     plan: &mut Plan,
     context: &JobContext,
     installed: &[Installed],
@@ -201,9 +201,9 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
     } else {
         None
     };
-    if plan.given.warmup {
-        let needed = ramp_up_time.map(|time| Duration::from_secs(time.as_secs()));
-        plan.options.needed_warmup = needed.filter(|time| *time > plan.suite.warmup);
+    if plan.explicit.warmup {
+        let needed_warmup = ramp_up_time.map(|time| Duration::from_secs(time.as_secs()));
+        plan.options.needed_warmup = needed_warmup.filter(|time| *time > plan.suite.warmup);
         if let Some(needed) = plan.options.needed_warmup {
             say!(
                 "warning: the warm-up is shorter than the program's ramp-up time of {needed:?}. Omit --warmup."
@@ -212,7 +212,7 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
         return Ok(false);
     }
     if let Some(ramp_up_time) = ramp_up_time {
-        reuse::begin(
+        reuse::enable(
             &mut plan.suite,
             &mut plan.options,
             at_least(MIN_PREHEAT, ramp_up_time),
@@ -222,19 +222,19 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
         }
     }
     let has_changed =
-        lengthen(&mut plan.suite, &pilot_results, plan.given)? || ramp_up_time.is_some();
+        lengthen(&mut plan.suite, &pilot_results, plan.explicit)? || ramp_up_time.is_some();
     if has_changed {
         (plan.runs, _) = runs_of(&plan.suite)?;
     }
-    if ramp_up_time.is_some() && !plan.given.trials {
-        take_trials_that_fit(plan)?;
+    if ramp_up_time.is_some() && !plan.explicit.trials {
+        fit_trials_to_time_budget(plan)?;
     }
     Ok(has_changed)
 }
 
 /// Spends the exam's time on trials. A part with a single trial keeps it, because it repeats its
 /// elections within the run.
-fn take_trials_that_fit(plan: &mut Plan) -> Result<(), JobError> {
+fn fit_trials_to_time_budget(plan: &mut Plan) -> Result<(), JobError> {
     for trials in (MIN_TRIALS..=MAX_TRIALS).rev() {
         plan.suite.trials = trials;
         for part in plan.suite.also.iter_mut().filter(|part| part.trials > 1) {
@@ -259,7 +259,7 @@ fn is_unthrottled(settings: &RunSettings) -> bool {
 fn lengthen(
     suite: &mut Suite,
     pilot_results: &[(String, Settling)],
-    given: ExplicitOptions,
+    explicit: ExplicitOptions,
 ) -> Result<bool, SuiteError> {
     let configurations = suite.resolve()?;
     for (name, settling) in pilot_results {
@@ -271,12 +271,12 @@ fn lengthen(
             short.warmup == settings.warmup && short.duration == settings.duration
         });
         let is_long = suite.warmup == settings.warmup && suite.duration == settings.duration;
-        let has_changed = (is_short && given.lengthen(suite, true, *settling))
-            || (is_long && given.lengthen(suite, false, *settling));
+        let has_changed = (is_short && explicit.lengthen(suite, true, *settling))
+            || (is_long && explicit.lengthen(suite, false, *settling));
         if has_changed {
             // Begin again, because lengthened short trials suit more workloads. The recursion ends
             // because the times only grow, in a few discrete steps.
-            lengthen(suite, pilot_results, given)?;
+            lengthen(suite, pilot_results, explicit)?;
             return Ok(true);
         }
     }
@@ -293,7 +293,7 @@ mod tests {
     use super::*;
 
     /// Describes each workload's trials, if one configuration has a response time of 1.28 s.
-    fn with_slow_writers(given: ExplicitOptions) -> Vec<String> {
+    fn with_slow_writers(explicit: ExplicitOptions) -> Vec<String> {
         let mut suite = load("default", &Overrides::default()).unwrap();
         let slow = Settling {
             rise: Duration::ZERO,
@@ -303,7 +303,7 @@ mod tests {
             lengthen(
                 &mut suite,
                 &[("telegraft-5-write-heavy".to_owned(), slow)],
-                given
+                explicit
             )
             .unwrap()
         );
@@ -332,12 +332,15 @@ mod tests {
 
     #[test]
     fn explicit_duration_and_trials_are_kept() {
-        let given = ExplicitOptions {
+        let explicit = ExplicitOptions {
             warmup: false,
             duration: true,
             trials: true,
         };
-        assert_eq!(with_slow_writers(given)[2], "write-heavy: 18 of 2s + 350ms");
+        assert_eq!(
+            with_slow_writers(explicit)[2],
+            "write-heavy: 18 of 2s + 350ms"
+        );
     }
 
     #[test]
@@ -362,8 +365,8 @@ mod tests {
     #[test]
     fn only_the_largest_clusters_get_pilots_and_none_with_a_given_warm_up() {
         let (runs, _) = runs_of(&load("default", &Overrides::default()).unwrap()).unwrap();
-        let sizes = |given| -> Vec<usize> {
-            pilot_candidates(&runs, given)
+        let sizes = |explicit| -> Vec<usize> {
+            pilot_candidates(&runs, explicit)
                 .iter()
                 .map(|run| run.settings.replicas)
                 .collect()

@@ -27,7 +27,7 @@ pub(super) struct Plan {
     pub(super) suite: Suite,
     pub(super) options: JobOptions,
     /// Which of warm-up, duration and trials the user has set. Pilot runs must not change those.
-    pub(super) given: ExplicitOptions,
+    pub(super) explicit: ExplicitOptions,
     /// Whether this is a new exam of a user's program. Only its plan may decide to reuse clusters.
     pub(super) is_user_program_exam: bool,
     /// The rounds of `--precision`. If set, `suite` and `runs` have the maximum number of trials.
@@ -37,7 +37,7 @@ pub(super) struct Plan {
     /// The stress runs that follow them.
     pub(super) stress: Vec<StressRun>,
     /// A description of how the replayed files were parsed, for the user.
-    pub(super) recordings: String,
+    pub(super) recording_description: String,
     /// The ids of the runs that were finished before a resume.
     pub(super) finished: BTreeSet<String>,
     /// The systems whose programs are not installed. Their runs are not made.
@@ -51,7 +51,7 @@ impl Plan {
         let mut suite = opened.suite;
         let mut options = opened.options;
         let uploads = Upload::all(&suite.systems, job.hosts.as_ref())?;
-        let given = ExplicitOptions {
+        let explicit = ExplicitOptions {
             warmup: opened.has_warmup,
             duration: opened.has_duration,
             trials: !job.has_built_in_suite()
@@ -60,15 +60,15 @@ impl Plan {
         };
         let has_program = suite.systems.iter().any(|system| system.file().is_some());
         let is_user_program_exam = has_program && job.suite == "exam" && job.resume.is_none();
-        if is_user_program_exam && options.draft && !given.warmup {
+        if is_user_program_exam && options.draft && !explicit.warmup {
             // A draft has no time for pilot runs, so it assumes that every program needs a preheat.
-            reuse::begin(&mut suite, &mut options, DRAFT_PREHEAT);
+            reuse::enable(&mut suite, &mut options, DRAFT_PREHEAT);
         }
         let rounds = options
             .precision
             .map(|precision| Rounds::plan(&mut suite, precision));
         let rounds = rounds.transpose()?;
-        let (runs, recordings) = runs_of(&suite)?;
+        let (runs, recording_description) = runs_of(&suite)?;
         let per_operation_option = if job.record.is_some() {
             Some("--record")
         } else if options.samples {
@@ -85,11 +85,11 @@ impl Plan {
             stress: stress::plan(&suite, job)?,
             suite,
             options,
-            given,
+            explicit,
             is_user_program_exam,
             rounds,
             runs,
-            recordings,
+            recording_description,
             finished: BTreeSet::new(),
             uninstalled: Vec::new(),
             uploads,
@@ -149,7 +149,7 @@ impl Plan {
     }
 }
 
-/// Returns the runs of a suite, and describes how its recordings were understood. Each trial runs
+/// Returns the runs of a suite, and describes how its recordings were parsed. Each trial runs
 /// all configurations before the next trial begins, so that slow changes of the machine affect all
 /// systems alike.
 pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobError> {
@@ -158,7 +158,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
         let why = "nothing is left to run: choose a workload that the systems can run, such as write-heavy";
         return Err(SuiteError::Override(why.to_owned()).into());
     }
-    let mut traces = Traces::default();
+    let mut cache = RecordingCache::default();
     let proxied_configurations = configurations.iter().filter(|settings| {
         settings.replicas > 1 && !settings.system.promises().has(Promise::Conditions)
     });
@@ -172,7 +172,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
             settings: settings.clone(),
             trial,
             seed: suite.seed.wrapping_add(u64::from(trial) - 1),
-            replay: traces.read(&settings.workload)?,
+            replay: cache.read(&settings.workload)?,
             uses_proxies: proxied_configurations.iter().any(|other| {
                 other.workload.name == settings.workload.name
                     && other.conditions.cluster.network == settings.conditions.cluster.network
@@ -181,7 +181,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
         });
     }
     check_forwarding(&runs)?;
-    Ok((runs, traces.description))
+    Ok((runs, cache.description))
 }
 
 /// Refuses runs in which a system would avoid a part of the delay that the others get.
@@ -206,24 +206,24 @@ fn check_forwarding(runs: &[PlannedRun]) -> Result<(), SuiteError> {
 
 /// The recordings that were read, so that each is read once.
 #[derive(Default)]
-struct Traces<'a> {
-    read: Vec<(&'a Workload, Replay)>,
+struct RecordingCache<'a> {
+    replays: Vec<(&'a Workload, Replay)>,
     description: String,
 }
 
-impl<'a> Traces<'a> {
+impl<'a> RecordingCache<'a> {
     fn read(&mut self, workload: &'a Workload) -> Result<Option<Replay>, JobError> {
-        let known = self.read.iter().find(|(other, _)| {
+        let cached = self.replays.iter().find(|(other, _)| {
             other.arrival == workload.arrival && other.selection == workload.selection
         });
-        if let Some((_, replay)) = known {
+        if let Some((_, replay)) = cached {
             return Ok(Some(replay.clone()));
         }
         let Some((replay, description)) = Scenario::read_and_describe(workload)? else {
             return Ok(None);
         };
         self.description += &description;
-        self.read.push((workload, replay.clone()));
+        self.replays.push((workload, replay.clone()));
         Ok(Some(replay))
     }
 }
@@ -340,10 +340,10 @@ replicas = [5]
             )
         };
         let alone = hashes(&suite("\"telegraft\""));
-        let beside = hashes(&suite("\"telegraft\", \"etcd\""));
+        let with_etcd = hashes(&suite("\"telegraft\", \"etcd\""));
         assert_eq!(alone.len(), 2);
         for (id, hash) in &alone {
-            assert_eq!(beside[id] != *hash, id.contains("10ms"), "{id}");
+            assert_eq!(with_etcd[id] != *hash, id.contains("10ms"), "{id}");
         }
     }
 

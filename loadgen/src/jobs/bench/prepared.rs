@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -48,6 +48,8 @@ pub(in crate::jobs) struct RunList {
     installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     record: Option<PathBuf>,
+    /// The user's path of the recording, if `record` is a temporary file on the generator's host.
+    record_destination: Option<String>,
     writes_samples: bool,
     /// The preheat, if runs share clusters.
     preheat: Option<Duration>,
@@ -59,7 +61,7 @@ pub(super) struct PrecisionProgress {
     /// The estimated number of rounds that are left, with this one.
     pub(super) rounds: usize,
     /// For example `±7.2 % so far`.
-    pub(super) reached: String,
+    pub(super) width_text: String,
 }
 
 impl PreparedSuite {
@@ -73,6 +75,7 @@ impl PreparedSuite {
             precision: None,
             installed: self.installed.clone(),
             record: job.record.clone(),
+            record_destination: None,
             writes_samples: plan.options.samples,
             preheat: plan.options.preheat,
         };
@@ -141,13 +144,13 @@ impl RunList {
         let runs = reuse::order(listed, runs, self.preheat);
         let runner = self.runner(suite, context);
         let mut progress = self.progress(&runs, context.quiet);
-        let reached = self
+        let width_text = self
             .precision
-            .map_or(String::new(), |precision| precision.reached + ", ");
+            .map_or(String::new(), |precision| precision.width_text + ", ");
         let mut totals = SuiteTotals::default();
         for (nth, run) in runs.iter().enumerate() {
             let lengths = expected_lengths(&runs, nth, self.preheat);
-            progress.begin(&format!("{reached}{}", run.id), lengths);
+            progress.begin(&format!("{width_text}{}", run.id), lengths);
             let outcome = match &mut reuse {
                 Some(reuse) if reuse::can_share(run) => {
                     reuse.run(&runner, &runs[nth..], &mut progress).await
@@ -195,6 +198,10 @@ impl RunList {
         let mut runner = Runner::new(context, &suite.name);
         runner.installed.clone_from(&self.installed);
         runner.options.record.clone_from(&self.record);
+        runner
+            .options
+            .record_destination
+            .clone_from(&self.record_destination);
         runner.options.writes_samples = self.writes_samples;
         // A comparison with other systems must show which of them fsync their writes.
         let has_other_systems = self
@@ -221,7 +228,7 @@ impl RunList {
 
     /// Returns the list of the next round, which has the runs with these `ids`. The first round
     /// also gets the stress runs.
-    pub(super) fn split_off(&mut self, ids: BTreeSet<String>) -> RunList {
+    pub(super) fn next_round(&mut self, ids: BTreeSet<String>) -> RunList {
         let round = RunList {
             ids,
             ..self.clone()
@@ -237,23 +244,20 @@ impl RunList {
         suite: &Suite,
         context: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
-        let record = self
-            .record
-            .as_mut()
-            .map(|file| std::mem::replace(file, RECORDING.into()));
-        let mut totals: SuiteTotals = context
+        let destination = self.record.take();
+        if let Some(file) = &destination {
+            self.record = Some(RECORDING.into());
+            self.record_destination = Some(file.display().to_string());
+        }
+        let totals: SuiteTotals = context
             .delegate(Delegation::Bench(self), Some(suite))
             .await?;
         let downloaded = context.results.path().join(RECORDING);
-        if let Some(file) = record
+        if let Some(file) = destination
             && downloaded.exists()
         {
             let moved = fs::copy(&downloaded, &file).and_then(|_| fs::remove_file(&downloaded));
             moved.map_err(ResultsError::io("write", &file))?;
-            let shown = |path: &Path| path.display().to_string();
-            for note in &mut totals.notes {
-                *note = note.replace(&shown(&downloaded), &shown(&file));
-            }
         }
         Ok(totals)
     }

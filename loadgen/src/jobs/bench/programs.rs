@@ -73,7 +73,7 @@ async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<
         if plan.suite.replicas != [1]
             && let Err(JobError::Run { reason, .. }) = &checked
             && let RunError::Interface(error) = &**reason
-            && let Some(data_dir) = error.data_of_lone_replica()
+            && let Some(data_dir) = error.data_dir_if_single_replica_is_leaderless()
         {
             let _ = std::fs::remove_dir_all(data_dir);
             say!(

@@ -21,30 +21,30 @@ use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reus
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
-/// Plans the suite that `directory` has stored, and makes room for the runs that it lacks. The
+/// Plans the suite that `directory` has stored, and clears the leftovers of its missing runs. The
 /// stored times need no pilot run.
 pub(super) async fn interrupted_suite(
     job: &Job,
     directory: &Path,
     stop: &Stop,
 ) -> Result<PreparedSuite, JobError> {
-    let refused = |reason| JobError::Resume {
+    let resume_error = |reason| JobError::Resume {
         directory: directory.to_owned(),
         reason,
     };
     let mut user_systems = job.overrides.systems.clone().unwrap_or_default();
     user_systems.retain(|system| system.file().is_some());
     let (nonce, overrides) =
-        read_stored_suite(directory, &user_systems, job.hosts.as_ref()).map_err(refused)?;
+        read_stored_suite(directory, &user_systems, job.hosts.as_ref()).map_err(resume_error)?;
     let mut opened = suite::open(&directory.join(SUITE_FILE).to_string_lossy(), &overrides)?;
     opened.suite.fit_cpus(job.hosts.is_some(), false)?;
     let mut plan = Plan::new(job, opened)?;
-    plan.replayed().check(directory).map_err(refused)?;
+    plan.replayed().check(directory).map_err(resume_error)?;
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::validate_runs(job, &plan.runs)?;
-    lengths::fit(&mut plan, &job.overrides)?;
+    lengths::fit_to_recordings(&mut plan, &job.overrides)?;
 
-    let (results, finished) = prepare_directory(directory, &plan, job).map_err(refused)?;
+    let (results, finished) = prepare_directory(directory, &plan, job).map_err(resume_error)?;
     plan.finished = finished;
     let machines = Arc::new(Machines::new(None));
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
@@ -53,7 +53,7 @@ pub(super) async fn interrupted_suite(
     if !plan.ids_left().is_empty() {
         if !plan.finished.is_empty() {
             system_files::warn_of_changes(directory, &user_systems);
-            keep_connections(&context.results, &mut plan.runs)?;
+            restore_connection_counts(&context.results, &mut plan.runs)?;
         }
         (context.machines, installed) = programs::prepare(job, &mut plan, stop).await?;
         installed.extend(baseline);
@@ -87,12 +87,12 @@ fn read_stored_suite(
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
         (Some(testbed), Some(list)) => {
-            let further = testbed.further_generators.iter().map(|host| &*host.name);
+            let remote_generators = testbed.further_generators.iter().map(|host| &*host.name);
             let names: Vec<_> = testbed
                 .generator
                 .as_deref()
                 .into_iter()
-                .chain(further)
+                .chain(remote_generators)
                 .collect();
             if names.len() != list.generators() {
                 let before = match names[..] {
@@ -196,7 +196,10 @@ fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> 
 /// Gives each missing run the number of connections that its finished trials had. When a suite
 /// set a rate for a closed workload, earlier versions used its client count as a fixed number of
 /// connections, and did not store that number in the suite's file.
-fn keep_connections(results: &ResultDir, runs: &mut [PlannedRun]) -> Result<(), ResultsError> {
+fn restore_connection_counts(
+    results: &ResultDir,
+    runs: &mut [PlannedRun],
+) -> Result<(), ResultsError> {
     let mut connections_by_name = BTreeMap::new();
     results.for_each(|_, line: RunLine| {
         connections_by_name.insert(line.configuration_name().to_owned(), line.connections);

@@ -31,12 +31,12 @@ use crate::launch::Launcher;
 /// that the preheat has not used.
 const MIN_WARMUP: Duration = Duration::from_secs(1);
 /// How long the followers may take to catch up with one load, before the next begins.
-const CATCH_UP: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The polling interval while the followers catch up.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Lets the suite reuse the clusters of the user's programs.
-pub(super) fn begin(suite: &mut Suite, options: &mut JobOptions, preheat: Duration) {
+pub(super) fn enable(suite: &mut Suite, options: &mut JobOptions, preheat: Duration) {
     options.preheat = Some(preheat);
     // All runs of a cluster need the same number of trials.
     suite.short = None;
@@ -146,7 +146,7 @@ pub(super) struct Reuse {
 struct SharedCluster {
     launcher: Box<dyn Launcher>,
     data_dir: PathBuf,
-    /// The turn of its next load.
+    /// The position of the next load among those that share the cluster.
     next: Turn,
 }
 
@@ -185,9 +185,9 @@ impl Reuse {
         };
         let mut preheat = None;
         if cluster.next.nth == 0 {
-            let mut closed = planned.clone();
-            closed.settings.workload = self.workload.clone();
-            preheat = Some(cluster.next_run(runner, closed)?);
+            let mut closed_loop = planned.clone();
+            closed_loop.settings.workload = self.workload.clone();
+            preheat = Some(cluster.next_run(runner, closed_loop)?);
         }
         let run = cluster.next_run(runner, planned.clone())?;
         let mut preheat_verdict = Verdict::Skipped;
@@ -203,18 +203,18 @@ impl Reuse {
             runner.measure(&run, &mut *cluster.launcher, progress).await
         };
         let outcome = Box::pin(measuring).await;
-        match with_preheat(outcome, preheat_verdict) {
+        match with_preheat_verdict(outcome, preheat_verdict) {
             Ok(Some(audited))
                 if has_next
                     && matches!(audited.audit, Verdict::Ok { .. })
                     && !run.stop.is_stopped() =>
             {
                 cluster.next.flushes_per_write = audited.facts.flushes_per_write;
-                let done = runner
+                let result = runner
                     .conclude_and_keep(&run, audited, &*cluster.launcher, progress)
                     .await?;
                 self.idle = Some(cluster);
-                Ok(Some(done))
+                Ok(Some(result))
             }
             audited => {
                 runner
@@ -261,7 +261,7 @@ impl Drop for Reuse {
 
 /// Adds the verdict on the preheat to the outcome of the first run. ⚠ A violation counts even if
 /// that run has no results.
-fn with_preheat(
+fn with_preheat_verdict(
     outcome: Result<Option<Audited>, RunError>,
     preheat: Verdict,
 ) -> Result<Option<Audited>, RunError> {
@@ -285,7 +285,7 @@ impl SharedCluster {
         self.next.nth += 1;
         // The sync check has one more room.
         self.next.used_rooms += scenario.people().rooms() as u64 + 1;
-        let mut run = runner.run_on(&*self.launcher, &planned, scenario);
+        let mut run = runner.build_run(&*self.launcher, &planned, scenario);
         run.options.nonce = new_nonce()?;
         Ok(run)
     }
@@ -309,7 +309,7 @@ impl SharedCluster {
             }
         };
         // A follower that stays behind would do so on a fresh cluster too, so the run goes on.
-        let _ = timeout(CATCH_UP, waiting).await;
+        let _ = timeout(CATCH_UP_TIMEOUT, waiting).await;
     }
 }
 

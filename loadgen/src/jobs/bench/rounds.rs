@@ -113,7 +113,7 @@ impl Rounds {
             let round_runs = round_runs
                 .filter_map(|run| remaining_ids.take(&run.id))
                 .collect();
-            totals.add_round(prepared.execute_list(list.split_off(round_runs)).await?);
+            totals.add_round(prepared.execute_list(list.next_round(round_runs)).await?);
             // The exit code is decided, and further rounds would repeat the failure.
             if totals.interrupted || totals.failed + totals.violated + totals.not_audited > 0 {
                 break;
@@ -139,7 +139,7 @@ impl Rounds {
             let rounds = (round..self.max_trials).take_while(|next| f64::from(*next) < needed);
             list.precision = Some(PrecisionProgress {
                 rounds: rounds.count(),
-                reached: if width.is_finite() {
+                width_text: if width.is_finite() {
                     format!("±{:.1} % so far", width * 100.0)
                 } else {
                     "a row has no 95 % CI yet".to_owned()

@@ -43,7 +43,7 @@ pub(crate) struct Runner {
 /// How the cluster of a run has ended.
 struct Shutdown {
     /// Where the replicas' data is kept; none if it is not needed.
-    kept: Option<std::io::Result<Option<PathBuf>>>,
+    kept_data: Option<std::io::Result<Option<PathBuf>>>,
     stopped: Result<(), LocalError>,
 }
 
@@ -74,7 +74,7 @@ impl Runner {
         let Some(mut launcher) = self.start(planned, &data_dir, progress).await? else {
             return Ok(None);
         };
-        let run = self.run_on(&*launcher, planned, scenario);
+        let run = self.build_run(&*launcher, planned, scenario);
         let audited = self.measure(&run, &mut *launcher, progress).await;
         self.stop_and_conclude(&run, audited, launcher, &data_dir, progress)
             .await
@@ -89,7 +89,9 @@ impl Runner {
     ) -> Result<Option<Audited>, RunError> {
         let first_leader = self.user_program_leader(&run.planned, launcher).await;
         let mut audited = Box::pin(run.measure(Some(&mut *launcher), progress)).await?;
-        if let Some((audited, first_leader)) = audited.as_mut().zip(first_leader) {
+        if let Some(audited) = &mut audited
+            && let Some(first_leader) = first_leader
+        {
             let may_move =
                 !run.workload().faults.is_empty() || run.settings().added.elections() > 0;
             match self.user_program_leader(&run.planned, launcher).await {
@@ -146,7 +148,11 @@ impl Runner {
             matches!(&audited, Ok(Some(audited)) if !passed_or_skipped(&audited.audit));
         let last_leader = self.last_leader(planned, &*launcher).await;
         let shutdown = Shutdown {
-            kept: keeps_data.then(|| launcher.keep_data()),
+            kept_data: if keeps_data {
+                Some(launcher.keep_data())
+            } else {
+                None
+            },
             stopped: launcher.kill_all().await,
         };
         let Some(audited) = audited.map_err(JobError::in_run(&planned.id))? else {
@@ -187,7 +193,7 @@ impl Runner {
         let mut result = run.conclude(audited)?;
         let mut notes = result.audited.notes.clone();
         // A lost host explains a new leader.
-        if let Some(wanted) = self.lasting_leader(planned)
+        if let Some(wanted) = self.fixed_leader(planned)
             && self.context.machines.lost().is_none()
         {
             let rows = &result.audited.facts.scraped.cluster;
@@ -202,7 +208,7 @@ impl Runner {
         {
             progress.done(&summary(run, &result));
         } else {
-            progress.done_briefly(&summary(run, &result));
+            progress.done_in_line_mode(&summary(run, &result));
         }
         Ok(result)
     }
@@ -221,7 +227,7 @@ impl Runner {
                 .unless_stopped(self.start_cluster(planned, &data_dir))
                 .await;
             let launcher = started.ok_or(RunError::Interrupted)??;
-            let run = self.run_on(&*launcher, planned, scenario);
+            let run = self.build_run(&*launcher, planned, scenario);
             let pilot_result = run.pilot(Some(&*launcher), may_be_cold).await;
             let stopped = launcher.kill_all().await;
             let pilot_result = pilot_result?;
@@ -242,7 +248,7 @@ impl Runner {
         let mut spec = Spec {
             system: settings.system,
             replicas: settings.replicas.max(1),
-            threads_for: Some(
+            replicas_for_thread_count: Some(
                 self.context
                     .machines
                     .replicas_per_machine(REPLICAS_FOR_THREAD_COUNT),
@@ -284,7 +290,7 @@ impl Runner {
         match (self.installed(planned), error) {
             // An older baseline may not know an option. Fail the whole job, because the other runs
             // are useless without the baseline.
-            (Some(program), LocalError::NotServing(why)) if planned.has_baseline() => {
+            (Some(program), LocalError::NotServing(why)) if planned.is_baseline() => {
                 baseline::unusable(&program.binary, format!("{}: {why}", planned.id))
             }
             (_, error) => JobError::in_run(&planned.id)(error),
@@ -292,7 +298,7 @@ impl Runner {
     }
 
     /// Returns the planned run on the cluster that `launcher` has started.
-    pub(super) fn run_on(
+    pub(super) fn build_run(
         &self,
         launcher: &dyn Launcher,
         planned: &PlannedRun,
@@ -322,7 +328,7 @@ impl Runner {
     async fn last_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
         let system = planned.settings.system;
         // With metrics, the scrapes show who has led.
-        match self.lasting_leader(planned) {
+        match self.fixed_leader(planned) {
             Some(_) if !system.promises().has(Promise::Metrics) => {
                 leader::find(system, &launcher.urls()).await
             }
@@ -341,7 +347,7 @@ impl Runner {
                 .notes
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
-        result.notes.extend(match shutdown.kept {
+        result.notes.extend(match shutdown.kept_data {
             Some(Ok(moved)) => Some(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()
@@ -356,14 +362,18 @@ impl Runner {
 
     /// Returns the replica that must lead when a run begins, if that matters.
     fn wanted_leader(&self, planned: &PlannedRun) -> Option<u64> {
-        if let Some(places) = planned.settings.places() {
-            return Some(places.leader());
+        if let Some(placement) = planned.settings.places() {
+            return Some(placement.leader());
         }
         // With distant hosts, the result depends on where the leader is. So every system begins
         // with its leader on the first host.
         let is_on_hosts = self.context.machines.are_remote() && planned.settings.replicas > 1;
         let can_move = planned.settings.system.file().is_none();
-        (is_on_hosts && can_move).then_some(1)
+        if is_on_hosts && can_move {
+            Some(1)
+        } else {
+            None
+        }
     }
 
     /// Returns the replica that a user's program has elected on the hosts. Such a program cannot
@@ -381,7 +391,7 @@ impl Runner {
     }
 
     /// Returns the wanted leader if it should lead until the end, because the run has no faults.
-    fn lasting_leader(&self, planned: &PlannedRun) -> Option<u64> {
+    fn fixed_leader(&self, planned: &PlannedRun) -> Option<u64> {
         if planned.settings.workload.faults.is_empty() {
             self.wanted_leader(planned)
         } else {
@@ -392,7 +402,7 @@ impl Runner {
     /// Returns the program of a run's replicas, unless they run the current binary.
     fn installed(&self, planned: &PlannedRun) -> Option<&Installed> {
         let system = planned.settings.system;
-        if system == System::Telegraft && !planned.has_baseline() {
+        if system == System::Telegraft && !planned.is_baseline() {
             return None;
         }
         self.installed
@@ -404,7 +414,10 @@ impl Runner {
 /// Returns what proxies must do to each link in a run; none if they add no delay.
 pub(super) fn link_delay(planned: &PlannedRun) -> Option<LinkFault> {
     let network = planned.settings.conditions.cluster.network;
-    (planned.delay_by() == Some(DelayBy::Proxies)).then(|| LinkFault {
+    if planned.delay_by() != Some(DelayBy::Proxies) {
+        return None;
+    }
+    Some(LinkFault {
         delay: network.round_trip / 2,
         jitter: network.jitter,
         bytes_per_s: network.bytes_per_s.map(NonZeroU64::get),

@@ -95,7 +95,7 @@ pub(super) fn situation_names(options: &JobOptions) -> Vec<String> {
 
 /// Runs the named situations that have no results in the suite's directory yet. Together they
 /// count as one run of the suite.
-pub(super) async fn play_situations(
+pub(super) async fn run_situations(
     job: stress::Job,
     names: &[String],
     stop: &Stop,
@@ -104,22 +104,22 @@ pub(super) async fn play_situations(
     let id = format!("situations-{}", job.system);
     let quiet = job.quiet;
     let request = Request::resuming(names, totals.directory.join(&id), job);
-    let own_stop = stop.clone();
-    let playing = on_own_runtime(&id, async move || {
-        let mut has_played = false;
+    let task_stop = stop.clone();
+    let running = on_own_runtime(&id, async move || {
+        let mut has_run = false;
         let mut show = |line: &str| {
-            has_played = true;
+            has_run = true;
             if !quiet {
                 say!("{}", line.trim_end());
             }
         };
-        let report = situations::run(&request, Box::pin(own_stop.stopped()), &mut show).await;
-        report.map(|report| (report, has_played))
+        let report = situations::run(&request, Box::pin(task_stop.stopped()), &mut show).await;
+        report.map(|report| (report, has_run))
     });
-    match playing.await? {
-        Ok((report, has_played)) => {
+    match running.await? {
+        Ok((report, has_run)) => {
             let outcome = report.outcome();
-            totals.runs += usize::from(has_played);
+            totals.runs += usize::from(has_run);
             totals.violated += usize::from(outcome == Outcome::Violated);
             if outcome != Outcome::Passed {
                 totals.has_failed_check = true;

@@ -22,7 +22,7 @@ use telegraft_generator::engine::Stop;
 
 pub use super::outcome::SearchResult;
 use super::outcome::title;
-use super::probing::{EarlyEnd, ProbeLog, ProbeTarget, Prober};
+use super::probing::{EarlyEnd, ProbeCluster, ProbeLog, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
@@ -44,7 +44,7 @@ pub const WARMUP: Duration = Duration::from_secs(1);
 /// The default rate of the first probe if the workload has none, in operations per second.
 pub const START_PER_S: f64 = 500.0;
 /// The typical number of probes in one search.
-const USUAL_PROBES: u32 = 10;
+const TYPICAL_PROBES: u32 = 10;
 /// How long open operations may take after a probe's window. A probe above the highest rate always
 /// has a backlog. One that takes longer than this has missed the SLO already, so there is no reason
 /// to wait for it.
@@ -99,11 +99,14 @@ pub async fn run(
     interrupt: impl Future<Output = ()> + Send,
 ) -> Result<SearchResult, JobError> {
     let stop = Stop::default();
-    stop.on(interrupt, boxed(job, stop.clone())).await
+    stop.on(interrupt, boxed_search(job, stop.clone())).await
 }
 
 /// Boxes the search, so that this crate compiles it and not each caller of [`run`].
-fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<SearchResult, JobError>>>> {
+fn boxed_search(
+    job: Job,
+    stop: Stop,
+) -> Pin<Box<dyn Future<Output = Result<SearchResult, JobError>>>> {
     Box::pin(async move {
         let mut configuration = SearchConfiguration::check(&job, &stop).await?;
         let machines = configuration.machines(&job, &stop).await?;
@@ -155,8 +158,8 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
     let machines = largest.machines(&job, stop).await?;
     let parent = result_dir(job.out.as_deref(), &largest.suite.name)?;
     let directory = parent.path().to_owned();
-    let unused = directory.join("latency");
-    fs::remove_dir(&unused).map_err(ResultsError::io("remove", &unused))?;
+    let unused_latency_dir = directory.join("latency");
+    fs::remove_dir(&unused_latency_dir).map_err(ResultsError::io("remove", &unused_latency_dir))?;
     let mut contexts = Vec::new();
     let mut results: Vec<SearchResult> = Vec::new();
     'rounds: for round in 1..=job.repeats {
@@ -339,7 +342,7 @@ impl SearchConfiguration {
         let task = SearchTask {
             options,
             replicas,
-            given: ExplicitOptions::from_overrides(&job.overrides),
+            explicit: ExplicitOptions::from_overrides(&job.overrides),
             log: ProbeLog::default(),
         };
         Ok(SearchConfiguration {
@@ -368,18 +371,18 @@ impl SearchConfiguration {
     ) -> Result<JobContext, JobError> {
         let suite = &self.suite;
         let replicas = self.task.replicas;
-        let added = suite.sweep.added();
+        let extra_settings = suite.sweep.added();
         let cluster = PlannedCluster {
             system: job.system,
             replicas,
-            settings: &added,
+            settings: &extra_settings,
         };
         warn_of_timeouts(machines.testbed(), &[cluster]);
         let mut context = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
         system_files::copy(&suite.systems, &context.results)?;
         context.results.write_suite(&context.suite_text(suite))?;
         context.results.write(UNFINISHED, b"")?;
-        let length = suite.duration * USUAL_PROBES;
+        let length = suite.duration * TYPICAL_PROBES;
         let probed = context.probe(&job.build, length).await?;
         context.record(&probed)?;
         Ok(context)
@@ -398,7 +401,7 @@ impl SearchConfiguration {
             .map_err(ResultsError::io("make", &context.data_dir))?;
         let search_result = match self.cluster.clone() {
             Some(cluster) => {
-                task.search(suite, ProbeTarget::Target(cluster), context)
+                task.search(suite, ProbeCluster::Running(cluster), context)
                     .await
             }
             None if context.has_generator() => {
@@ -439,7 +442,7 @@ type ResultWithLog = Result<(SearchResult, ProbeLog), JobError>;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct SearchTask {
     options: Options,
-    given: ExplicitOptions,
+    explicit: ExplicitOptions,
     /// The number of replicas; 0 for the null system.
     replicas: usize,
     log: ProbeLog,
@@ -463,20 +466,20 @@ impl SearchTask {
         let mut runner = Runner::new(context, &suite.name);
         runner.options.drain = DRAIN;
         runner.options.preheat = self.log.preheat;
-        self.search(suite, ProbeTarget::Fresh(Box::new(runner)), context)
+        self.search(suite, ProbeCluster::Fresh(Box::new(runner)), context)
             .await
     }
 
     async fn search(
         self,
         suite: Suite,
-        target: ProbeTarget,
+        target: ProbeCluster,
         context: &JobContext,
     ) -> ResultWithLog {
         let system = suite.systems[0];
         let replicas = self.replicas;
         let mut workload = suite.workloads[0].clone();
-        if let ProbeTarget::Target(cluster) = &target {
+        if let ProbeCluster::Running(cluster) = &target {
             workload.targets = cluster.reachable(workload.targets);
         }
         let mut prober = Prober {
@@ -490,8 +493,8 @@ impl SearchTask {
             context: context.clone(),
             log: self.log,
         };
-        if self.given.needs_pilot(system, &prober.workload) {
-            prober.calibrate_durations(self.given).await?;
+        if self.explicit.needs_pilot(system, &prober.workload) {
+            prober.calibrate_durations(self.explicit).await?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
         let search_result = search(self.options, probe).await;

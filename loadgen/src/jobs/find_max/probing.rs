@@ -17,22 +17,22 @@ use super::{FoundMax, Limit, ProbeRow};
 use crate::jobs::bench::runner::Runner;
 use crate::jobs::load::{pilot_on_target, run_on_target};
 use crate::jobs::machines::JobContext;
-use crate::jobs::pilot::{ExplicitOptions, at_least};
+use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::run::{
     Cluster, Flaw, PlannedRun, Run, RunOptions, RunResult, as_closed_loop, sum_of_kinds,
 };
-use crate::jobs::{JobError, Progress};
+use crate::jobs::{JobError, Progress, RunDurations};
 
 /// A rate is sustained only if at least this share of its successful operations completed within
 /// the measurement window.
 const MIN_COMPLETED_SHARE: f64 = 0.95;
 
 /// The cluster that probes run on.
-pub(super) enum ProbeTarget {
+pub(super) enum ProbeCluster {
     /// A fresh one for each probe.
     Fresh(Box<Runner>),
     /// One that is already up.
-    Target(TargetCluster),
+    Running(TargetCluster),
 }
 
 /// Why a search ended before it found the rate.
@@ -57,7 +57,7 @@ pub(super) struct Prober {
     pub(super) system: System,
     /// The number of replicas; 0 for the null system.
     pub(super) replicas: usize,
-    pub(super) target: ProbeTarget,
+    pub(super) target: ProbeCluster,
     pub(super) context: JobContext,
     pub(super) progress: Progress,
     pub(super) log: ProbeLog,
@@ -67,7 +67,7 @@ pub(super) struct Prober {
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(in crate::jobs) struct ProbeLog {
     /// The warm-up and the duration that the pilot run chose.
-    times: Option<(Duration, Duration)>,
+    durations: Option<RunDurations>,
     /// The length of the closed loop before each probe.
     pub(super) preheat: Option<Duration>,
     /// All probes so far, in order.
@@ -125,7 +125,7 @@ impl Prober {
         &mut self,
         explicit: ExplicitOptions,
     ) -> Result<(), JobError> {
-        if let Some((warmup, duration)) = self.log.times {
+        if let Some(RunDurations { warmup, duration }) = self.log.durations {
             self.suite.warmup = warmup;
             self.suite.duration = duration;
             return Ok(());
@@ -133,24 +133,25 @@ impl Prober {
         self.progress.done("pilot run, to calibrate the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
         let settling = match &mut self.target {
-            ProbeTarget::Fresh(runner) if self.system.file().is_some() => {
+            ProbeCluster::Fresh(runner) if self.system.file().is_some() => {
                 planned.settings.workload = as_closed_loop(&self.workload);
                 let settling = runner.pilot(&planned, true).await?;
-                runner.options.preheat = settling
-                    .filter(|settling| settling.was_cold())
-                    .map(|settling| at_least(Duration::ZERO, settling.warmup()));
+                runner.options.preheat = match settling {
+                    Some(settling) if settling.was_cold() => Some(settling.rounded_warmup()),
+                    _ => None,
+                };
                 self.log.preheat = runner.options.preheat;
                 if let Some(time) = runner.options.preheat {
                     self.log.notes.push(format!("The program starts cold, so it was warmed up in a closed loop for {time:?} before each probe."));
                 }
                 settling
             }
-            ProbeTarget::Fresh(runner) => runner.pilot(&planned, false).await?,
-            ProbeTarget::Target(cluster) => {
+            ProbeCluster::Fresh(runner) => runner.pilot(&planned, false).await?,
+            ProbeCluster::Running(cluster) => {
                 let cluster = cluster.clone();
-                let mut run = self.run_on(&cluster, planned)?;
-                // The probes use the same cluster, so the pilot's operations get the usual time to
-                // end.
+                let mut run = self.build_run(&cluster, planned)?;
+                // The probes use the same cluster, so the pilot's operations get the default drain
+                // time.
                 run.options.drain = engine::DRAIN;
                 pilot_on_target(run).await?.settling
             }
@@ -160,7 +161,10 @@ impl Prober {
             settling.rise = Duration::ZERO;
             explicit.lengthen_single(&mut self.suite, settling, self.context.quiet);
         }
-        self.log.times = Some((self.suite.warmup, self.suite.duration));
+        self.log.durations = Some(RunDurations {
+            warmup: self.suite.warmup,
+            duration: self.suite.duration,
+        });
         let text = self.context.suite_text(&self.suite);
         Ok(self.context.results.write_suite(&text)?)
     }
@@ -178,8 +182,8 @@ impl Prober {
 
     /// Makes the `nth` probe, from 1: one run at `rate`.
     pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, EarlyEnd> {
-        // The rates follow from the outcomes, so replaying the earlier searches leads to the start
-        // of the next one.
+        // Each round repeats the search from its first probe. The search is deterministic, so it
+        // asks for the same rates again, and the log has their results.
         if let Some(earlier) = self.log.probes.get(nth - 1) {
             return Ok(earlier.clone());
         }
@@ -199,9 +203,9 @@ impl Prober {
             planned.lengths(),
         );
         let result = match &self.target {
-            ProbeTarget::Fresh(runner) => runner.run(&planned, &mut self.progress).await?,
-            ProbeTarget::Target(cluster) => {
-                let run = self.run_on(cluster, planned)?;
+            ProbeCluster::Fresh(runner) => runner.run(&planned, &mut self.progress).await?,
+            ProbeCluster::Running(cluster) => {
+                let run = self.build_run(cluster, planned)?;
                 let result = run_on_target(&run, &mut self.progress).await;
                 result.map_err(JobError::in_run(&run.planned.id))?
             }
@@ -235,7 +239,7 @@ impl Prober {
     }
 
     /// Returns the planned probe as a run on the cluster that is already up.
-    fn run_on(&self, cluster: &TargetCluster, planned: PlannedRun) -> Result<Run, JobError> {
+    fn build_run(&self, cluster: &TargetCluster, planned: PlannedRun) -> Result<Run, JobError> {
         let nonce = nth_nonce(&self.context.nonce, planned.trial);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         Ok(Run {
@@ -252,8 +256,8 @@ impl Prober {
     }
 }
 
-/// Returns the nonce of the `nth` probe, from 1. On one cluster each probe needs its own names. The
-/// result directory has the first nonce.
+/// Returns the nonce of the `nth` probe, from 1. Probes that share a cluster need distinct user
+/// and room names, which contain the nonce. The result directory records the first nonce.
 fn nth_nonce(first: &str, nth: u32) -> String {
     let first = u32::from_str_radix(first, 16).expect("a nonce is eight hexadecimal digits");
     format!("{:08x}", first.wrapping_add(nth - 1))
@@ -361,7 +365,7 @@ mod tests {
 
     /// Returns the result of 30 s of `chat` that meet its SLOs. `p50_us` gives each second's
     /// median.
-    fn concluded(p50_us: fn(u64) -> u64) -> RunResult {
+    fn chat_result(p50_us: fn(u64) -> u64) -> RunResult {
         let mut suite = load_alone("chat", &Overrides::default()).unwrap();
         suite.warmup = Duration::ZERO;
         suite.duration = Duration::from_secs(30);
@@ -406,10 +410,10 @@ mod tests {
 
     #[test]
     fn an_unsteady_run_is_valid_and_a_growing_queue_is_a_miss() {
-        let steady = concluded(|_| 1_000);
+        let steady = chat_result(|_| 1_000);
         assert!(steady.unsteady.is_none() && judge(400.0, 1, &steady).meets);
-        let warming = concluded(|second| 20_000 - 500 * second);
-        let growing = concluded(|second| 1_000 + 500 * second);
+        let warming = chat_result(|second| 20_000 - 500 * second);
+        let growing = chat_result(|second| 1_000 + 500 * second);
         for done in [&warming, &growing] {
             assert_eq!(done.judgement.flaw, None);
             assert!(

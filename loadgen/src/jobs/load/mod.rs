@@ -150,11 +150,12 @@ pub async fn run(
     interrupt: impl Future<Output = ()> + Send,
 ) -> Result<(Outcome, GoalOutcome), JobError> {
     let stop = Stop::default();
-    stop.on(interrupt, boxed(job, options, stop.clone())).await
+    stop.on(interrupt, boxed_load(job, options, stop.clone()))
+        .await
 }
 
 /// Boxes the load, so that this crate compiles it and not each caller of [`run`].
-fn boxed(
+fn boxed_load(
     job: Job,
     options: JobOptions,
     stop: Stop,
@@ -180,9 +181,9 @@ async fn load(
     suite.warmup = lengths.warmup;
     suite.duration = lengths.duration;
     let id = format!("load-{}-t1", workload.name);
-    let own_clients = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
+    let shard_clients = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
     descriptors::check(
-        own_clients.count() + workload.listeners(),
+        shard_clients.count() + workload.listeners(),
         GENERATOR_RESERVE,
     )
     .map_err(JobError::in_run(&id))?;
@@ -210,7 +211,11 @@ async fn load(
     };
     let results = result_dir(job.out.as_deref(), &result_name(&suite, job.share))?;
     // With `--start-at`, skip the flush before the disk probe, because it may take seconds.
-    let job_length = start_at.is_none().then_some(lengths.duration);
+    let job_length = if start_at.is_none() {
+        Some(lengths.duration)
+    } else {
+        None
+    };
     let probed = environment(results.path(), &job.build, job_length).await?;
     let planned = |suite: &Suite| PlannedRun::single(&id, suite, cluster.system, cluster.replicas);
     let mut run = Run {

@@ -76,8 +76,8 @@ impl Run {
         };
         let loaded = Box::pin(run.load_unrecorded(clients, LONGEST_PILOT, on_tick)).await?;
         let messages = acknowledged(&loaded.clients);
-        if let Verdict::Violated(wrong) = self.with_verdict(loaded, Verdict::Skipped).audit {
-            return Err(RunError::WrongInPilot(wrong));
+        if let Verdict::Violated(findings) = self.with_verdict(loaded, Verdict::Skipped).audit {
+            return Err(RunError::WrongInPilot(findings));
         }
         if self.stop.is_stopped() {
             return Err(RunError::Interrupted);

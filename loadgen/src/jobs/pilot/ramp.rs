@@ -13,10 +13,10 @@ use crate::jobs::RunDurations;
 
 /// The shortest pilot run of a user's program, in seconds.
 const MIN_SECONDS: usize = 10;
-/// The same for a program that began below [`COLD_RATE`] of its last rate. A JVM gets faster in
-/// steps, and may stay level for 10 s between them.
+/// The same for a program that began below [`COLD_THROUGHPUT_SHARE`] of its last rate. A JVM gets
+/// faster in steps, and may stay level for 10 s between them.
 const MIN_SECONDS_IF_COLD: usize = 30;
-const COLD_RATE: f64 = 0.5;
+const COLD_THROUGHPUT_SHARE: f64 = 0.5;
 /// The longest pilot run.
 pub(crate) const LONGEST_PILOT: Duration = Duration::from_secs(60);
 /// The times that may be chosen, in milliseconds. They are few, so that two jobs on one program
@@ -35,7 +35,7 @@ const WARM_RESPONSE_SHARE: f64 = 0.6;
 const LONG_RISE: Duration = Duration::from_secs(2);
 /// Added to each rise time, because the first warm second may still include this long at half the
 /// throughput.
-const UNSEEN_RISE: Duration = Duration::from_millis(300);
+const RISE_MARGIN: Duration = Duration::from_millis(300);
 /// The warm-up is this many times the rise and one response time, because the next cluster may be
 /// slower than the pilot's.
 const WARMUP_FACTOR: f64 = 1.5;
@@ -63,14 +63,14 @@ pub(crate) struct Ramp {
 pub(crate) struct Settling {
     /// The time until the system reached its steady state.
     pub(crate) rise: Duration,
-    /// Its usual response time from then on.
+    /// Its typical response time from then on.
     pub(crate) response: Duration,
 }
 
 impl Settling {
     /// Whether the system was not yet warm in the first second.
     pub(crate) fn was_cold(self) -> bool {
-        self.rise > UNSEEN_RISE
+        self.rise > RISE_MARGIN
     }
 
     /// Whether the system needed several seconds to reach its steady state.
@@ -81,6 +81,11 @@ impl Settling {
     /// The shortest warm-up after which the system is warm, and every client has had a response.
     pub(crate) fn warmup(self) -> Duration {
         (self.rise + self.response).mul_f64(WARMUP_FACTOR)
+    }
+
+    /// The [`warmup`](Self::warmup), rounded up to a round time of at most half a minute.
+    pub(crate) fn rounded_warmup(self) -> Duration {
+        at_least(Duration::ZERO, self.warmup())
     }
 
     /// The shortest measured time. It grows with the rise, so that a trial is not nearly all
@@ -158,7 +163,7 @@ impl Ramp {
             .collect();
         let by_rate = seconds_to_reach(&self.rates, window, WARM_THROUGHPUT_SHARE);
         let by_response = seconds_to_reach(&inverse_responses, window, WARM_RESPONSE_SHARE);
-        Duration::from_secs(by_rate.max(by_response) as u64) + UNSEEN_RISE
+        Duration::from_secs(by_rate.max(by_response) as u64) + RISE_MARGIN
     }
 
     /// Whether the system has been steady for long enough to end the pilot run. If it cannot be
@@ -174,7 +179,8 @@ impl Ramp {
             return has_stopped_rising;
         };
         let window = smoothing_window(settling.response) + 1;
-        let began_cold = self.may_be_cold && seconds_to_reach(&self.rates, window, COLD_RATE) > 0;
+        let began_cold =
+            self.may_be_cold && seconds_to_reach(&self.rates, window, COLD_THROUGHPUT_SHARE) > 0;
         if elapsed < settling.warmup() * 2 || (began_cold && seconds < MIN_SECONDS_IF_COLD) {
             return false;
         }

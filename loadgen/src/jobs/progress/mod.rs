@@ -177,7 +177,7 @@ impl Progress {
 
     /// Reports the summary of one of many short runs. A terminal does not show it, because it would
     /// scroll without pause.
-    pub(crate) fn done_briefly(&self, summary: &str) {
+    pub(crate) fn done_in_line_mode(&self, summary: &str) {
         if matches!(lock(&self.screen).display, Display::Lines { .. }) {
             self.done(summary);
         }

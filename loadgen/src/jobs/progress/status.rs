@@ -30,7 +30,7 @@ pub(super) struct Status {
     pub(super) runs: Option<usize>,
     /// The number of runs that an earlier job has finished.
     already_finished: usize,
-    begun: usize,
+    runs_begun: usize,
     /// The planned time under load of the runs that have begun.
     load_begun: Duration,
     /// The planned time under load of the remaining runs.
@@ -71,7 +71,7 @@ impl Status {
             began: now,
             runs: lengths.map(|lengths| already_finished + lengths.len()),
             already_finished,
-            begun: 0,
+            runs_begun: 0,
             load_begun: Duration::ZERO,
             load_left: loads.filter_map(planned_load).sum(),
             overhead: OVERHEAD,
@@ -82,7 +82,7 @@ impl Status {
     pub(super) fn begin(&mut self, title: &str, lengths: RunDurations, now: Instant) {
         self.estimate_overhead(now);
         let load = planned_load(lengths);
-        self.begun += 1;
+        self.runs_begun += 1;
         self.load_begun += load.unwrap_or_default();
         self.load_left = self.load_left.saturating_sub(load.unwrap_or_default());
         self.run = CurrentRun {
@@ -95,9 +95,9 @@ impl Status {
     /// Estimates the overhead from the runs that have begun, assuming that the last one ends at
     /// `end`.
     fn estimate_overhead(&mut self, end: Instant) {
-        if self.begun > 0 {
+        if self.runs_begun > 0 {
             let besides_load = (end - self.began).saturating_sub(self.load_begun);
-            self.overhead = besides_load.div_f64(self.begun as f64);
+            self.overhead = besides_load.div_f64(self.runs_begun as f64);
         }
     }
 
@@ -155,7 +155,7 @@ impl Status {
 
     /// Returns the number of finished runs.
     pub(super) fn finished(&self) -> usize {
-        self.already_finished + self.begun.saturating_sub(1)
+        self.already_finished + self.runs_begun.saturating_sub(1)
     }
 
     /// Returns a text such as `1:05 left`: for the job, or for this run if the number of runs is
@@ -166,7 +166,7 @@ impl Status {
             None => self.run.load? + self.overhead,
         };
         let later_runs =
-            (self.runs.unwrap_or(0)).saturating_sub(self.already_finished + self.begun);
+            (self.runs.unwrap_or(0)).saturating_sub(self.already_finished + self.runs_begun);
         let left = in_this_run + self.load_left + self.overhead.mul_f64(later_runs as f64);
         Some(time_remaining_text(left))
     }
@@ -230,7 +230,11 @@ impl Status {
 /// Returns the time under load. Returns `None` for a run with a fixed number of operations, whose
 /// duration is [`MAX_DURATION`] and only a limit.
 fn planned_load(lengths: RunDurations) -> Option<Duration> {
-    (lengths.duration < MAX_DURATION).then_some(lengths.warmup + lengths.duration)
+    if lengths.duration < MAX_DURATION {
+        Some(lengths.warmup + lengths.duration)
+    } else {
+        None
+    }
 }
 
 /// Returns a text such as `1:05 left`.

@@ -20,8 +20,8 @@ use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
 
 impl Run {
-    /// With a `launcher`, the replicas that faults have killed come back first, and the run holds
-    /// its elections.
+    /// Audits the replicas. With a `launcher`, it first restarts the killed replicas and holds
+    /// the run's elections.
     pub(super) async fn audit(
         &self,
         mut loaded: Loaded,
@@ -35,11 +35,11 @@ impl Run {
                 return Ok(self.with_verdict(loaded, verdict));
             }
             let members = restart_killed(launcher, &loaded.facts).await;
-            let members = members.map_err(|error| self.failure(&loaded, error))?;
+            let members = members.map_err(|error| self.error_with_findings(&loaded, error))?;
             if !self.stop.is_stopped() {
                 self.hold_elections(&mut loaded, launcher, &members, progress, pauses)
                     .await
-                    .map_err(|error| self.failure(&loaded, error))?;
+                    .map_err(|error| self.error_with_findings(&loaded, error))?;
                 // The cluster may have no leader now, and the audit would wait for one.
                 if self.stop.is_stopped() {
                     return Ok(self.with_verdict(loaded, Verdict::Skipped));
@@ -67,6 +67,7 @@ impl Run {
     /// Times status requests to the leader of a user's program, which is warm and idle now.
     async fn time_status(&self, urls: &[String]) -> Option<StatusTime> {
         let system = self.settings().system;
+        // Built-in systems have no system file, and are not timed.
         system.file()?;
         let leader = driver::of(system).leader(urls).await?;
         let timing = self.stop.unless_stopped(StatusTime::measure(&urls[leader]));
@@ -92,7 +93,7 @@ impl Run {
         let mut violations = Findings::default();
         if self.promises().has(Promise::Stores) {
             let local = loaded.clients.iter().map(|client| &client.findings);
-            let remote = loaded.further_clients.iter().map(|client| &client.findings);
+            let remote = loaded.remote_clients.iter().map(|client| &client.findings);
             for findings in local.chain(remote) {
                 violations.merge(findings.clone());
             }
@@ -102,10 +103,16 @@ impl Run {
 
     /// Returns the error of a run that fails after its load. ⚠ It keeps the wrong responses, or a
     /// resume would erase them.
-    pub(super) fn failure(&self, loaded: &Loaded, error: impl Into<RunError>) -> RunError {
-        match self.client_findings(loaded) {
-            violations if violations.is_empty() => error.into(),
-            violations => RunError::WrongBeforeFailure(violations, Box::new(error.into())),
+    pub(super) fn error_with_findings(
+        &self,
+        loaded: &Loaded,
+        error: impl Into<RunError>,
+    ) -> RunError {
+        let violations = self.client_findings(loaded);
+        if violations.is_empty() {
+            error.into()
+        } else {
+            RunError::WrongBeforeFailure(violations, Box::new(error.into()))
         }
     }
 
@@ -149,7 +156,7 @@ impl Run {
     fn expected(&self, loaded: &Loaded) -> Expected {
         let world = loaded.clients.first().map(Client::world);
         let mut rooms = world.map_or_else(Vec::new, |world| world.rooms.clone());
-        let mut clients = loaded.further_clients.clone();
+        let mut clients = loaded.remote_clients.clone();
         clients.extend(loaded.clients.iter().map(ClientRecord::new));
         clients.sort_unstable_by_key(|client| client.number);
         let mut ledgers: Vec<Ledger> = Vec::new();
@@ -158,7 +165,7 @@ impl Run {
             let position = (client.number / self.options.share.of) as usize;
             ledgers.resize(position, Ledger::default());
             ledgers.push(client.ledger);
-            rooms.extend(client.created);
+            rooms.extend(client.created_rooms);
         }
         Expected {
             nonce: self.options.nonce.clone(),

@@ -93,8 +93,11 @@ impl Run {
     /// Returns the emulated network and disk; none for a system without replicas, or for a cluster
     /// that was running already.
     pub(super) fn cluster_conditions(&self) -> Option<Conditions> {
-        let is_known = self.cluster.is_fresh() && self.promises().has(Promise::Stores);
-        is_known.then_some(self.settings().conditions.cluster)
+        if self.cluster.is_fresh() && self.promises().has(Promise::Stores) {
+            Some(self.settings().conditions.cluster)
+        } else {
+            None
+        }
     }
 
     /// Returns what delays the messages between the replicas; none without a delay.

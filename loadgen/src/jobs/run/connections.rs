@@ -21,12 +21,12 @@ use telegraft_generator::engine::world::World;
 use tokio::time::{Instant, sleep_until};
 
 use super::generators::Clock;
-use super::{LEAD, Run, RunError};
+use super::{Run, RunError, START_DELAY};
 use crate::jobs::descriptors;
 
 /// How long the first connections may take to open. They are not opened earlier either, because a
 /// server may close idle ones.
-const CONNECT_LIMIT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The minimum response time for which an open loop's first connections are sized.
 const MIN_RESPONSE: Duration = Duration::from_millis(10);
 /// Extra connections at the start of an open loop, because random arrivals come in bursts.
@@ -40,7 +40,7 @@ pub struct Connected {
     pub(super) world: Arc<World>,
     /// The limit on an open loop's operations after its warm-up, summed over all generators.
     pub(super) operation_limit: Option<u64>,
-    /// The clock of each further generator, whose clients are connected too.
+    /// The clock of each remote generator, whose clients are connected too.
     pub(super) clocks: Vec<Clock>,
 }
 
@@ -48,7 +48,7 @@ impl Connected {
     /// Returns the first moment at which all generators can start.
     pub(super) fn earliest_start(&self) -> Instant {
         let lead_time = self.clocks.iter().map(Clock::lead_time).max();
-        Instant::now() + LEAD + lead_time.unwrap_or_default()
+        Instant::now() + START_DELAY + lead_time.unwrap_or_default()
     }
 
     /// Returns the most clients that the load may have.
@@ -69,34 +69,34 @@ impl Run {
         clients: Vec<Client>,
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
-        let (own, clocks) = tokio::join!(
-            self.connect_own(clients, start_at),
+        let (local, clocks) = tokio::join!(
+            self.connect_local_clients(clients, start_at),
             self.connect_remote_generators()
         );
         Ok(Connected {
             clocks: clocks?,
-            ..own?
+            ..local?
         })
     }
 
     /// Connects the clients of this process.
-    pub(super) async fn connect_own(
+    pub(super) async fn connect_local_clients(
         &self,
         mut clients: Vec<Client>,
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
         let scenario = &self.scenario;
         let workload = self.workload();
-        let added = &self.settings().added;
-        let share = self.own_share();
+        let extra_settings = &self.settings().added;
+        let share = self.local_share();
         // A running cluster shows only now whether it has TLS.
-        added
+        extra_settings
             .check_http_client(workload, self.tls())
             .map_err(|why| why.to_string())?;
         let round_trip = self.client_round_trip();
         for client in &mut clients {
             client.set_round_trip(round_trip);
-            if added.uses_reqwest() {
+            if extra_settings.uses_reqwest() {
                 client.use_reqwest();
             }
             client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
@@ -137,8 +137,9 @@ impl Run {
                 .next_multiple_of(self.target_count());
             growth = Some(Arc::new(pool));
         }
-        let deadline = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
-        sleep_until(deadline - CONNECT_LIMIT).await;
+        let deadline =
+            start_at.map_or_else(|| Instant::now() + CONNECT_TIMEOUT, |at| at - START_DELAY);
+        sleep_until(deadline - CONNECT_TIMEOUT).await;
         let world = Arc::clone(clients[0].world());
         let threads = Threads::connect_first(clients, connected, threads, deadline).await?;
         Ok(Connected {
@@ -165,10 +166,14 @@ impl Run {
     /// Returns the id of the only replica that the clients know, if the placement allows no other.
     pub(super) fn only_replica(&self) -> Option<usize> {
         let (id, _) = self.entry_replica()?;
-        (self.workload().targets != Targets::Leader).then_some(id as usize)
+        if self.workload().targets == Targets::Leader {
+            None
+        } else {
+            Some(id as usize)
+        }
     }
 
-    /// Returns the delay between clients and replicas, there and back.
+    /// Returns the emulated RTT between clients and replicas.
     pub(super) fn client_round_trip(&self) -> Duration {
         let (_, placement_rtt) = self.entry_replica().unwrap_or_default();
         self.settings().conditions.client_rtt + placement_rtt

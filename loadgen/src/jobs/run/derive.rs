@@ -23,7 +23,7 @@ use crate::launch::machine::MachineUse;
 /// The verdict and the result rows of a run.
 pub(super) struct Derived {
     pub(super) judgement: Judgement,
-    /// How the run was not steady, if it was not.
+    /// Why the run was unsteady; `None` if it was steady or not judged.
     pub(super) unsteady: Option<Flaw>,
     /// Deliveries and elections, which get a line and a histogram like the workload's operations.
     pub(super) extra_operations: Vec<(&'static str, Counts)>,
@@ -63,11 +63,11 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
         lines.push(line((*op).into(), counts));
     }
     lines.push(line(Operation::All.into(), &sum_of_kinds(total)));
-    let (_, unsteady) = steadiness(&run, audited);
+    let unsteady = steadiness(&run, audited).flaw;
     Derived {
         unsteady,
         events: events(&run, audited),
-        generators: generators(&run, measured),
+        generators: generator_rows(&run, measured),
         judgement,
         extra_operations,
         lines,
@@ -92,7 +92,7 @@ fn row(
     let election_timeout = settings.added.election_timeout_of(settings.system);
     let speaks_http = driver::of(settings.system).package().is_none();
     let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
-    let cluster = run.cluster_conditions();
+    let conditions = run.cluster_conditions();
     let hosts = run.cluster.hosts();
     let (system_version, clock_offset_s) = match &run.cluster.origin {
         Origin::Fresh { version, .. } => (version.clone(), None),
@@ -142,12 +142,12 @@ fn row(
         generator_busy: Some(timing.busy),
         machine_busy: machine.map(|machine| machine.busy),
         machine_stolen: machine.map(|machine| machine.stolen),
-        rtt_us: cluster.map(|cluster| micros(cluster.network.round_trip)),
-        jitter_us: cluster.map(|cluster| micros(cluster.network.jitter)),
-        bandwidth_bytes_per_s: cluster
-            .and_then(|cluster| cluster.network.bytes_per_s)
+        rtt_us: conditions.map(|conditions| micros(conditions.network.round_trip)),
+        jitter_us: conditions.map(|conditions| micros(conditions.network.jitter)),
+        bandwidth_bytes_per_s: conditions
+            .and_then(|conditions| conditions.network.bytes_per_s)
             .map(u64::from),
-        sync_time_us: cluster.map(|cluster| micros(cluster.sync_time)),
+        sync_time_us: conditions.map(|conditions| micros(conditions.sync_time)),
         client_rtt_us: Some(micros(settings.conditions.client_rtt)),
         flushes_per_write: audited.facts.flushes_per_write,
         system_version,
@@ -169,7 +169,7 @@ fn row(
     }
 }
 
-fn generators(run: &Run, measured: &Measured) -> Vec<GeneratorRow> {
+fn generator_rows(run: &Run, measured: &Measured) -> Vec<GeneratorRow> {
     let seconds = measured.seconds();
     let parts = measured.totals.parts.iter();
     let rows = parts.filter_map(|part| {
@@ -210,7 +210,10 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         None
     };
     let gap_before = Outage::find(audited).and_then(|outage| outage.before_fault_ms);
-    let new_leader = facts.injected.as_ref().and_then(|faults| faults.new_leader);
+    let new_leader = facts
+        .injected
+        .as_ref()
+        .and_then(|faults| faults.longest_election);
     let mut measures = Measures::default();
     for (column, value) in [
         (
@@ -309,7 +312,7 @@ fn cluster_cpu_s(audited: &Audited) -> f64 {
         measured, facts, ..
     } = audited;
     if let Some(injected) = &facts.injected {
-        return injected.used.cpu_s;
+        return injected.usage.cpu_s;
     }
     let cores = facts.scraped.cluster.iter().filter_map(|row| row.cpu_cores);
     // Each row covers one second, or all of a shorter window. The last part of a second has no row.
@@ -326,7 +329,7 @@ fn background_load(run: &Run, audited: &Audited) -> Option<f64> {
     let measured = &audited.measured;
     let injected = audited.facts.injected.as_ref()?;
     let capacity_cpu_s = measured.window.length().as_secs_f64() * measured.processors? as f64;
-    let benchmark_share = (measured.totals.cpu_s + injected.used.cpu_s) / capacity_cpu_s;
+    let benchmark_share = (measured.totals.cpu_s + injected.usage.cpu_s) / capacity_cpu_s;
     Some((measured.machine?.busy - benchmark_share).max(0.0))
 }
 
@@ -339,20 +342,20 @@ fn busiest_machine(audited: &Audited) -> (Option<MachineUse>, Option<String>) {
         .facts
         .injected
         .iter()
-        .flat_map(|injected| &injected.used.hosts);
-    let replica_hosts = replica_hosts.map(|(name, used)| (name, *used));
+        .flat_map(|injected| &injected.usage.hosts);
+    let replica_hosts = replica_hosts.map(|(name, cpu_use)| (name, *cpu_use));
     let parts = audited.measured.totals.parts.iter();
     let generator_hosts = parts.filter_map(|part| part.name.as_ref().zip(part.machine));
-    for (name, used) in replica_hosts.chain(generator_hosts) {
+    for (name, cpu_use) in replica_hosts.chain(generator_hosts) {
         let highest = highest.get_or_insert(MachineUse {
             busy: 0.0,
             stolen: 0.0,
         });
-        if used.busy > highest.busy {
-            highest.busy = used.busy;
+        if cpu_use.busy > highest.busy {
+            highest.busy = cpu_use.busy;
             busiest_host = Some(name.clone());
         }
-        highest.stolen = highest.stolen.max(used.stolen);
+        highest.stolen = highest.stolen.max(cpu_use.stolen);
     }
     (highest, busiest_host)
 }
@@ -369,7 +372,7 @@ fn events(run: &Run, audited: &Audited) -> Vec<EventRow> {
         .chain(&audited.facts.scraped.events)
         .cloned()
         .collect();
-    let last_write_ms = Outage::find(audited).and_then(|outage| outage.unended_from_ms);
+    let last_write_ms = Outage::find(audited).and_then(|outage| outage.permanent_from_ms);
     events.extend(last_write_ms.map(|ms| EventRow {
         schema_version: SCHEMA_VERSION,
         run_id: run.planned.id.clone(),

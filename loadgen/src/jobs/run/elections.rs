@@ -23,15 +23,15 @@ use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
 
 /// How often the replicas are asked who leads, during an election.
-const POLL: Duration = Duration::from_millis(1);
+const ELECTION_POLL: Duration = Duration::from_millis(1);
 /// How often they are asked whether they have caught up.
-const SLOW_POLL: Duration = Duration::from_millis(10);
+const CATCH_UP_POLL: Duration = Duration::from_millis(10);
 /// An election's time limit is this multiple of the longest election timeout.
 const TIMEOUTS_IN_LIMIT: u32 = 10;
 /// The lower bound for the time limit of an election.
 const MIN_LIMIT: Duration = Duration::from_millis(1_500);
 /// How long the replicas may take to catch up, besides the limit of an election.
-const CATCH_UP: Duration = Duration::from_secs(30);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The size of the first write's message, in bytes.
 const MESSAGE_BYTES: usize = 128;
 /// The RNG stream for the times of the kills.
@@ -65,8 +65,8 @@ struct Survivors {
 }
 
 impl Run {
-    /// Holds the run's elections, if it has any. All members run before, and afterwards unless the
-    /// run is stopped.
+    /// Holds the run's elections, if it has any. All members must be up. They are up again
+    /// afterwards, unless the run is stopped.
     pub(super) async fn hold_elections(
         &self,
         loaded: &mut Loaded,
@@ -75,13 +75,13 @@ impl Run {
         progress: &Progress,
         pauses: &Pauses,
     ) -> Result<(), FaultError> {
-        let added = &self.settings().added;
+        let extra_settings = &self.settings().added;
         let stop = &self.stop;
-        let count = added.elections();
+        let count = extra_settings.elections();
         if count == 0 {
             return Ok(());
         }
-        let timing = added.timing().expect("the suite has checked it");
+        let timing = extra_settings.timing().expect("the suite has checked it");
         // The client's connections have ended with the threads of the load.
         let client = loaded.clients.remove(0).moved_to(&Pool::default());
         let mut runner = ElectionRunner {
@@ -102,9 +102,12 @@ impl Run {
             let began = Instant::now();
             progress.stage(&format!("election {} of {count}", held + 1));
             let read = LeaderRead::new(driver, &urls, &runner.writer.world().rooms);
-            let stable = timeout(CATCH_UP + runner.limit, runner.wait_for_kill_time(read));
+            let stable = timeout(
+                CATCH_UP_TIMEOUT + runner.limit,
+                runner.wait_for_kill_time(read),
+            );
             let row = match stop.unless_stopped(stable).await {
-                Some(Ok(old)) => match runner.replace(old, cluster, stop).await {
+                Some(Ok(old)) => match runner.replace_leader(old, cluster, stop).await {
                     Ok(row) => row,
                     Err(error) => {
                         // Return the client, so that its findings from the load are reported.
@@ -164,7 +167,7 @@ impl ElectionRunner<'_> {
         loop {
             let Some(leadership) = self.stable_leader().await else {
                 leader_read.read_if_due().await;
-                sleep(SLOW_POLL).await;
+                sleep(CATCH_UP_POLL).await;
                 continue;
             };
             // After one interval, the last message to each follower is the same heartbeat.
@@ -177,7 +180,7 @@ impl ElectionRunner<'_> {
 
     /// Kills the leader, times its replacement, and starts it again. Returns `None` if the run is
     /// stopped meanwhile.
-    async fn replace(
+    async fn replace_leader(
         &mut self,
         old: Leadership,
         cluster: &mut dyn Launcher,
@@ -224,12 +227,12 @@ impl ElectionRunner<'_> {
             limit_ms: millis(self.limit),
             ..ElectionRow::default()
         };
-        let mut ticks = interval(POLL);
+        let mut ticks = interval(ELECTION_POLL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let mut asked_before = killed_at;
+        let mut previous_poll_at = killed_at;
         let (new_leader, new_term) = loop {
             ticks.tick().await;
-            let asked = Instant::now();
+            let polled_at = Instant::now();
             let statuses = survivors.inspector.statuses().await;
             if killed_at.elapsed() > self.limit {
                 return row;
@@ -242,10 +245,10 @@ impl ElectionRunner<'_> {
                 .values()
                 .map(|status| status.term.saturating_sub(old_term));
             row.terms = terms_begun.fold(row.terms, u64::max);
-            asked_before = asked;
+            previous_poll_at = polled_at;
         };
         row.elected_ms = Some(millis(killed_at.elapsed()));
-        row.uncertainty_ms = Some(millis(asked_before.elapsed()));
+        row.uncertainty_ms = Some(millis(previous_poll_at.elapsed()));
         row.leader = Some(survivors.ids[index_of(new_leader)]);
         row.terms = new_term - old_term;
         self.writer.tries.clear();

@@ -56,7 +56,7 @@ pub enum RunError {
     /// A fault could not be carried out.
     #[error(transparent)]
     Fault(#[from] FaultError),
-    /// A further generator failed, or is lost.
+    /// A remote generator failed, or is lost.
     #[doc(hidden)]
     #[error(transparent)]
     Generator(#[from] HostError),

@@ -24,7 +24,7 @@ use super::prepare::Prepared;
 use super::send::cpu_use_in;
 use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, sum_of_kinds};
 use crate::faults::FaultError;
-use crate::faults::planned::{Injected, inject};
+use crate::faults::planned::{FaultTiming, Injected, inject};
 use crate::hosts::blocking;
 use crate::jobs::Progress;
 use crate::launch::Launcher;
@@ -78,7 +78,7 @@ impl Run {
         let together = async { tokio::join!(generating, injecting, counting_flushes) };
         let (loaded, injected, flushes) = load_run.stop.on(self.stop.stopped(), together).await;
         let mut loaded = loaded?;
-        let injected = injected.map_err(|error| self.failure(&loaded, error))?;
+        let injected = injected.map_err(|error| self.error_with_findings(&loaded, error))?;
 
         self.finish_deliveries(prepared.listeners, &mut loaded)
             .await;
@@ -100,7 +100,7 @@ impl Run {
         }
         if let Some(launcher) = launcher {
             self.check_proxies(launcher, sends)
-                .map_err(|error| self.failure(&loaded, error))?;
+                .map_err(|error| self.error_with_findings(&loaded, error))?;
         }
         loaded
             .notes
@@ -143,8 +143,13 @@ impl Run {
         let clocks = clients.clocks.clone();
         let operation_limit = clients.operation_limit;
         let record = self.options.record.as_deref();
-        let begun = record.map(|path| Recording::begin(path, clients.threads.count()));
-        let (recording, parts) = begun.transpose()?.unzip();
+        let (recording, parts) = match record {
+            Some(path) => {
+                let (recording, parts) = Recording::begin(path, clients.threads.count())?;
+                (Some(recording), parts)
+            }
+            None => (None, Vec::new()),
+        };
         let (second_sender, second_receiver) = mpsc::channel(SECONDS_CAPACITY);
         let hlog = self.results.create_interval_hlog(id, began)?;
         let kinds = self.scenario.kinds().to_vec();
@@ -158,15 +163,10 @@ impl Run {
 
         let (load_end_sender, load_end) = oneshot::channel();
         let sending = async {
-            let own = self.send(
-                clients,
-                start,
-                parts.unwrap_or_default(),
-                second_sender.clone(),
-            );
+            let sending_locally = self.send(clients, start, parts, second_sender.clone());
             let remote_outcomes =
                 self.run_remote_generators(&clocks, start, operation_limit, second_sender);
-            let sent = tokio::join!(own, remote_outcomes);
+            let sent = tokio::join!(sending_locally, remote_outcomes);
             // Without a scraper there is no receiver; ignore the error.
             let _ = load_end_sender.send(());
             sent
@@ -187,11 +187,11 @@ impl Run {
         let mut backlog = sent.backlog;
         let mut totals = sent.totals;
         totals.cpu_s = cpu_s;
-        let mut further_clients = Vec::new();
+        let mut remote_clients = Vec::new();
         for outcome in remote_outcomes {
             backlog.add_part(&outcome.backlog);
             totals.add(outcome.totals);
-            further_clients.extend(outcome.clients);
+            remote_clients.extend(outcome.clients);
         }
         let window = window.until(&self.stop);
         backlog.settle(&mut collected.total, window);
@@ -204,7 +204,7 @@ impl Run {
         }
         Ok(Loaded {
             clients: sent.clients,
-            further_clients,
+            remote_clients,
             measured: Measured {
                 window,
                 began,
@@ -234,10 +234,13 @@ impl Run {
         let id = &self.planned.id;
         let driver = driver::of(self.settings().system);
         let slowness = self.settings().added.slowness();
-        let has_fixed_end = self.quota().is_none();
-        let window = (self.window(start), has_fixed_end);
+        let timing = FaultTiming {
+            window: self.window(start),
+            has_fixed_end: self.quota().is_none(),
+            slowness,
+        };
         let faults = &self.workload().faults;
-        let injecting = inject(driver, launcher, id, window, faults, slowness, &self.stop);
+        let injecting = inject(driver, launcher, id, faults, timing, &self.stop);
         injecting.await.map(Some)
     }
 
@@ -304,11 +307,16 @@ impl Run {
         let names = self.scenario.names();
         let write = move || recording.finish(&|user| names.user(user), &|room| names.room(room));
         match blocking(write).await {
-            Ok(recorded) => Ok(format!(
-                "recorded {} in {}",
-                counted(recorded.steps as usize, "operation"),
-                recorded.path.display()
-            )),
+            Ok(recorded) => {
+                let operations = counted(recorded.steps as usize, "operation");
+                let written_path = recorded.path.display().to_string();
+                let path = self
+                    .options
+                    .record_destination
+                    .as_ref()
+                    .unwrap_or(&written_path);
+                Ok(format!("recorded {operations} in {path}"))
+            }
             // An early stop may leave nothing to record. The measurements are still good.
             Err(why) if self.stop.is_stopped() => Ok(format!("not recorded: {why}")),
             Err(why) => Err(why),

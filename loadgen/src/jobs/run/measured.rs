@@ -1,5 +1,6 @@
 //! The results of a run's load and of its audit.
 
+use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
@@ -23,8 +24,8 @@ use crate::scrape::Scraped;
 pub struct Loaded {
     /// The clients, ordered by number. The audit needs their ledgers.
     pub clients: Vec<Client>,
-    /// The clients of the further generators.
-    pub(super) further_clients: Vec<ClientRecord>,
+    /// The clients of the remote generators.
+    pub(super) remote_clients: Vec<ClientRecord>,
     /// What the clients have measured.
     pub measured: Measured,
     /// What happened to the cluster.
@@ -40,7 +41,7 @@ pub(super) struct ClientRecord {
     pub(super) ledger: Ledger,
     pub(super) findings: Findings,
     /// The ids of the rooms that the client has created.
-    pub(super) created: Vec<u64>,
+    pub(super) created_rooms: Vec<u64>,
 }
 
 impl ClientRecord {
@@ -49,7 +50,7 @@ impl ClientRecord {
             number: client.number(),
             ledger: client.ledger.clone(),
             findings: client.findings.clone(),
-            created: client.created.clone(),
+            created_rooms: client.created.clone(),
         }
     }
 }
@@ -81,7 +82,7 @@ pub struct Measured {
     pub backlog: Backlog,
     /// Everything else that the generator has measured.
     pub totals: GeneratorTotals,
-    /// How busy this machine was within the window; none if the kernel does not say it.
+    /// How busy this machine was within the window; none if the kernel does not report it.
     pub machine: Option<MachineUse>,
     /// The number of this machine's CPUs.
     pub processors: Option<usize>,
@@ -114,7 +115,7 @@ pub struct GeneratorTotals {
     pub cpu_s: f64,
     /// How long its process was suspended.
     pub paused: Duration,
-    /// How often a listen queue of its machine was full; none if the kernel does not say it.
+    /// How often a listen queue of its machine was full; none if the kernel does not report it.
     pub listen_overflows: Option<u64>,
     /// The address of a leader that the clients should have used, but did not know.
     pub unknown_leader: Option<String>,
@@ -129,12 +130,12 @@ pub(super) struct GeneratorPart {
     pub(super) name: Option<String>,
     /// Its operations of all kinds.
     pub(super) counts: Counts,
-    /// How busy a further generator's machine was. [`Measured`] has the first one's.
+    /// How busy a remote generator's machine was. [`Measured`] has the first one's.
     pub(super) machine: Option<MachineUse>,
     /// The most by which its start may differ from the first generator's.
     pub(super) start_uncertainty: Duration,
     /// How much of the measured time had passed when it learned of the start.
-    pub(super) late: Duration,
+    pub(super) late_start: Duration,
 }
 
 impl GeneratorTotals {
@@ -178,11 +179,11 @@ pub struct ClusterFacts {
 }
 
 impl ClusterFacts {
-    /// Returns when each fault hit a replica, and until when its effect counts.
-    pub(super) fn faults(&self) -> &[(Instant, Instant)] {
+    /// Returns for each fault the time from its start to the next fault or to the window's end.
+    pub(super) fn fault_periods(&self) -> &[Range<Instant>] {
         self.injected
             .as_ref()
-            .map_or(&[], |injected| &injected.hits)
+            .map_or(&[], |injected| &injected.fault_periods)
     }
 }
 

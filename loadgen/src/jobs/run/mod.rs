@@ -66,7 +66,7 @@ use crate::launch::pauses::Pauses;
 
 /// The time between the end of the set-up and the start of the load. The load's threads start
 /// meanwhile, so that the first operations are punctual.
-const LEAD: Duration = Duration::from_millis(50);
+const START_DELAY: Duration = Duration::from_millis(50);
 
 /// A planned run, with everything that its steps need.
 #[derive(Clone, Debug)]
@@ -107,6 +107,8 @@ pub struct RunOptions {
     pub preheat: Option<Duration>,
     /// The file that the operations are recorded in.
     pub record: Option<PathBuf>,
+    /// The path that the user is told, if the recording is moved there after the run.
+    pub record_destination: Option<String>,
     /// Whether each measured operation is written to `samples/`.
     pub writes_samples: bool,
     /// Whether replicas that have metrics are scraped every second.
@@ -128,6 +130,7 @@ impl RunOptions {
             sync_check: None,
             preheat: None,
             record: None,
+            record_destination: None,
             writes_samples: false,
             scrapes: true,
             audits: true,
@@ -142,7 +145,8 @@ pub struct RunResult {
     pub audited: Audited,
     /// Whether the run is valid.
     pub judgement: Judgement,
-    /// How the run was not steady, if it was not. An unsteady run is still valid.
+    /// Why the run was unsteady; `None` if it was steady or not judged. An unsteady run is still
+    /// valid.
     pub unsteady: Option<Flaw>,
     /// The line of `runs.csv` for all operations.
     pub line: RunLine,

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::Audited;
 
-/// The longest time after a fault in which writes were wanted and none succeeded.
+/// The longest time after a fault in which writes were pending and none succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Outage {
     pub(super) ms: u64,
@@ -14,7 +14,7 @@ pub(super) struct Outage {
     pub(super) before_fault_ms: Option<u64>,
     /// When writes stopped for good, in milliseconds of the measured time. The real outage is then
     /// longer than `ms`.
-    pub(super) unended_from_ms: Option<u64>,
+    pub(super) permanent_from_ms: Option<u64>,
 }
 
 /// How long after a fault a write that was on its way may still succeed, in milliseconds.
@@ -30,9 +30,10 @@ impl Outage {
             let since = moment.saturating_duration_since(measured.window.from);
             u64::try_from(since.as_millis()).expect("runs are bounded")
         };
-        let (first_fault, _) = *facts.faults().first()?;
-        let (last_fault, end) = *facts.faults().last()?;
-        let [first_fault, last_fault, end] = [first_fault, last_fault, end].map(offset_ms);
+        let first_fault = offset_ms(facts.fault_periods().first()?.start);
+        let last_period = facts.fault_periods().last()?;
+        let last_fault = offset_ms(last_period.start);
+        let end = offset_ms(last_period.end);
         let ms = measured.totals.writes.longest_gap(first_fault, end);
         let writes_stopped_at = measured
             .totals
@@ -40,11 +41,15 @@ impl Outage {
             .stopped_at()
             .map(|at| at.max(first_fault));
         let gap_before = measured.totals.writes.longest_gap_before(first_fault);
+        let before_fault_ms = if gap_before > 0 && gap_before <= first_fault / 2 {
+            Some(gap_before)
+        } else {
+            None
+        };
         Some(Outage {
             ms,
-            before_fault_ms: (gap_before > 0 && gap_before <= first_fault / 2)
-                .then_some(gap_before),
-            unended_from_ms: writes_stopped_at
+            before_fault_ms,
+            permanent_from_ms: writes_stopped_at
                 .filter(|since| is_outage(*since..end, ms, last_fault)),
         })
     }

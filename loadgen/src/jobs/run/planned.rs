@@ -83,10 +83,12 @@ impl PlannedRun {
     pub(crate) fn delay_by(&self) -> Option<DelayBy> {
         let network = self.settings.conditions.cluster.network;
         let is_delayed = self.settings.replicas > 1 && network != Network::default();
-        is_delayed.then_some(if self.uses_proxies {
-            DelayBy::Proxies
+        if !is_delayed {
+            None
+        } else if self.uses_proxies {
+            Some(DelayBy::Proxies)
         } else {
-            DelayBy::Replicas
-        })
+            Some(DelayBy::Replicas)
+        }
     }
 }

@@ -80,13 +80,13 @@ impl Run {
         let driver = driver::of(system);
         let endpoints = self.known_endpoints();
         let used_rooms = self.planned.turn.map_or(0, |turn| turn.used_rooms);
-        if self.further_generators().is_empty() {
+        if self.remote_generators().is_empty() {
             let checks = Checks::of(system.promises(), params.consistency);
             return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);
         }
         let ids = create_population(driver, params, endpoints, used_rooms).await?;
         let (local, remote) = tokio::join!(
-            self.set_up_own(ids.clone()),
+            self.set_up_local_clients(ids.clone()),
             self.set_up_remote_generators(&ids)
         );
         remote?;
@@ -94,7 +94,7 @@ impl Run {
     }
 
     /// Returns this generator's clients, for users and rooms that the first generator has created.
-    pub(super) async fn set_up_own(&self, ids: Ids) -> Result<Vec<Client>, SetUpError> {
+    pub(super) async fn set_up_local_clients(&self, ids: Ids) -> Result<Vec<Client>, SetUpError> {
         let system = self.settings().system;
         let mut params = self.set_up_params();
         // Here `all_users` only allows an inbox to list rooms that another generator's client has
@@ -116,7 +116,7 @@ impl Run {
             transport: workload.transport,
             has_ids: self.settings().added.has_ids(),
             prefill_bytes: workload.message_bytes.typical(),
-            share: self.own_share(),
+            share: self.local_share(),
             all_users: workload.is_closed(),
             deadline: self.options.start_at.unwrap_or_else(Instant::now),
         }

@@ -70,7 +70,7 @@ impl Run {
             listen_overflows: overflows.map(|(now, before)| now.saturating_sub(before)),
             unknown_leader: unknown_leader.map(str::to_owned),
             parts: vec![GeneratorPart {
-                name: self.options.generators.first.clone(),
+                name: self.options.generators.first_host.clone(),
                 counts: sum_of_kinds(&total),
                 ..GeneratorPart::default()
             }],
@@ -90,10 +90,10 @@ impl Run {
         let settings = self.settings();
         let numbers = clients.threads.clients().iter().copied();
         if let Some(plans) = self.scenario.client_plans(seed, numbers)? {
-            let own = plans
+            let local_plans = plans
                 .into_iter()
-                .map(|plan| plan.of_machine(self.own_share()));
-            return Ok(LoadPlan::Closed(own.collect()));
+                .map(|plan| plan.of_machine(self.local_share()));
+            return Ok(LoadPlan::Closed(local_plans.collect()));
         }
         let mut timeline = self
             .scenario
@@ -102,7 +102,7 @@ impl Run {
             timeline = timeline.at_most(count, settings.warmup.as_nanos() as u64);
         }
         Ok(LoadPlan::Open {
-            timeline: timeline.of_machine(self.own_share()),
+            timeline: timeline.of_machine(self.local_share()),
             targets: self.target_count(),
             growth: clients.growth.clone(),
         })
@@ -113,11 +113,11 @@ impl Run {
 pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>) {
     // This fails only without /proc.
     let process_cpu_s = || cpu_seconds(std::process::id()).unwrap_or(0.0);
-    let reached = |moment| stop.unless_stopped(sleep_until(moment));
-    reached(window.from).await;
+    let wait_until = |moment| stop.unless_stopped(sleep_until(moment));
+    wait_until(window.from).await;
     let cpu_s_before = process_cpu_s();
     let machine_before = Reading::now();
-    reached(window.to).await;
+    wait_until(window.to).await;
     let machine = Reading::now().zip(machine_before);
     (
         (process_cpu_s() - cpu_s_before).max(0.0),

@@ -50,7 +50,7 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
         ));
     }
     if let Some(outage) = Outage::find(audited) {
-        let bound = if outage.unended_from_ms.is_some() {
+        let bound = if outage.permanent_from_ms.is_some() {
             "more than "
         } else {
             ""
@@ -98,7 +98,7 @@ fn invalid_note(
             format!(" It measured {}.", metrics_text(measured)),
         ),
     };
-    let (because, advice) = match why_invalid(line) {
+    let (cause_text, advice) = match why_invalid(line) {
         // A sweep of rates overloads on purpose. Only the report sees all runs, so it advises.
         Some(cause @ (Cause::Overload(_) | Cause::Backlog(..))) => (format!("; {cause}"), ""),
         Some(cause) => (
@@ -108,7 +108,7 @@ fn invalid_note(
         None => (String::new(), flaw.advice(workload)),
     };
     let note = format!(
-        "⚠ {} {problem} ({}): {}{because}.{metrics_sentence} {advice}",
+        "⚠ {} {problem} ({}): {}{cause_text}.{metrics_sentence} {advice}",
         line.run_id,
         flaw.verdict().reason().unwrap_or_default(),
         judgement.reason,
@@ -128,11 +128,11 @@ fn delay_warning(line: &RunLine) -> Option<String> {
     let delay = line
         .generator_delay_p99_us
         .filter(|us| *us > MAX_DELAY_US.max(median_us))?;
-    let because = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
+    let cause_text = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
     let id = &line.run_id;
     let ms = delay as f64 / 1e3;
     Some(format!(
-        "warning: {id} is valid, but the load generator was {ms:.1} ms late at p99{because}."
+        "warning: {id} is valid, but the load generator was {ms:.1} ms late at p99{cause_text}."
     ))
 }
 

@@ -23,7 +23,7 @@ const MAX_ERRORS: f64 = 0.01;
 const MAX_LAG_US: u64 = 5_000;
 /// A larger delay is fine if it is at most this share of the 99th percentile of response times.
 const LAG_SHARE: f64 = 0.05;
-/// The largest share of the measured time that may pass before a further generator starts.
+/// The largest share of the measured time that may pass before a remote generator starts.
 const MAX_LATE_START: f64 = 0.01;
 /// In a run of this length, rising response times show an overload that is too slight for
 /// [`is_overloaded`]. In a shorter run, they may be a slow moment of the machine.
@@ -127,7 +127,7 @@ pub(super) fn judge(
     let measured = &audited.measured;
     let total = &measured.collected.total;
     let all = sum_of_kinds(total);
-    let (steady, _) = steadiness(run, audited);
+    let steady = steadiness(run, audited).text;
     let has_schedule = !workload.is_closed() && !workload.overload;
     let flaw = if matches!(audited.audit, audit::Verdict::Violated(_)) {
         Some((Flaw::AuditFailed, audited.audit.text()))
@@ -190,15 +190,15 @@ impl Run {
     }
 }
 
-/// Says that a further generator missed the beginning of the measured time.
+/// Says that a remote generator missed the beginning of the measured time.
 fn late_start_reason(measured: &Measured) -> Option<String> {
     let limit = measured.window.length().mul_f64(MAX_LATE_START);
     let mut parts = measured.totals.parts.iter();
-    let part = parts.find(|part| part.late > limit)?;
+    let part = parts.find(|part| part.late_start > limit)?;
     let name = part.name.as_ref()?;
     Some(format!(
         "generator {name} missed the first {:.1?} of the measured time, which a longer --warmup prevents",
-        part.late
+        part.late_start
     ))
 }
 
@@ -216,8 +216,8 @@ fn nothing_due_reason(run: &Run) -> String {
             let offered = run
                 .scenario
                 .offered_per_s(settings.warmup, settings.duration);
-            let own = offered.unwrap_or(0.0) / f64::from(run.options.share.of);
-            format!("no operation was scheduled in the measured {duration}, at {own} ops/s")
+            let shard_rate = offered.unwrap_or(0.0) / f64::from(run.options.share.of);
+            format!("no operation was scheduled in the measured {duration}, at {shard_rate} ops/s")
         }
         Arrival::Trace { .. } => format!(
             "the recording has no operation in the measured {duration}, after a warm-up of {warmup}"
@@ -225,7 +225,7 @@ fn nothing_due_reason(run: &Run) -> String {
     }
 }
 
-/// Returns the goals of the workload's SLOs that the operations of a measured time miss.
+/// Returns the SLO violations of the operations in a measured time of this `length`.
 pub(crate) fn misses(
     workload: &Workload,
     total: &ByKind,
@@ -265,7 +265,7 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let Audited {
         measured, facts, ..
     } = audited;
-    let first_fault = facts.faults().first().map(|(at, _)| *at);
+    let first_fault = facts.fault_periods().first().map(|period| period.start);
     let mut window = measured.window;
     window.to = window.to.min(first_fault.unwrap_or(window.to));
     let is_evenly_spaced = matches!(
@@ -280,31 +280,46 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     measured.backlog.has_overload(window, is_random)
 }
 
-/// Returns the text for the column `steady`, and how the run was not steady.
-pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>) {
+/// Whether a run was in a steady state.
+pub(super) struct Steadiness {
+    /// The value of the column `steady`.
+    text: String,
+    /// `None` if the run was steady or not judged.
+    pub(super) flaw: Option<Flaw>,
+}
+
+impl Steadiness {
+    fn not_judged(why: &str) -> Steadiness {
+        Steadiness {
+            text: format!("not judged: {why}"),
+            flaw: None,
+        }
+    }
+}
+
+/// Checks the run for a drift in throughput or response time.
+pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
     let Audited {
         measured, facts, ..
     } = audited;
     if let Some(why) = why_not_judged(run.workload(), facts) {
-        return (format!("not judged: {why}"), None);
+        return Steadiness::not_judged(why);
     }
     let is_overloaded = is_overloaded(run, audited);
     let p50_us = &measured.collected.p50_us;
     let length = measured.window.length();
     let has_cpu_limit = facts.cpus_exceeded.is_some();
     let min_operations = measured.totals.clients as u64 * u64::from(steady::MIN_RESPONSE_TIMES);
-    let too_few = |why| {
-        (
-            format!("the operation count is too low for {why}"),
-            Some(Flaw::NotSteady),
-        )
+    let too_few = |why| Steadiness {
+        text: format!("the operation count is too low for {why}"),
+        flaw: Some(Flaw::NotSteady),
     };
     let unsteadiness = match run.quota() {
         None => steady::judge(&measured.backlog, measured.window, p50_us, is_overloaded),
         Some(quota) if quota < min_operations => return too_few("the number of clients"),
         Some(_) if has_cpu_limit && length < MIN_LENGTH_WITH_CPU_LIMIT => return too_few("--cpus"),
         Some(_) if length < MIN_LENGTH_FOR_DRIFT => {
-            return ("not judged: the run was too short".to_owned(), None);
+            return Steadiness::not_judged("the run was too short");
         }
         // The backlog's time steps are sized for the run's time limit, so they are too coarse.
         Some(_) => {
@@ -321,15 +336,23 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
     };
     let unsteady = match unsteadiness {
         Some(unsteady) => unsteady,
-        None if is_overloaded => return ("not judged: the load was too high".to_owned(), None),
-        None => return (SteadyResult::Steady.name().to_owned(), None),
+        None if is_overloaded => return Steadiness::not_judged("the load was too high"),
+        None => {
+            return Steadiness {
+                text: SteadyResult::Steady.name().to_owned(),
+                flaw: None,
+            };
+        }
     };
     let is_long = length >= LONG_RUN;
     let flaw = match unsteady {
         Unsteady::Response(change) if is_long && change.to > change.from => Flaw::QueueGrew,
         _ => Flaw::NotSteady,
     };
-    (unsteady.to_string(), Some(flaw))
+    Steadiness {
+        text: unsteady.to_string(),
+        flaw: Some(flaw),
+    }
 }
 
 /// Says why no steady state can be expected of a run, if that is so.
@@ -341,15 +364,15 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
         rates.any(|rate| rate != stages[0].rate)
     };
     match &workload.arrival {
-        _ if !facts.faults().is_empty() => Some("replicas were hit by faults"),
+        _ if !facts.fault_periods().is_empty() => Some("replicas were hit by faults"),
         Arrival::Trace { .. } => Some("the load of a recording varies"),
         Arrival::Open { stages, .. } if rate_changes(stages) => Some("the offered load changes"),
         _ => None,
     }
 }
 
-/// Says how many operations did not succeed, if these are more than the workload allows. Some must
-/// have been due.
+/// Says how many operations did not succeed, if these are more than the workload allows. `all` must
+/// have at least one scheduled operation.
 pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
     if all.ok == 0 {
         return Some("nothing succeeded".to_owned());

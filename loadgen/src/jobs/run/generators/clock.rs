@@ -1,4 +1,4 @@
-//! Relates a further generator's monotonic clock to the first one's. No wall clock takes part.
+//! Relates a remote generator's monotonic clock to the first one's. No wall clock takes part.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ const PINGS: usize = 5;
 /// Allows for a machine that stalls while the order to start is in transit.
 const STALL_MARGIN: Duration = Duration::from_millis(200);
 
-/// A reading of a further generator's clock.
+/// A reading of a remote generator's clock.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::jobs::run) struct Clock {
-    asked: Instant,
+    requested_at: Instant,
     round_trip: Duration,
     reading: Duration,
 }
@@ -25,11 +25,11 @@ impl Clock {
     pub(super) async fn read(generator: &RemoteGenerator) -> Result<Clock, HostError> {
         let mut readings = Vec::new();
         for _ in 0..PINGS {
-            let asked = Instant::now();
+            let requested_at = Instant::now();
             let reading = generator.ask(Order::ReadClock).await?;
             readings.push(Clock {
-                asked,
-                round_trip: asked.elapsed(),
+                requested_at,
+                round_trip: requested_at.elapsed(),
                 reading,
             });
         }
@@ -44,7 +44,7 @@ impl Clock {
 
     /// Returns what the clock will show at a later `moment`.
     pub(super) fn at(&self, moment: Instant) -> Duration {
-        self.reading + (moment - (self.asked + self.uncertainty()))
+        self.reading + (moment - (self.requested_at + self.uncertainty()))
     }
 
     /// Returns how long before the start the order to start must be sent.
@@ -61,11 +61,11 @@ mod tests {
     fn a_reading_belongs_to_the_middle_of_its_round_trip() {
         let ms = Duration::from_millis;
         let clock = Clock {
-            asked: Instant::now(),
+            requested_at: Instant::now(),
             round_trip: ms(100),
             reading: ms(7_000),
         };
-        assert_eq!(clock.at(clock.asked + ms(1_050)), ms(8_000));
+        assert_eq!(clock.at(clock.requested_at + ms(1_050)), ms(8_000));
         assert_eq!(clock.uncertainty(), ms(50));
     }
 }

@@ -1,4 +1,4 @@
-//! A further generator, in its host's agent. It takes the steps of a [`Run`] for its share of the
+//! A remote generator, in its host's agent. It takes the steps of a [`Run`] for its share of the
 //! clients, and writes no file.
 
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ use crate::launch::pauses::Pauses;
 const MAX_SECONDS_PER_RESPONSE: usize = 8;
 
 /// Carries out the orders of the first generator.
-pub(crate) struct FurtherGenerator {
+pub(crate) struct GeneratorWorker {
     /// The zero point of its clock.
     created: Instant,
     /// An order takes the stage out while it works, so an order that fails ends the run.
@@ -64,9 +64,9 @@ enum Stage {
 
 type LoadTask = JoinHandle<Result<(Vec<Client>, Outcome), RunError>>;
 
-impl FurtherGenerator {
+impl GeneratorWorker {
     pub(crate) fn new() -> Self {
-        FurtherGenerator {
+        GeneratorWorker {
             created: Instant::now(),
             stage: Mutex::default(),
             stop: Mutex::default(),
@@ -88,9 +88,9 @@ impl FurtherGenerator {
                 let stage = std::mem::take(&mut *lock(&self.stage));
                 let stepping = Box::pin(self.step(stage, order, hosts, directory));
                 let stepped = Handle::current().block_on(stepping);
-                let (stage, answer) = stepped.map_err(|error| error.to_string())?;
+                let (stage, response) = stepped.map_err(|error| error.to_string())?;
                 *lock(&self.stage) = stage;
-                return Ok(answer);
+                return Ok(response);
             }
         }
         Ok(Value::Null)
@@ -108,7 +108,7 @@ impl FurtherGenerator {
             (_, Order::SetUp(part)) => {
                 lock(&self.stop).stop();
                 let run = Box::new(build_run(&part, hosts, directory)?);
-                let clients = run.set_up_own(part.ids).await?;
+                let clients = run.set_up_local_clients(part.ids).await?;
                 (Stage::SetUp { run, clients }, Value::Null)
             }
             (Stage::SetUp { run, clients }, Order::Connect(workload, seed)) => {
@@ -119,7 +119,7 @@ impl FurtherGenerator {
                 load.planned.seed = seed;
                 load.stop = Stop::default();
                 *lock(&self.stop) = load.stop.clone();
-                let clients = load.connect_own(clients, None).await?;
+                let clients = load.connect_local_clients(clients, None).await?;
                 (Stage::Connected { run, load, clients }, Value::Null)
             }
             (
@@ -222,7 +222,7 @@ async fn send(
 ) -> Result<(Vec<Client>, Outcome), RunError> {
     let window = run.window(start);
     let pauses = Pauses::watch().map_err(LoadError::Thread)?;
-    let late = window.from.elapsed();
+    let late_start = window.from.elapsed();
     let (sent, (cpu_s, machine)) = tokio::join!(
         run.send(clients, start, Vec::new(), measurements),
         cpu_use_in(window, &run.stop)
@@ -232,7 +232,7 @@ async fn send(
     sent.totals.paused = pauses.since(start);
     let part = &mut sent.totals.parts[0];
     part.machine = machine;
-    part.late = late;
+    part.late_start = late_start;
     let outcome = Outcome {
         clients: sent.clients.iter().map(ClientRecord::new).collect(),
         backlog: sent.backlog.into_part(),

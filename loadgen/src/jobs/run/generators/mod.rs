@@ -1,7 +1,7 @@
-//! Distributed load generation. The first generator executes the run, and the further ones act like
+//! Distributed load generation. The first generator executes the run, and the remote ones act like
 //! additional threads of it.
 //!
-//! Each generator has a share of the clients. The further ones send per-second measurements during
+//! Each generator has a share of the clients. The remote ones send per-second measurements during
 //! the load, and their totals and ledgers after it. The first one merges them, so the audit and
 //! every later step see one run.
 //!
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) use clock::Clock;
-pub(crate) use further::FurtherGenerator;
+pub(crate) use further::GeneratorWorker;
 use futures_util::future::join_all;
 use orders::{Order, Outcome, RunPart, Start};
 pub(crate) use refusals::check;
@@ -44,7 +44,7 @@ const MAX_REPORT_DELAY: Duration = Duration::from_secs(20);
 #[derive(Clone, Debug, Default)]
 pub struct Generators {
     /// The name of the first one's host; none unless there are several.
-    pub(super) first: Option<String>,
+    pub(super) first_host: Option<String>,
     remotes: Vec<RemoteGenerator>,
 }
 
@@ -66,7 +66,7 @@ impl Generators {
             host,
         };
         Generators {
-            first: roster.generator.map(|host| roster.names[host].clone()),
+            first_host: roster.generator.map(|host| roster.names[host].clone()),
             remotes: roster.further_generators.iter().map(remote).collect(),
         }
     }
@@ -82,7 +82,7 @@ impl RemoteGenerator {
     }
 }
 
-/// Sends each further generator its RTTs to the replicas, and uploads the `recordings`, each from
+/// Sends each remote generator its RTTs to the replicas, and uploads the `recordings`, each from
 /// a local to a remote path. This runs on the user's machine.
 pub(crate) fn prepare_remote_generators(
     hosts: &Hosts,
@@ -110,9 +110,9 @@ async fn finish_all<T>(
 }
 
 impl Run {
-    /// Returns the further generators that take part in this run. Each generator needs a client and
+    /// Returns the remote generators that take part in this run. Each generator needs a client and
     /// a user.
-    pub(super) fn further_generators(&self) -> &[RemoteGenerator] {
+    pub(super) fn remote_generators(&self) -> &[RemoteGenerator] {
         let all = &self.options.generators.remotes;
         let max_generators = self
             .workload()
@@ -123,8 +123,8 @@ impl Run {
 
     /// Returns the share of the clients that this process has. `options.share` is the share that
     /// its results cover.
-    pub(super) fn own_share(&self) -> Share {
-        match self.further_generators().len() as u32 {
+    pub(super) fn local_share(&self) -> Share {
+        match self.remote_generators().len() as u32 {
             0 => self.options.share,
             remote_count => Share {
                 nth: 0,
@@ -133,12 +133,12 @@ impl Run {
         }
     }
 
-    /// Lets the further generators open their sessions, and send their part of the first messages.
+    /// Lets the remote generators open their sessions, and send their part of the first messages.
     pub(super) async fn set_up_remote_generators(&self, ids: &Ids) -> Result<(), HostError> {
         let mut settings = self.settings().clone();
         settings.workload.clone_from(self.workload());
         let mut steps = Vec::new();
-        for (nth, generator) in (1..).zip(self.further_generators()) {
+        for (nth, generator) in (1..).zip(self.remote_generators()) {
             steps.push(generator.ask::<()>(Order::SetUp(Box::new(RunPart {
                 system: settings.system.name().to_owned(),
                 settings: settings.clone(),
@@ -149,7 +149,7 @@ impl Run {
                 preheat: self.options.preheat,
                 share: Share {
                     nth,
-                    ..self.own_share()
+                    ..self.local_share()
                 },
                 ids: ids.clone(),
             }))));
@@ -157,11 +157,11 @@ impl Run {
         finish_all(steps).await.map(drop)
     }
 
-    /// Lets the further generators open their connections, and returns their clocks when all are
+    /// Lets the remote generators open their connections, and returns their clocks when all are
     /// ready.
     pub(super) async fn connect_remote_generators(&self) -> Result<Vec<Clock>, HostError> {
         let mut steps = Vec::new();
-        for generator in self.further_generators() {
+        for generator in self.remote_generators() {
             let order = Order::Connect(Box::new(self.workload().clone()), self.planned.seed);
             steps.push(async move {
                 generator.ask::<()>(order).await?;
@@ -171,7 +171,7 @@ impl Run {
         finish_all(steps).await
     }
 
-    /// Lets the further generators send from `start` on, and passes their `measurements` on. The
+    /// Lets the remote generators send from `start` on, and passes their `measurements` on. The
     /// first failure stops the whole load.
     pub(super) async fn run_remote_generators(
         &self,
@@ -182,7 +182,7 @@ impl Run {
     ) -> Result<Vec<Outcome>, HostError> {
         let measurements = &measurements;
         let mut steps = Vec::new();
-        for (generator, clock) in self.further_generators().iter().zip(clocks) {
+        for (generator, clock) in self.remote_generators().iter().zip(clocks) {
             let order = Order::Start(Start {
                 at: clock.at(start),
                 lengths: self.planned.lengths(),

@@ -1,4 +1,4 @@
-//! The messages between the first generator and the further ones.
+//! The messages between the first generator and the remote ones.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use telegraft_generator::engine::backlog::BacklogPart;
 use crate::jobs::RunDurations;
 use crate::jobs::run::{ClientRecord, GeneratorTotals};
 
-/// An order to a further generator. Its response is empty unless the variant's comment names one.
+/// An order to a remote generator. Its response is empty unless the variant's comment names one.
 ///
 /// A run begins with `SetUp`. Each of its loads then takes the orders from `Connect` to `Finish`.
 #[derive(Debug, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ pub(super) struct Start {
     pub(super) operation_limit: Option<u64>,
 }
 
-/// A further generator's measurements over the whole load.
+/// A remote generator's measurements over the whole load.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::jobs::run) struct Outcome {
     /// The records cover all loads since the set-up.
