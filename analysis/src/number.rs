@@ -135,17 +135,25 @@ pub(crate) fn times(ratio: f64) -> String {
 /// Returns by how many percent a ratio differs from 1, without a sign: `4.8`, `12`. Rounding gives
 /// neither 0 nor 100.
 pub(crate) fn percent_off(ratio: f64) -> String {
+    all_digits(rounded_percent_off(ratio))
+}
+
+fn rounded_percent_off(ratio: f64) -> f64 {
     let percent = tenths_or_whole((ratio - 1.0).abs() * 100.0);
-    all_digits(percent.apart_from(0.0).apart_from(100.0).rounded())
+    percent.apart_from(0.0).apart_from(100.0).rounded()
 }
 
 /// Returns [`percent_off`] with its sign: `+4.8`, `−12`.
 pub(crate) fn signed_percent(ratio: f64) -> String {
-    match percent_off(ratio) {
-        zero if zero == "0" => zero,
-        percent if ratio < 1.0 => format!("−{percent}"),
-        percent => format!("+{percent}"),
-    }
+    let percent = rounded_percent_off(ratio);
+    let sign = if percent == 0.0 {
+        ""
+    } else if ratio < 1.0 {
+        "−"
+    } else {
+        "+"
+    };
+    format!("{sign}{}", all_digits(percent))
 }
 
 /// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a
@@ -185,7 +193,10 @@ pub(crate) fn spread(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
 
 /// Returns the arithmetic mean; none without values.
 pub(crate) fn mean(values: &[f64]) -> Option<f64> {
-    (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
+    if values.is_empty() {
+        return None;
+    }
+    Some(values.iter().sum::<f64>() / values.len() as f64)
 }
 
 /// A median with the minimum and the maximum.

@@ -6,7 +6,8 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::pairs::{
-    Configuration, Names, Pair, RowWithSettings, arrow, distinction, with_settings,
+    Configuration, Pair, RowWithSettings, SideWording, arrow, distinguishing_settings,
+    with_settings,
 };
 use crate::groups::differences::{Policy, differ_only_in};
 use crate::groups::group::as_planned;
@@ -30,23 +31,23 @@ pub(super) struct Matches {
 
 /// Returns the indexes of the configurations in the order of [`Setting::rank`].
 fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Vec<usize> {
-    let rank = |at: &usize| {
-        let row = configurations[*at].row.as_ref();
+    let rank = |index: &usize| {
+        let row = configurations[*index].row.as_ref();
         row.map_or(0.0, |row| setting.rank(row))
     };
     let mut order: Vec<usize> = (0..configurations.len()).collect();
     if setting == Setting::System {
-        order.sort_by_cached_key(|at| system_sort_key(&configurations[*at], data));
+        order.sort_by_cached_key(|index| system_sort_key(&configurations[*index], data));
     }
     // Among values of equal rank, the one that appears first is the baseline of all its pairs.
-    let value = |at: &usize| {
-        configurations[*at]
+    let value = |index: &usize| {
+        configurations[*index]
             .row
             .as_ref()
             .map(|row| setting.value(row))
     };
     let values = distinct(order.iter().map(value));
-    order.sort_by_cached_key(|at| values.iter().position(|known| *known == value(at)));
+    order.sort_by_cached_key(|index| values.iter().position(|known| *known == value(index)));
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
     order
 }
@@ -56,14 +57,14 @@ fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Ve
 pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
     let mut bases: Vec<usize> = Vec::new();
     let mut index_pairs: Vec<[usize; 2]> = Vec::new();
-    for at in ranked(configurations, setting, data) {
+    for index in ranked(configurations, setting, data) {
         let is_partner =
-            |base: &&usize| differ_in(&configurations[**base], &configurations[at], setting);
+            |base: &&usize| are_partners(&configurations[**base], &configurations[index], setting);
         let partners: Vec<usize> = bases.iter().filter(is_partner).copied().collect();
         if partners.is_empty() {
-            bases.push(at);
+            bases.push(index);
         }
-        index_pairs.extend(partners.into_iter().map(|base| [base, at]));
+        index_pairs.extend(partners.into_iter().map(|base| [base, index]));
     }
     index_pairs.sort_by_key(|[base, _]| *base);
 
@@ -72,8 +73,10 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
             .iter()
             .filter_map(|configuration| configuration.row.as_ref()),
     );
-    let to_pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all_rows);
-    let unpaired = (0..configurations.len()).filter(|at| !index_pairs.as_flattened().contains(at));
+    let to_pair =
+        |both: &[usize; 2]| pair(both.map(|index| &configurations[index]), setting, &all_rows);
+    let unpaired =
+        (0..configurations.len()).filter(|index| !index_pairs.as_flattened().contains(index));
     let base_rows = index_pairs
         .iter()
         .filter_map(|[base, _]| configurations[*base].row.as_ref());
@@ -89,39 +92,39 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     Matches {
         pairs: index_pairs.iter().filter_map(to_pair).collect(),
         baselines,
-        gaps: gaps(configurations, &index_pairs, setting),
-        unpaired: unpaired.map(|at| configurations[at].name()).collect(),
+        gaps: missing_partner_messages(configurations, &index_pairs, setting),
+        unpaired: unpaired.map(|index| configurations[index].name()).collect(),
     }
 }
 
 /// Returns a message for each cluster configuration that lacks a partner of the other build, or of
 /// another system.
-fn gaps(
+fn missing_partner_messages(
     configurations: &[Configuration],
     index_pairs: &[[usize; 2]],
     setting: Setting,
 ) -> Vec<String> {
-    let value = |at: usize| {
-        let row = configurations[at].row.as_ref()?;
+    let value = |index: usize| {
+        let row = configurations[index].row.as_ref()?;
         if is_null_system(row) || row.is_stress() {
             return None;
         }
         setting.of(row)
     };
-    let clusters = (0..configurations.len()).filter(|at| value(*at).is_some());
+    let clusters = (0..configurations.len()).filter(|index| value(*index).is_some());
     let first = clusters.clone().next().and_then(value);
-    let has_several = clusters.clone().any(|at| value(at) != first);
+    let has_several = clusters.clone().any(|index| value(index) != first);
     let needs_partners = setting == Setting::Build || (setting == Setting::System && has_several);
     if !needs_partners {
         return Vec::new();
     }
     let compared = index_pairs
         .iter()
-        .filter(|pair| pair.iter().all(|at| value(*at).is_some()));
+        .filter(|pair| pair.iter().all(|index| value(*index).is_some()));
     let compared: BTreeSet<usize> = compared.flatten().copied().collect();
     let setting_name = setting.name();
-    let unpaired = clusters.filter(|at| !compared.contains(at));
-    let names = unpaired.map(|at| configurations[at].name());
+    let unpaired = clusters.filter(|index| !compared.contains(index));
+    let names = unpaired.map(|index| configurations[index].name());
     let gap = |name| format!("{name}: the other {setting_name} has no runs");
     names.map(gap).collect()
 }
@@ -171,12 +174,17 @@ fn pair(
     };
     // Use the more detailed label, because one configuration may be paired with several of another
     // system.
-    let [base_label, other_label] = [from, to].map(|row| distinction(row, all_rows, Some(setting)));
-    let is_finer = setting == Setting::System && other_label.len() > base_label.len();
-    let distinction = if is_finer { other_label } else { base_label };
+    let [base_label, other_label] =
+        [from, to].map(|row| distinguishing_settings(row, all_rows, Some(setting)));
+    let other_is_more_detailed = setting == Setting::System && other_label.len() > base_label.len();
+    let distinguishing_settings = if other_is_more_detailed {
+        other_label
+    } else {
+        base_label
+    };
     Some(Pair {
-        names: Some(names(from, to, setting, &distinction)),
-        system: [vec![system], distinction].concat().join(", "),
+        names: Some(side_wording(from, to, setting, &distinguishing_settings)),
+        system: [vec![system], distinguishing_settings].concat().join(", "),
         directories_differ: directories(base) != directories(other),
         may_be_interleaved: true,
         ..base.pair_with(other)
@@ -185,14 +193,22 @@ fn pair(
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`,
 /// `with one queue` and `with lanes`.
-fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String]) -> Names {
-    let distinction = match distinction {
+fn side_wording(
+    from: &RunLine,
+    to: &RunLine,
+    setting: Setting,
+    distinguishing_settings: &[String],
+) -> SideWording {
+    let distinguishing_settings = match distinguishing_settings {
         [] => String::new(),
         parts => format!(" ({})", parts.join(", ")),
     };
     let system_of_both = match setting {
         Setting::System => {
-            return Names::for_sides(&(with_replicas(from) + &distinction), &with_replicas(to));
+            return SideWording::for_sides(
+                &(with_replicas(from) + &distinguishing_settings),
+                &with_replicas(to),
+            );
         }
         Setting::Replicas => from.system.to_string(),
         _ => with_replicas(from),
@@ -213,8 +229,8 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String])
             english::with_second(setting, from),
         ),
     };
-    Names {
-        subject: system_of_both + &distinction,
+    SideWording {
+        subject: system_of_both + &distinguishing_settings,
         condition,
         other,
     }
@@ -222,7 +238,7 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String])
 
 /// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
 /// measured with the same machine and build.
-fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
+fn are_partners(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
     let (Some(a), Some(b)) = (&one.row, &other.row) else {
         return false;
     };

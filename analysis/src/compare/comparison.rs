@@ -44,11 +44,11 @@ pub(super) const A_AND_B: [&str; 2] = ["A", "B"];
 /// A comparison. Its lists keep the order of the files.
 #[derive(Debug)]
 pub struct Comparison {
-    pub(super) what: Compared,
+    pub(super) compared: Compared,
     /// The names of both sides, with all directories.
     pub(super) sides: [String; 2],
     /// The names of both sides in sentences, as short as they can be.
-    pub(super) short: [String; 2],
+    pub(super) short_names: [String; 2],
     /// How sentences refer to the first side: by its name, or by its values of the compared
     /// setting.
     pub(super) baseline: String,
@@ -68,13 +68,13 @@ pub struct Comparison {
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
     /// The invalid runs, which the comparison leaves out.
-    pub(super) invalid: Vec<Invalid>,
+    pub(super) invalid: Vec<InvalidRun>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
     /// Messages about missing metrics or runs, which make a check for regressions incomplete.
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
-    pub(super) differs: Vec<String>,
+    pub(super) other_differences: Vec<String>,
     /// Problems with the files that were read, each with the letter of its side.
     pub(super) problems: Vec<(&'static str, Problem)>,
     /// The values of all sides, if there are more than two.
@@ -94,7 +94,7 @@ pub(super) struct Unpaired {
 
 /// An invalid run, which the comparison leaves out.
 #[derive(Debug, Serialize)]
-pub(super) struct Invalid {
+pub(super) struct InvalidRun {
     /// The letter of the run's side. A comparison within one directory always uses the first
     /// letter.
     pub(super) side: &'static str,
@@ -114,10 +114,10 @@ impl Comparison {
         self.rows.is_empty()
     }
 
-    pub(super) fn new(what: Compared, sides: [String; 2], noise: f64) -> Self {
+    pub(super) fn new(compared: Compared, sides: [String; 2], noise: f64) -> Self {
         Comparison {
-            what,
-            short: sides.clone(),
+            compared,
+            short_names: sides.clone(),
             baseline: sides[0].clone(),
             sides,
             letters: A_AND_B,
@@ -131,7 +131,7 @@ impl Comparison {
             invalid: Vec::new(),
             warnings: Vec::new(),
             gaps: Vec::new(),
-            differs: Vec::new(),
+            other_differences: Vec::new(),
             problems: Vec::new(),
             trend: None,
             regressions: None,
@@ -146,18 +146,18 @@ impl Comparison {
                 .all(|pair| pair.sides[*side].iter().all(|trial| trial.is_invalid))
         };
         let empty_sides: Vec<usize> = (0..2).filter(lacks_valid_trials).collect();
-        let is_on_empty_side = |run: &&Invalid| {
-            self.what.has_one_source()
+        let is_on_empty_side = |run: &&InvalidRun| {
+            self.compared.has_one_source()
                 || empty_sides
                     .iter()
                     .any(|side| self.letters[*side] == run.side)
         };
         let invalid_runs = self.invalid.iter().filter(is_on_empty_side);
         let reasons = distinct(invalid_runs.map(|run| run.why.as_str()));
-        let side_name = match (empty_sides.as_slice(), self.what) {
+        let side_name = match (empty_sides.as_slice(), self.compared) {
             ([], _) | (_, Compared::Halves) => return None,
             ([side], Compared::Setting(_)) => self.letters[*side].to_owned(),
-            ([side], _) => self.short[*side].clone(),
+            ([side], _) => self.short_names[*side].clone(),
             _ => "either side".to_owned(),
         };
         if self.pairs.is_empty() || reasons.is_empty() {
@@ -170,17 +170,17 @@ impl Comparison {
     }
 
     /// Sets the names of both sides in sentences.
-    pub(super) fn name_sides(&mut self, short: [String; 2]) {
-        self.baseline.clone_from(&short[0]);
-        self.short = short;
+    pub(super) fn name_sides(&mut self, short_names: [String; 2]) {
+        self.baseline.clone_from(&short_names[0]);
+        self.short_names = short_names;
     }
 
     /// Compares the valid trials of each pair of configurations.
-    pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
+    pub(super) fn compare_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
         // Intervals between the values of a setting are not widened for multiple tests, so that
         // they match the report's.
-        let is_corrected = !matches!(self.what, Compared::Setting(_));
+        let is_corrected = !matches!(self.compared, Compared::Setting(_));
         (self.rows, self.stalls) = self.compare(Selection::Valid, is_corrected);
     }
 
@@ -193,13 +193,13 @@ impl Comparison {
     ) -> (Vec<MetricRow>, Vec<Stalls>) {
         let mut rows = rows::rows(&self.pairs, selection, self.noise);
         if is_corrected {
-            rows::correct_together(&mut rows);
+            rows::correct_for_multiple_tests(&mut rows);
         }
         let stalls = Stalls::for_pairs(&self.pairs, selection, self.noise, is_corrected);
         (rows, stalls)
     }
 
-    pub(super) fn take_unpaired(&mut self, side: &'static str, names: Vec<String>) {
+    pub(super) fn add_unpaired(&mut self, side: &'static str, names: Vec<String>) {
         for configuration in names {
             self.unpaired.push(Unpaired {
                 side,
@@ -209,7 +209,7 @@ impl Comparison {
     }
 
     /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
-    pub(super) fn take_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
+    pub(super) fn add_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
         let sides: Vec<_> = sides.into_iter().collect();
         let runs = sides.iter().flat_map(|(_, side)| match side {
             Side::Results(data) => &data.runs[..],
@@ -219,7 +219,8 @@ impl Comparison {
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let side_suffix = text_if(!self.what.has_one_source(), format!(" of {letter}"));
+                    let side_suffix =
+                        text_if(!self.compared.has_one_source(), format!(" of {letter}"));
                     for cause in summarise(data.runs.iter()) {
                         let runs = counted(cause.runs, "run");
                         let advice = cause.worst.advice(cause.arrival).trim_end_matches('.');
@@ -235,7 +236,7 @@ impl Comparison {
                         }
                         self.warnings.push(shortfall.text);
                     }
-                    self.take_problems(letter, *data);
+                    self.add_problems(letter, *data);
                 }
                 Side::OtherTool(output) => {
                     self.warnings.extend(output.warnings);
@@ -245,7 +246,7 @@ impl Comparison {
         }
     }
 
-    fn take_problems(&mut self, side: &'static str, data: Data) {
+    fn add_problems(&mut self, side: &'static str, data: Data) {
         if !data.situations.is_empty() {
             let situations = counted(data.situations.len(), "situation");
             let violated = data
@@ -263,7 +264,7 @@ impl Comparison {
             self.warnings.push(text);
         }
         let invalid = data.runs.iter().filter(|run| !run.valid());
-        self.invalid.extend(invalid.map(|run| Invalid {
+        self.invalid.extend(invalid.map(|run| InvalidRun {
             side,
             run: run.name.clone(),
             why: invalid_reason(run),
@@ -279,11 +280,10 @@ impl Comparison {
 /// Whether a run has another flaw than an overloaded generator or an interruption.
 fn has_failed(run: &Run) -> bool {
     use RunVerdict::{GeneratorSaturated, Interrupted, ScheduleMissed};
-    let is_excused = |row: &RunLine| {
-        let mut excuses = [GeneratorSaturated, ScheduleMissed, Interrupted].into_iter();
-        row.counts() || excuses.any(|excuse| row.verdict == excuse)
-    };
-    !(run.is_complete() && run.audit_fine() && run.rows.iter().all(is_excused))
+    let measurement_flaws = [GeneratorSaturated, ScheduleMissed, Interrupted];
+    let system_worked =
+        |row: &RunLine| row.counts() || measurement_flaws.iter().any(|flaw| row.verdict == *flaw);
+    !(run.is_complete() && run.audit_fine() && run.rows.iter().all(system_worked))
 }
 
 /// Returns the reason why a run is invalid.

@@ -8,22 +8,22 @@ use super::rows::MetricRow;
 use super::trial::Statistic;
 use crate::stats::{Better, Interval};
 
-/// A change in the speed of the system `null` between two sides, which indicates that the machine
-/// changed.
+/// A change in the performance of the system `null` between two sides, which indicates machine
+/// drift.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct MachineChange<'a> {
+pub(super) struct MachineDrift<'a> {
     /// The row of `null` that shows the change most clearly.
     pub(super) row: &'a MetricRow,
     /// The second side's speed divided by the first's, taken at the end of its interval that is
     /// farther from 1. This is the largest change that the machine can explain or hide.
-    pub(super) speed: f64,
+    pub(super) speed_ratio: f64,
 }
 
 impl Comparison {
     /// Returns the change that `rows` show for `null`. Between the values of a setting, `null` is
     /// no control, because the setting may change its speed too.
-    pub(super) fn machine_change<'a>(&self, rows: &'a [MetricRow]) -> Option<MachineChange<'a>> {
-        if matches!(self.what, Compared::Setting(_)) {
+    pub(super) fn machine_drift<'a>(&self, rows: &'a [MetricRow]) -> Option<MachineDrift<'a>> {
+        if matches!(self.compared, Compared::Setting(_)) {
             return None;
         }
         let controls = || rows.iter().filter(|row| row.is_control());
@@ -34,17 +34,17 @@ impl Comparison {
         };
         // The median of an open loop depends on how fast idle CPUs wake up, so throughput is
         // preferred.
-        let has_rate = controls().any(|row| row.measure == Statistic::OkPerS && row.is_tested());
+        let has_rate = controls().any(|row| row.statistic == Statistic::OkPerS && row.is_tested());
         let row = controls()
-            .filter(|row| row.differs() && (row.measure == Statistic::OkPerS || !has_rate))
+            .filter(|row| row.differs() && (row.statistic == Statistic::OkPerS || !has_rate))
             .min_by(|one, other| p_value(one).total_cmp(&p_value(other)))?;
         let ratio = row.ratio()?;
         let Interval { low, high } = ratio.interval?;
         let farther_bound = if ratio.value < 1.0 { low } else { high };
-        let speed = match row.measure.better() {
+        let speed_ratio = match row.statistic.better() {
             Better::Higher => farther_bound,
             Better::Lower => 1.0 / farther_bound,
         };
-        Some(MachineChange { row, speed })
+        Some(MachineDrift { row, speed_ratio })
     }
 }

@@ -10,11 +10,11 @@ use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::run::Run;
 
 /// The warning if values of a setting were measured in different directories.
-pub(super) const DIRECTORIES: &str = "some values of the setting come from different directories, \
+pub(super) const DIFFERENT_DIRECTORIES: &str = "some values of the setting come from different directories, \
      measured at different times: machine drift can look like an effect of the setting";
 
 /// The warning if `bench` was given its own binary as the baseline.
-pub(super) const SAME_PROGRAM: &str =
+pub(super) const SAME_BINARY: &str =
     "the baseline and the current build are the same binary, so the builds cannot differ";
 
 /// The warning if the sides come from different tools.
@@ -22,15 +22,15 @@ pub(super) const OTHER_TOOL: &str = "different tools measured the sides, with di
      different systems: the cause of any difference is unknown";
 
 /// The warning if one of several sides does not say when it was measured.
-pub(super) const NO_TIMES: &str =
+pub(super) const NO_TIMESTAMPS: &str =
     "some files have no timestamp, so the trend follows the argument order";
 
 /// The warning for directories that were measured one after the other.
-pub(super) const ONE_AFTER_THE_OTHER: &str = "the directories were measured at different times: machine \
+pub(super) const NOT_INTERLEAVED: &str = "the directories were measured at different times: machine \
      drift can look like a change in the program";
 
 /// Median fdatasync times are reported if they differ by more than this factor.
-const SYNC_FACTOR: f64 = 1.2;
+const MAX_FSYNC_RATIO: f64 = 1.2;
 
 /// Two sides with their letters.
 #[derive(Clone, Copy)]
@@ -54,7 +54,7 @@ impl BothSides<'_> {
 
     /// Returns the facts that may invalidate the comparison of two neighbouring sides of a trend.
     /// There is no check for drift, because a trend's sides are never interleaved.
-    pub(super) fn warnings_of_step(&self) -> Vec<String> {
+    pub(super) fn neighbour_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         warnings.extend(self.shared_runs_warning());
         warnings.extend(self.machine_warnings());
@@ -110,7 +110,7 @@ impl BothSides<'_> {
                 .map(|spread| spread.median)
         };
         if let [Some(a), Some(b)] = self.data.map(median_fsync_us)
-            && a.max(b) / a.min(b) > SYNC_FACTOR
+            && a.max(b) / a.min(b) > MAX_FSYNC_RATIO
         {
             warnings.push(format!(
                 "disk latency also changed: before the runs, an fdatasync took {} ms ({letter_a}) and {} ms \
@@ -153,7 +153,7 @@ impl BothSides<'_> {
             return None;
         }
         let [letter_a, letter_b] = self.letters;
-        let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
+        let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(format_to_minute);
         Some(format!(
             "{letter_a} was measured from {a_from} to {a_to}, {letter_b} from {b_from} to {b_to}: machine \
              drift can look like a change in the program"
@@ -199,7 +199,7 @@ pub(super) fn period(data: &Data) -> Option<[SystemTime; 2]> {
 }
 
 /// Returns a time without seconds: `2026-03-01 12:30`.
-pub(super) fn minute(moment: SystemTime) -> String {
+pub(super) fn format_to_minute(moment: SystemTime) -> String {
     let text = utc::rfc3339(moment).replace('T', " ");
     text.chars().take("2026-03-01 12:30".len()).collect()
 }

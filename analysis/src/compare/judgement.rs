@@ -1,5 +1,7 @@
 //! The regressions found in a comparison, and whether the check passed.
 
+use super::rows::OperationKey;
+
 /// The result of [`Comparison::find_regressions`](super::Comparison::find_regressions).
 #[derive(Clone, Debug)]
 pub struct Regressions {
@@ -18,6 +20,8 @@ pub struct Regressions {
     pub(super) rows: Vec<usize>,
     /// The indexes of the regressions in the comparison's stalls.
     pub(super) stalls: Vec<usize>,
+    /// The operations that the lines of `not_judged` name.
+    pub(super) cited_operations: Vec<OperationKey>,
 }
 
 /// Whether a comparison has regressions.
@@ -41,6 +45,7 @@ impl Regressions {
             without_baseline: 0,
             rows: Vec::new(),
             stalls: Vec::new(),
+            cited_operations: Vec::new(),
         }
     }
 

@@ -13,7 +13,7 @@
 //! | `control.rs`, `differs.rs` | machine drift, and other confounders |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
-//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of
+//! A row compares one statistic (throughput, p50 or p99) of one operation between a pair of
 //! configurations. The values of a setting are compared as in reports, by paired trials
 //! (`crate::groups::pairing`). Other comparisons have no paired trials, so they use Welch's
 //! interval. The printed interval decides whether a difference is reported.
@@ -64,7 +64,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         let shown = paths.iter().map(|path| path.display().to_string());
         shown.collect::<Vec<_>>().join(", ")
     });
-    let short = names::short(&[a, b]);
+    let short_names = names::short_names(&[a, b]);
     let a = Side::read(a)?;
     let b = Side::read(b)?;
     let names = if a.name() == b.name() {
@@ -74,7 +74,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     };
     let mut comparison = Comparison::new(Compared::Sides, names, noise);
     let letters = comparison.letters;
-    comparison.name_sides(match short.as_deref() {
+    comparison.name_sides(match short_names.as_deref() {
         Some([a, b]) => [a.clone(), b.clone()],
         _ => letters.map(str::to_owned),
     });
@@ -89,7 +89,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             };
             comparison.systems_differ = both.systems_differ();
             comparison.warnings = both.warnings();
-            comparison.differs = both.expected_differences();
+            comparison.other_differences = both.expected_differences();
             let matching = pairs::matches(&configurations_a, &configurations_b);
             let lettered = matching
                 .pairs
@@ -102,7 +102,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             )
         }
         (Side::OtherTool(one), Side::OtherTool(other)) if one.has_same_tool(other) => {
-            comparison.warnings.extend(one.shared_with(other));
+            comparison.warnings.extend(one.shared_trials_warning(other));
             comparison.warnings.push(other_tools::SAME_TOOL.to_owned());
             (
                 pairs::cross_product(&configurations_a, &configurations_b),
@@ -117,11 +117,11 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             )
         }
     };
-    comparison.take_pairs(pairs);
+    comparison.compare_pairs(pairs);
     for (letter, names) in letters.into_iter().zip(unpaired) {
-        comparison.take_unpaired(letter, names);
+        comparison.add_unpaired(letter, names);
     }
-    comparison.take_notes(letters.into_iter().zip([a, b]));
+    comparison.add_notes(letters.into_iter().zip([a, b]));
     Ok(comparison)
 }
 
@@ -143,7 +143,9 @@ pub fn by(
     let matches = by_setting::pairs(&configurations, setting, &data);
     comparison.baseline = matches.baselines.join(" or ");
     if matches.pairs.iter().any(|pair| pair.directories_differ) {
-        comparison.warnings.push(differs::DIRECTORIES.to_owned());
+        comparison
+            .warnings
+            .push(differs::DIFFERENT_DIRECTORIES.to_owned());
     }
     let delay_warning = matches
         .pairs
@@ -162,11 +164,11 @@ pub fn by(
     let rows = data.runs.iter().map(Run::config);
     let mut versions = rows.filter_map(|row| row.system_version.as_ref());
     if setting == Setting::Build && versions.any(|version| version.ends_with(SAME_BUILD)) {
-        comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
+        comparison.warnings.push(differs::SAME_BINARY.to_owned());
     }
-    comparison.take_pairs(matches.pairs);
-    comparison.take_unpaired(A_AND_B[0], matches.unpaired);
-    comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
+    comparison.compare_pairs(matches.pairs);
+    comparison.add_unpaired(A_AND_B[0], matches.unpaired);
+    comparison.add_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }
 
@@ -181,8 +183,8 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let mut comparison = Comparison::new(Compared::Halves, sides, noise);
     let halves = pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
 
-    comparison.take_pairs(halves.pairs);
-    comparison.take_unpaired(A_AND_B[0], halves.unpaired);
-    comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
+    comparison.compare_pairs(halves.pairs);
+    comparison.add_unpaired(A_AND_B[0], halves.unpaired);
+    comparison.add_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }

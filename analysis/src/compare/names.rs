@@ -9,7 +9,7 @@ const MAX_CHARS: usize = 40;
 /// Returns a short name for each side, which is a list of paths. A name has the last parts of the
 /// paths, as many as it needs to differ from all others. Returns `None` if no names differ, because
 /// a side was given twice.
-pub(super) fn short(sides: &[&[PathBuf]]) -> Option<Vec<String>> {
+pub(super) fn short_names(sides: &[&[PathBuf]]) -> Option<Vec<String>> {
     let sides: Vec<Vec<Vec<String>>> = sides
         .iter()
         .map(|paths| paths.iter().map(|path| parts(path)).collect())
@@ -73,7 +73,7 @@ mod tests {
         let paths = |side: &&[&str]| side.iter().map(PathBuf::from).collect();
         let sides: Vec<Vec<PathBuf>> = sides.iter().map(paths).collect();
         let sides: Vec<&[PathBuf]> = sides.iter().map(Vec::as_slice).collect();
-        short(&sides)
+        short_names(&sides)
     }
 
     #[test]
@@ -102,7 +102,7 @@ mod tests {
         assert_eq!(found[0].chars().count(), MAX_CHARS);
         assert!(found[0].starts_with("very-") && found[0].ends_with("-long"));
         // What differs may be in the middle.
-        let twin = long.replacen("very-very-very-very-very-", "very-very-very-very-quite", 1);
-        assert_eq!(names(&[&[&long], &[&twin]]), None);
+        let same_ends = long.replacen("very-very-very-very-very-", "very-very-very-very-quite", 1);
+        assert_eq!(names(&[&[&long], &[&same_ends]]), None);
     }
 }

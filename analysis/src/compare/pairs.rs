@@ -1,7 +1,8 @@
 //! Selects the configurations that are compared with each other.
 
 use std::collections::HashSet;
-use std::fs::{self, Metadata};
+use std::fmt;
+use std::fs;
 
 use telegraft_formats::results::{Measurement, RunLine};
 use telegraft_formats::settings::Setting;
@@ -17,7 +18,7 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_null_system, with_replicas};
 use crate::lists::{distinct, grouped_by};
-use crate::number::{all_digits, spread};
+use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::shortened;
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the
@@ -47,8 +48,8 @@ pub(super) struct Pair {
     pub(super) system: String,
     /// The words for the two sides in sentences, if they differ from pair to pair, as in
     /// `compare --by`.
-    pub(super) names: Option<Names>,
-    pub(super) subject: Subject,
+    pub(super) names: Option<SideWording>,
+    pub(super) kind: PairKind,
     pub(super) sides: [Vec<Trial>; 2],
     /// Whether the trials of the two sides may have been interleaved, so that they can be paired
     /// ([`crate::groups::pairing`]).
@@ -62,7 +63,7 @@ pub(super) struct Pair {
 
 /// What the sides of a pair measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Subject {
+pub(super) enum PairKind {
     /// Both sides are systems under test. Only such a pair can regress.
     UnderTest,
     /// `null`, which measures the machine and the load generator.
@@ -76,7 +77,7 @@ pub(super) enum Subject {
 const OUTLIER_FACTOR: f64 = 5.0;
 
 /// The most characters that a warning quotes from a system file.
-const MAX_QUOTED: usize = 300;
+const MAX_QUOTED_CHARS: usize = 300;
 
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,7 +104,7 @@ fn slowest_percentile(trial: &Trial) -> f64 {
     trial
         .readings
         .iter()
-        .filter(|reading| reading.measure.is_percentile())
+        .filter(|reading| reading.statistic.is_percentile())
         .filter_map(|reading| reading.value.known_or_infinite())
         .fold(0.0, f64::max)
 }
@@ -152,7 +153,7 @@ impl Pair {
 /// The words for the sides of a pair in a sentence like "`subject` is faster `condition` than
 /// `other`".
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Names {
+pub(super) struct SideWording {
     /// What both sides have in common, or the second side.
     pub(super) subject: String,
     /// What distinguishes the second side, such as `with lanes`. Empty if `subject` already says
@@ -162,10 +163,10 @@ pub(super) struct Names {
     pub(super) other: String,
 }
 
-impl Names {
+impl SideWording {
     /// Returns the words for two sides whose names tell them apart.
-    pub(super) fn for_sides(first: &str, second: &str) -> Names {
-        Names {
+    pub(super) fn for_sides(first: &str, second: &str) -> SideWording {
+        SideWording {
             subject: second.to_owned(),
             condition: String::new(),
             other: first.to_owned(),
@@ -222,7 +223,8 @@ impl Configuration {
         other.hash() == self.hash()
             && other.delay_mechanism() == self.delay_mechanism()
             && other.workload == self.workload
-            && other.row.as_deref().map(with_replicas) == self.row.as_deref().map(with_replicas)
+            && other.row.as_ref().map(system_and_replicas)
+                == self.row.as_ref().map(system_and_replicas)
     }
 
     /// Pairs the configuration with the same one from another directory.
@@ -231,10 +233,10 @@ impl Configuration {
             workload: self.workload.clone(),
             system: self.system.clone(),
             names: None,
-            subject: match (self.is_null_system(), other.is_null_system()) {
-                (false, false) => Subject::UnderTest,
-                (true, true) => Subject::Null,
-                _ => Subject::Mixed,
+            kind: match (self.is_null_system(), other.is_null_system()) {
+                (false, false) => PairKind::UnderTest,
+                (true, true) => PairKind::Null,
+                _ => PairKind::Mixed,
             },
             sides: [self, other].map(|side| side.trials.clone()),
             may_be_interleaved: false,
@@ -243,15 +245,17 @@ impl Configuration {
         }
     }
 
-    /// Describes how long its trials are: `4 s after a warm-up of 1 s`.
-    fn trial_length(&self) -> Option<String> {
+    /// Returns the length of the trials, rounded to microseconds.
+    fn trial_length(&self) -> Option<TrialLength> {
         let row = self.row.as_ref()?;
-        let duration = all_digits(row.duration_s);
-        let warmup = all_digits(row.warmup_s);
-        if let Some(count) = Setting::Operations.of(row) {
-            return Some(format!("{count} operations after a warm-up of {warmup} s"));
-        }
-        Some(format!("{duration} s after a warm-up of {warmup} s"))
+        let limit = match Setting::Operations.of(row) {
+            Some(count) => TrialLimit::Operations(count),
+            None => TrialLimit::Seconds(Number::setting(row.duration_s).rounded()),
+        };
+        Some(TrialLength {
+            limit,
+            warmup_s: Number::setting(row.warmup_s).rounded(),
+        })
     }
 
     /// Whether the RTT matrices differ only in their order, or in sites that the runs do not use.
@@ -266,19 +270,24 @@ impl Configuration {
     /// Returns the connections of two open loops or traces, if these differ.
     fn differing_connections(&self, other: &Configuration) -> Option<[String; 2]> {
         let rows = [self.row.as_ref()?, other.row.as_ref()?];
-        let differ = rows[0].arrival != CLOSED && rows[0].connections != rows[1].connections;
+        if rows[0].arrival == CLOSED || rows[0].connections == rows[1].connections {
+            return None;
+        }
         let value = |row: &RunLine| match row.connections {
             AS_NEEDED => "as many as needed".to_owned(),
             count => count.to_string(),
         };
-        differ.then(|| rows.map(value))
+        Some(rows.map(value))
     }
 
     /// Returns the lines of each system file that the other lacks, if the files differ.
     fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
         let a = self.system_file.as_ref()?;
         let b = other.system_file.as_ref()?;
-        (a != b).then(|| [quote_lines_not_in(a, b), quote_lines_not_in(b, a)])
+        if a == b {
+            return None;
+        }
+        Some([quote_lines_not_in(a, b), quote_lines_not_in(b, a)])
     }
 
     /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials,
@@ -290,13 +299,13 @@ impl Configuration {
         };
         let equivalent_matrix = self.has_equivalent_rtt_matrix(other);
         let differing_connections = self.differing_connections(other).is_some();
-        let is_excused = |aspect: Aspect| match aspect {
+        let is_part_of_method = |aspect: Aspect| match aspect {
             Aspect::WarmUp => true,
             Aspect::Of(Setting::RoundTrips) => equivalent_matrix,
             Aspect::Connections | Aspect::Of(Setting::Clients) => differing_connections,
             _ => false,
         };
-        if a.workload != b.workload || with_replicas(a) != with_replicas(b) {
+        if a.workload != b.workload || system_and_replicas(a) != system_and_replicas(b) {
             return false;
         }
         let method_differs = self.trial_length() != other.trial_length()
@@ -307,7 +316,7 @@ impl Configuration {
         if !method_differs {
             return false;
         }
-        changed(&settings(a), &settings(b)).all(|(aspect, _, _)| is_excused(aspect))
+        changed(&settings(a), &settings(b)).all(|(aspect, _, _)| is_part_of_method(aspect))
     }
 
     /// Returns the index of the same configuration in `others`. Failing that, returns one that
@@ -323,14 +332,46 @@ impl Configuration {
         }
         let similar =
             |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_method(b);
-        let mut candidates = (0..others.len()).filter(|at| similar(self, others[*at]));
-        let at = candidates.next()?;
+        let mut candidates = (0..others.len()).filter(|index| similar(self, others[*index]));
+        let index = candidates.next()?;
         if candidates.next().is_some() {
             return None;
         }
-        let rivals = own_side.iter().filter(|own| similar(own, others[at]));
-        let is_unique_on_own_side = rivals.count() == 1;
-        is_unique_on_own_side.then_some(at)
+        let own_candidates = own_side.iter().filter(|own| similar(own, others[index]));
+        if own_candidates.count() == 1 {
+            Some(index)
+        } else {
+            None
+        }
+    }
+}
+
+fn system_and_replicas(row: &RunLine) -> (&str, usize) {
+    (row.system.as_str(), row.replicas)
+}
+
+/// How long the trials of a configuration are.
+#[derive(PartialEq)]
+struct TrialLength {
+    limit: TrialLimit,
+    warmup_s: f64,
+}
+
+/// What ends a trial.
+#[derive(PartialEq)]
+enum TrialLimit {
+    /// The value of [`Setting::Operations`].
+    Operations(String),
+    Seconds(f64),
+}
+
+impl fmt::Display for TrialLength {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.limit {
+            TrialLimit::Operations(count) => write!(f, "{count} operations")?,
+            TrialLimit::Seconds(seconds) => write!(f, "{} s", all_digits(*seconds))?,
+        }
+        write!(f, " after a warm-up of {} s", all_digits(self.warmup_s))
     }
 }
 
@@ -338,7 +379,7 @@ impl Configuration {
 fn quote_lines_not_in(text: &str, other: &str) -> String {
     let other: HashSet<&str> = other.lines().collect();
     let lines: Vec<&str> = text.lines().filter(|line| !other.contains(line)).collect();
-    format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED))
+    format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED_CHARS))
 }
 
 /// Returns warnings about matched configurations that differ in trial length, mechanism of delays,
@@ -356,8 +397,10 @@ pub(super) fn match_warnings<'a>(
                 "the system files differ: {lines_a} ({letter_a}), {lines_b} ({letter_b}); an edited workload file would go unnoticed"
             ));
         }
-        let [length_a, length_b] = [one, other].map(|side| side.trial_length().unwrap_or_default());
-        if length_a != length_b {
+        if let Some(length_a) = one.trial_length()
+            && let Some(length_b) = other.trial_length()
+            && length_a != length_b
+        {
             warnings.push(format!(
                 "trials of different lengths are compared, which may explain a difference: {length_a} \
                  ({letter_a}), {length_b} ({letter_b}); an edited workload file would go unnoticed"
@@ -393,7 +436,7 @@ pub(super) fn name(workload: &str, system: &str) -> String {
 /// Returns the configurations of one side of a comparison. Trials of equal configurations belong
 /// together wherever they were measured.
 pub(super) fn configurations(data: &Data) -> Vec<Configuration> {
-    grouped(data, |_| 0, false)
+    group_into_configurations(data, |_| 0, false)
 }
 
 /// Like [`configurations`], but keeps trials apart that were measured with different
@@ -402,7 +445,7 @@ pub(super) fn configurations_by_machine_and_build(
     data: &Data,
     by_part: bool,
 ) -> Vec<Configuration> {
-    grouped(data, |run| run.machine_and_build, by_part)
+    group_into_configurations(data, |run| run.machine_and_build, by_part)
 }
 
 /// Groups runs with the same hash, workload, system, replicas, machine and build into
@@ -410,7 +453,7 @@ pub(super) fn configurations_by_machine_and_build(
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
 /// with `null` last.
-fn grouped(
+fn group_into_configurations(
     data: &Data,
     machine_and_build: impl Fn(&Run) -> usize,
     by_part: bool,
@@ -442,12 +485,15 @@ fn grouped(
         .collect();
     for configuration in &mut configurations {
         if let Some(row) = &configuration.row {
-            configuration.system = [vec![with_replicas(row)], distinction(row, &all_rows, None)]
-                .concat()
-                .join(", ");
-            let is_also_measured_elsewhere = (0..rows.len()).any(|at| {
-                rows[at].config_hash == row.config_hash
-                    && origins[at] != configuration.machine_and_build
+            configuration.system = [
+                vec![with_replicas(row)],
+                distinguishing_settings(row, &all_rows, None),
+            ]
+            .concat()
+            .join(", ");
+            let is_also_measured_elsewhere = (0..rows.len()).any(|index| {
+                rows[index].config_hash == row.config_hash
+                    && origins[index] != configuration.machine_and_build
             });
             if is_also_measured_elsewhere {
                 configuration.system += &format!(
@@ -477,7 +523,9 @@ fn system_file(data: &Data, run: &Run) -> Option<String> {
     let name = SystemFile::copy_name(run.config().system.as_str());
     let path = data.sources[run.source].path.join(name);
     // A link in somebody else's results must not bring a private file into the output.
-    path.symlink_metadata().ok().filter(Metadata::is_file)?;
+    if !path.symlink_metadata().ok()?.is_file() {
+        return None;
+    }
     fs::read_to_string(path).ok()
 }
 
@@ -494,7 +542,7 @@ pub(super) fn with_settings<'a>(
 /// Returns `NAME VALUE` for each setting, except `except`, in which a configuration differs from
 /// others with the same workload, system and replicas. If only the hash differs, returns
 /// `configuration HASH`.
-pub(super) fn distinction(
+pub(super) fn distinguishing_settings(
     row: &RunLine,
     all_rows: &[RowWithSettings<'_>],
     except: Option<Setting>,
@@ -505,9 +553,9 @@ pub(super) fn distinction(
     });
     let others: Vec<&RowWithSettings<'_>> = others.collect();
     let mut parts = Vec::new();
-    for (at, (name, value)) in settings(row).into_iter().enumerate() {
+    for (index, (name, value)) in settings(row).into_iter().enumerate() {
         let differs = |(_, other_settings): &&RowWithSettings<'_>| {
-            let (_, other_value) = &other_settings[at];
+            let (_, other_value) = &other_settings[index];
             *other_value != value
         };
         let is_compared = except.map(Aspect::Of) == Some(name);
@@ -535,8 +583,8 @@ pub(super) fn matches<'a>(a: &'a [Configuration], b: &'a [Configuration]) -> Sid
     let candidates: Vec<&Configuration> = b.iter().collect();
     let mut matched = Vec::new();
     for one in a {
-        if let Some(at) = one.find_match(a, &candidates) {
-            matched.push([one, candidates[at]]);
+        if let Some(index) = one.find_match(a, &candidates) {
+            matched.push([one, candidates[index]]);
         }
     }
     let unmatched = [
@@ -576,9 +624,9 @@ fn difference_from_similar(configuration: &Configuration, other_side: &[Configur
         return String::new();
     };
     let mut similar = other_side.iter().filter_map(|other| other.row.as_ref());
-    let Some(other) = similar
-        .find(|other| other.workload == row.workload && with_replicas(other) == with_replicas(row))
-    else {
+    let Some(other) = similar.find(|other| {
+        other.workload == row.workload && system_and_replicas(other) == system_and_replicas(row)
+    }) else {
         return String::new();
     };
     let named_settings = |row: &RunLine| {

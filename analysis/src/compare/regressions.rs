@@ -8,15 +8,21 @@ use telegraft_formats::results::{Reason, Row as _, RunRow};
 
 use super::comparison::{Compared, Comparison};
 use super::judgement::{Judgement, Regressions};
-use super::pairs::{Selection, Subject, name};
-use super::rows::{MetricRow, Sample, Untestable};
+use super::pairs::{PairKind, Selection, name};
+use super::rows::{MetricRow, OperationKey, SideSample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Statistic;
-use super::write::described;
+use super::write::describe_row;
 use crate::lists::distinct;
 use crate::number::sig3;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
+
+/// A loss that is not a proven regression, but makes the check incomplete.
+struct UnprovenLoss {
+    operation: OperationKey,
+    text: String,
+}
 
 impl Comparison {
     /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 −
@@ -32,73 +38,88 @@ impl Comparison {
         self.rows = rows;
         self.stalls = stalls;
         let mut regressions = self.check(&self.rows, &self.stalls, limit);
-        regressions
-            .not_judged
-            .splice(..0, self.why_no_valid_trials());
+        if let Some(reason) = self.why_no_valid_trials() {
+            regressions.not_judged.insert(0, reason);
+        }
         regressions.not_judged.extend(self.missing_configurations());
         regressions.not_judged.extend(self.gaps.iter().cloned());
         regressions.not_judged.extend(self.failures());
         if regressions.judgement() == Judgement::Passed && !self.invalid.is_empty() {
-            let (rows, stalls) = self.compare(Selection::All, true);
-            let with_invalid_runs = self.check(&rows, &stalls, limit);
-            let lines = with_invalid_runs
-                .found
-                .iter()
-                .chain(&with_invalid_runs.not_judged);
-            let marked = lines.map(|line| format!("including invalid runs, {line}"));
-            regressions.not_judged.extend(marked);
+            self.recheck_with_invalid_runs(&mut regressions);
         }
         if regressions.judgement() == Judgement::Passed {
-            regressions.not_judged = self.unproven_losses(limit);
+            for loss in self.unproven_losses(limit) {
+                regressions.not_judged.push(loss.text);
+                regressions.cited_operations.push(loss.operation);
+            }
         }
         // The rows of a configuration often have the same reason.
         regressions.not_judged = distinct(regressions.not_judged);
         self.regressions.insert(regressions)
     }
 
+    /// Makes the check incomplete if it would not pass with the invalid runs included.
+    fn recheck_with_invalid_runs(&self, regressions: &mut Regressions) {
+        let (rows, stalls) = self.compare(Selection::All, true);
+        let recheck = self.check(&rows, &stalls, regressions.limit);
+        for line in recheck.found.iter().chain(&recheck.not_judged) {
+            regressions
+                .not_judged
+                .push(format!("including invalid runs, {line}"));
+        }
+        let regressed = recheck
+            .rows
+            .iter()
+            .map(|index| rows[*index].operation_key());
+        regressions.cited_operations.extend(regressed);
+        regressions
+            .cited_operations
+            .extend(recheck.cited_operations);
+    }
+
     /// Judges each row as it was measured, and again as if the machine had kept its speed. A row
     /// regresses if both say so, and passes if neither does.
     fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
         let mut regressions = Regressions::new(limit);
-        let machine = self.machine_change(rows);
-        let speed = machine.map_or(1.0, |machine| machine.speed);
-        let mut ambiguous = 0;
-        for (at, row) in rows.iter().enumerate() {
-            if row.subject != Subject::UnderTest {
+        let machine = self.machine_drift(rows);
+        let speed_ratio = machine.map_or(1.0, |machine| machine.speed_ratio);
+        let mut ambiguous_rows = 0;
+        for (index, row) in rows.iter().enumerate() {
+            if row.pair_kind != PairKind::UnderTest {
                 continue;
             }
             let is_worse = row.differs() && is_loss(row, limit, 1.0);
             if !row.is_tested() && self.must_be_judged(row) {
-                regressions.not_judged.push(self.why_not_judged(row));
+                self.record_not_judged(row, &mut regressions);
             } else if !row.is_tested() {
                 regressions.without_baseline += 1;
-            } else if machine.is_some() && is_worse != is_loss(row, limit, speed) {
-                ambiguous += 1;
+            } else if machine.is_some() && is_worse != is_loss(row, limit, speed_ratio) {
+                ambiguous_rows += 1;
             } else {
                 regressions.judged += 1;
                 if is_worse {
-                    regressions.found.push(described(row));
-                    regressions.rows.push(at);
+                    regressions.found.push(describe_row(row));
+                    regressions.rows.push(index);
                 }
             }
         }
-        for (at, stalls) in stalls.iter().enumerate() {
-            let is_worse =
-                stalls.difference.verdict() == Verdict::Slower && stalls.rise().value > limit;
-            if is_worse && speed < 1.0 {
-                ambiguous += 1;
+        for (index, stalls) in stalls.iter().enumerate() {
+            let is_worse = stalls.difference.verdict() == Verdict::Slower
+                && stalls.share_increase().value > limit;
+            if is_worse && speed_ratio < 1.0 {
+                ambiguous_rows += 1;
             } else if is_worse {
                 regressions.judged += 1;
-                regressions.found.push(self.stalls_described(stalls));
-                regressions.stalls.push(at);
+                regressions.found.push(self.describe_stalls(stalls));
+                regressions.stalls.push(index);
             }
         }
         if let Some(machine) = machine
-            && ambiguous > 0
+            && ambiguous_rows > 0
         {
-            let rows = pluralize(ambiguous, "row");
-            let effect = if speed < 1.0 { "explain" } else { "hide" };
-            let change = self.machine_changed(machine);
+            let rows = pluralize(ambiguous_rows, "row");
+            let effect = if speed_ratio < 1.0 { "explain" } else { "hide" };
+            let change = self.describe_drift(machine);
             let line = format!("{change}, which may {effect} a regression in {rows}");
             regressions.not_judged.insert(0, line);
         }
@@ -109,26 +130,27 @@ impl Comparison {
     /// and those that show only without the stalled trials. One stall among few trials widens an
     /// interval until even a tenfold p99 lies within it. Only two trials may remain without stalls,
     /// so the p-value is used instead of the interval.
-    fn unproven_losses(&self, limit: f64) -> Vec<String> {
+    fn unproven_losses(&self, limit: f64) -> Vec<UnprovenLoss> {
         let (without_stalls, _) = self.compare(Selection::WithoutStalls, true);
-        let mut lines = significant_losses(&without_stalls, limit);
-        if lines.is_empty() {
-            let gross = gross_losses(&self.rows, limit);
-            if !gross.is_empty() {
-                return gross;
+        let mut losses = significant_losses(&without_stalls, limit);
+        if losses.is_empty() {
+            let severe = severe_losses(&self.rows, limit);
+            if !severe.is_empty() {
+                return severe;
             }
-            lines = gross_losses(&without_stalls, limit);
+            losses = severe_losses(&without_stalls, limit);
         }
-        lines
-            .iter()
-            .map(|line| format!("excluding stalled trials, {line}"))
-            .collect()
+        for loss in &mut losses {
+            loss.text = format!("excluding stalled trials, {}", loss.text);
+        }
+        losses
     }
 
     /// Returns messages for the second side's failed runs and unreadable rows. If both sides come
     /// from the same directories, all runs and rows are checked.
     fn failures(&self) -> Vec<String> {
-        let is_checked_side = |side: &str| self.what.has_one_source() || side == self.letters[1];
+        let is_checked_side =
+            |side: &str| self.compared.has_one_source() || side == self.letters[1];
         let failed = self.invalid.iter();
         let failed = failed.filter(|invalid| invalid.has_failed && is_checked_side(invalid.side));
         let unreadable = self.problems.iter().filter(|(side, problem)| {
@@ -151,13 +173,13 @@ impl Comparison {
         first.estimate.is_some() || (self.has_other_tool && first.count() > 0)
     }
 
-    /// Returns why a row has no interval.
-    fn why_not_judged(&self, row: &MetricRow) -> String {
+    /// Adds to `regressions` why a row has no interval.
+    fn record_not_judged(&self, row: &MetricRow, regressions: &mut Regressions) {
         let [a, b] = self.letters;
         let configuration = row.configuration();
-        match row.untestable {
+        let reason = match row.untestable {
             None => {
-                let [trials_a, trials_b] = row.sides.each_ref().map(Sample::count);
+                let [trials_a, trials_b] = row.sides.each_ref().map(SideSample::count);
                 let requirement = if trials_a.min(trials_b) < MIN_TRIALS {
                     "each needs"
                 } else {
@@ -169,40 +191,47 @@ impl Comparison {
                 )
             }
             Some(Untestable::Missing(_)) => {
-                let mut in_b = self
+                let mut rows_in_b = self
                     .rows
                     .iter()
                     .filter(|other| other.pair == row.pair && other.sides[1].count() > 0)
                     .peekable();
-                if in_b.peek().is_none() {
+                if rows_in_b.peek().is_none() {
                     format!("{configuration}: no valid trials in {b}")
-                } else if self.has_other_tool || in_b.any(|other| other.op == row.op) {
+                } else if self.has_other_tool || rows_in_b.any(|other| other.op == row.op) {
+                    regressions.cited_operations.push(row.operation_key());
                     format!(
                         "{configuration}, {} {}: not in {b}",
                         row.op,
-                        row.measure.shown()
+                        row.statistic.label_with_unit()
                     )
                 } else {
                     format!("{configuration}: no `{}` operations in {b}", row.op)
                 }
             }
             Some(_) => {
-                let why = row.why(self.letters).unwrap_or_default();
-                format!("{configuration}, {} {}: {why}", row.op, row.measure.shown())
+                regressions.cited_operations.push(row.operation_key());
+                let why = row.untestable_reason(self.letters).unwrap_or_default();
+                format!(
+                    "{configuration}, {} {}: {why}",
+                    row.op,
+                    row.statistic.label_with_unit()
+                )
             }
-        }
+        };
+        regressions.not_judged.push(reason);
     }
 
     /// Returns the configurations of the first side that the second lacks. A suite whose
     /// configurations are compared with each other may have some that have no counterpart.
     fn missing_configurations(&self) -> Vec<String> {
-        if matches!(self.what, Compared::Setting(_)) {
+        if matches!(self.compared, Compared::Setting(_)) {
             return Vec::new();
         }
         let [a, b] = self.letters;
         let only_in_first = self.unpaired.iter().filter(|unpaired| unpaired.side == a);
         let mut lines: Vec<String> = only_in_first
-            .map(|unpaired| match self.what {
+            .map(|unpaired| match self.compared {
                 Compared::Halves => format!("{}: too few valid trials", unpaired.configuration),
                 _ => format!("{}: not in {b}", unpaired.configuration),
             })
@@ -219,10 +248,10 @@ impl Comparison {
 
 /// Whether a system under test has an estimated loss beyond both `limit` and the noise threshold.
 fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
-    row.subject == Subject::UnderTest
+    row.pair_kind == PairKind::UnderTest
         && row.difference.is_some_and(|difference| {
             exceeds(
-                row.measure,
+                row.statistic,
                 difference.ratio.value,
                 limit.max(difference.noise),
             )
@@ -230,63 +259,70 @@ fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
 }
 
 /// Describes the losses whose p-values are significant after a Bonferroni correction.
-fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<String> {
-    let mut lines = Vec::new();
+fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
+    let mut losses = Vec::new();
     for row in rows {
         let p = row.difference.and_then(|difference| difference.mean.p());
         let is_significant = p.is_some_and(|p| p * (rows.len() as f64) < ALPHA);
         if is_significant && has_estimated_loss(row, limit.max(0.0)) {
-            lines.push(described(row));
+            losses.push(UnprovenLoss {
+                operation: row.operation_key(),
+                text: describe_row(row),
+            });
         }
     }
-    lines
+    losses
 }
 
-/// Describes the losses beyond [`gross_loss`], whether they are significant or not.
-fn gross_losses(rows: &[MetricRow], limit: f64) -> Vec<String> {
-    let mut lines = Vec::new();
+/// Describes the losses beyond [`severe_loss_threshold`], whether they are significant or not.
+fn severe_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
+    let mut losses = Vec::new();
     for row in rows {
         if let Some(ratio) = row.ratio()
-            && has_estimated_loss(row, gross_loss(row.measure).max(limit))
+            && has_estimated_loss(row, severe_loss_threshold(row.statistic).max(limit))
         {
             let configuration = row.configuration();
             let op = &row.op;
-            let noun = row.measure.noun();
+            let noun = row.statistic.noun();
             let ratio = sig3(ratio.value);
-            lines.push(format!(
+            let text = format!(
                 "{configuration}, {op}: the {noun} is {ratio} times the baseline's, but this is inconclusive without more trials"
-            ));
+            );
+            losses.push(UnprovenLoss {
+                operation: row.operation_key(),
+                text,
+            });
         }
     }
-    lines
+    losses
 }
 
 /// Returns the loss, as a fraction, beyond which a check cannot pass even if the loss is not
 /// significant.
-fn gross_loss(measure: Statistic) -> f64 {
-    match measure {
-        Statistic::OkPerS | Statistic::Arrived | Statistic::P50 => 0.25,
+fn severe_loss_threshold(statistic: Statistic) -> f64 {
+    match statistic {
+        Statistic::OkPerS | Statistic::DeliveryRatio | Statistic::P50 => 0.25,
         Statistic::P99 => 1.0,
     }
 }
 
 /// Whether a ratio is worse than 1 by more than `limit`.
-fn exceeds(measure: Statistic, ratio: f64, limit: f64) -> bool {
-    match measure.better() {
+fn exceeds(statistic: Statistic, ratio: f64, limit: f64) -> bool {
+    match statistic.better() {
         Better::Higher => ratio < 1.0 - limit,
         Better::Lower => ratio > 1.0 + limit,
     }
 }
 
 /// Whether the whole interval is a loss and the estimate exceeds the limit, after allowing for a
-/// machine that has `speed` times its earlier speed.
-fn is_loss(row: &MetricRow, limit: f64, speed: f64) -> bool {
-    let machine_factor = match row.measure {
-        Statistic::OkPerS => speed,
-        Statistic::P50 | Statistic::P99 => 1.0 / speed,
-        Statistic::Arrived => 1.0,
+/// machine that has `speed_ratio` times its earlier speed.
+fn is_loss(row: &MetricRow, limit: f64, speed_ratio: f64) -> bool {
+    let machine_factor = match row.statistic {
+        Statistic::OkPerS => speed_ratio,
+        Statistic::P50 | Statistic::P99 => 1.0 / speed_ratio,
+        Statistic::DeliveryRatio => 1.0,
     };
-    let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / machine_factor, limit);
+    let is_beyond = |ratio: f64, limit| exceeds(row.statistic, ratio / machine_factor, limit);
     row.ratio().is_some_and(|ratio| {
         let is_significant = ratio
             .interval

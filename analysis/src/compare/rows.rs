@@ -1,6 +1,6 @@
 //! Builds the rows of a comparison, and tests each for significance.
 
-use super::pairs::{self, Names, Pair, Selection, Subject};
+use super::pairs::{self, Pair, PairKind, Selection, SideWording};
 use super::trial::{Statistic, Trial, TrialValue};
 use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
@@ -11,7 +11,7 @@ use crate::number::sig3;
 use crate::stats::{Estimate, Verdict};
 
 /// The fraction by which rounding to three digits may change a value.
-const LAST_DIGIT: f64 = 0.005;
+const MAX_ROUNDING_ERROR: f64 = 0.005;
 
 /// One statistic of one operation, such as the p99 of sends, on both sides of a comparison.
 #[derive(Debug)]
@@ -19,40 +19,49 @@ pub(super) struct MetricRow {
     /// The index of the row's pair.
     pub(super) pair: usize,
     /// The words for the two sides in sentences, copied from [`Pair::names`].
-    pub(super) names: Option<Names>,
-    pub(super) subject: Subject,
+    pub(super) names: Option<SideWording>,
+    pub(super) pair_kind: PairKind,
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
-    /// Whether the row is one of the few that sum up its configuration: the total rate, or without
-    /// one the total median; and the median and the share of deliveries.
+    /// Whether the row is one of the few that sum up its configuration: the total throughput
+    /// (or else the total p50), the p50 delivery latency, or the delivery ratio.
     pub(super) is_main: bool,
     pub(super) workload: String,
     /// The system, followed by what distinguishes the pair from others.
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) measure: Statistic,
-    pub(super) sides: [Sample; 2],
+    pub(super) statistic: Statistic,
+    pub(super) sides: [SideSample; 2],
     /// The comparison of the second side with the first, in the trials that both have.
     pub(super) difference: Option<Difference>,
     /// Why there is no verdict, if there is none.
     pub(super) untestable: Option<Untestable>,
 }
 
+/// Identifies one operation of one pair. Unlike a row's index, it does not depend on which trials
+/// are selected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct OperationKey {
+    pair: usize,
+    op: String,
+}
+
 /// The trials of one side.
 #[derive(Debug)]
-pub(super) struct Sample {
+pub(super) struct SideSample {
     /// The value in each trial that has the operation.
     values: Vec<(Turn, TrialValue)>,
-    measure: Statistic,
+    statistic: Statistic,
     /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is
     /// beyond it; otherwise 0.
-    pub(super) beyond_timeout: usize,
+    pub(super) trials_beyond_timeout: usize,
     /// The pooled value of all trials; `None` if it is 0 or lies beyond the timeout.
     pub(super) estimate: Option<Estimate>,
     /// The mean length of the trials, if that of each is known.
     pub(super) seconds: Option<f64>,
-    /// The coarsest resolution of the trials' values ([`Reading::step`](super::trial::Reading)).
-    step: f64,
+    /// The coarsest resolution of the trials' values
+    /// ([`Reading::resolution_us`](super::trial::Reading)).
+    resolution_us: f64,
 }
 
 /// Why a row cannot be tested. Numbers are indexes of sides.
@@ -74,13 +83,13 @@ pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<Metr
     pairs
         .iter()
         .enumerate()
-        .flat_map(|(at, pair)| pair_rows(at, pair, selection, noise))
+        .flat_map(|(index, pair)| pair_rows(index, pair, selection, noise))
         .collect()
 }
 
 /// Widens the intervals for multiple tests, so that they hold jointly. The control rows of `null`
 /// are corrected separately, because they answer another question: whether the machine changed.
-pub(super) fn correct_together(rows: &mut [MetricRow]) {
+pub(super) fn correct_for_multiple_tests(rows: &mut [MetricRow]) {
     for is_control in [false, true] {
         let tested: Vec<&mut Difference> = rows
             .iter_mut()
@@ -98,11 +107,11 @@ pub(super) fn correct_together(rows: &mut [MetricRow]) {
     }
 }
 
-/// Returns each operation and measure that any of the trials has, with all operations together
+/// Returns each operation and statistic that any of the trials has, with all operations together
 /// after the single ones, and deliveries and elections last.
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Statistic)> {
     let readings = trials.flat_map(|trial| &trial.readings);
-    let mut keys = distinct(readings.map(|reading| (reading.op.as_str(), reading.measure)));
+    let mut keys = distinct(readings.map(|reading| (reading.op.as_str(), reading.statistic)));
     keys.sort_by_key(|(op, _)| (is_apart(op), *op == ALL.as_str()));
     keys
 }
@@ -115,38 +124,41 @@ pub(super) fn is_total(op: &str, keys: &[(&str, Statistic)]) -> bool {
     op == ALL.as_str() || (is_alone && !is_apart(op))
 }
 
-fn pair_rows(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
+fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
     let trials = pair.trials(selection);
     let keys = keys(trials.iter().flatten());
-    let row = |&(op, measure): &(&str, Statistic)| {
+    let row = |&(op, statistic): &(&str, Statistic)| {
         let sides = trials
             .each_ref()
-            .map(|side| Sample::from_trials(side, op, measure));
+            .map(|side| SideSample::from_trials(side, op, statistic));
         let values = in_ratio_order(
             sides.each_ref().map(|sample| &sample.values[..]),
             pair.may_be_interleaved,
         );
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let difference = difference(sides.each_ref(), &shared, noise);
-        let lacks_ratio = difference.is_none() && shared.count() > 0;
+        let mut untestable = untestable(&sides);
+        if untestable.is_none() && difference.is_none() && shared.count() > 0 {
+            untestable = Some(Untestable::NoGeometricMean);
+        }
         let is_total = is_total(op, &keys);
-        let is_main = match measure {
-            Statistic::OkPerS | Statistic::Arrived => true,
+        let is_main_statistic = match statistic {
+            Statistic::OkPerS | Statistic::DeliveryRatio => true,
             Statistic::P50 => !keys.contains(&(op, Statistic::OkPerS)),
             Statistic::P99 => false,
         };
         MetricRow {
-            pair: at,
+            pair: index,
             names: pair.names.clone(),
-            subject: pair.subject,
+            pair_kind: pair.kind,
             is_total,
-            is_main: is_main && (is_total || is_apart(op)),
+            is_main: is_main_statistic && (is_total || is_apart(op)),
             workload: pair.workload.clone(),
             system: pair.system.clone(),
             op: op.to_owned(),
-            measure,
+            statistic,
             difference,
-            untestable: untestable(&sides).or(lacks_ratio.then_some(Untestable::NoGeometricMean)),
+            untestable,
             sides,
         }
     };
@@ -176,26 +188,33 @@ pub(super) fn in_ratio_order(
 }
 
 /// Compares the second side with the first. Other tools may record their values in coarser steps.
-fn difference([a, b]: [&Sample; 2], shared: &SharedTrials<'_>, noise: f64) -> Option<Difference> {
+fn difference(
+    [a, b]: [&SideSample; 2],
+    shared: &SharedTrials<'_>,
+    noise: f64,
+) -> Option<Difference> {
     let first = a.estimate?.value;
     let second = b.estimate?.value;
-    let noise = noise.max(resolution(a.step.max(b.step), first.min(second)));
-    shared.difference(Some(second / first), a.measure.metric(), noise)
+    let noise = noise.max(resolution(
+        a.resolution_us.max(b.resolution_us),
+        first.min(second),
+    ));
+    shared.difference(Some(second / first), a.statistic.metric(), noise)
 }
 
 /// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
-pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
+pub(super) fn unpaired_difference(sides: [&SideSample; 2], noise: f64) -> Option<Difference> {
     let values = in_ratio_order(sides.map(|sample| &sample.values[..]), false);
     let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
     difference(sides, &shared, noise)
 }
 
 /// Returns why the samples cannot be tested, if they cannot.
-fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
-    let first_side = |predicate: fn(&Sample) -> bool| sides.iter().position(predicate);
+fn untestable(sides: &[SideSample; 2]) -> Option<Untestable> {
+    let first_side = |predicate: fn(&SideSample) -> bool| sides.iter().position(predicate);
     if let Some(side) = first_side(|sample| sample.count() == 0) {
         Some(Untestable::Missing(side))
-    } else if first_side(|sample| sample.beyond_timeout > 0).is_some() {
+    } else if first_side(|sample| sample.trials_beyond_timeout > 0).is_some() {
         Some(Untestable::BeyondTimeout)
     } else {
         first_side(|sample| sample.estimate.is_none()).map(Untestable::Zero)
@@ -203,12 +222,22 @@ fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
 }
 
 impl MetricRow {
+    pub(super) fn operation_key(&self) -> OperationKey {
+        OperationKey {
+            pair: self.pair,
+            op: self.op.clone(),
+        }
+    }
+
     /// Returns the verdict; `None` if the row cannot be tested.
     pub(super) fn verdict(&self) -> Option<Verdict> {
-        let verdict = self
-            .difference
-            .map_or(Verdict::TooFewTrials, |difference| difference.verdict());
-        self.untestable.is_none().then_some(verdict)
+        if self.untestable.is_some() {
+            return None;
+        }
+        Some(match self.difference {
+            Some(difference) => difference.verdict(),
+            None => Verdict::TooFewTrials,
+        })
     }
 
     /// The second side divided by the first, with the interval on which the verdict is based.
@@ -223,7 +252,7 @@ impl MetricRow {
 
     /// Whether the row sums up `null`, and so shows the speed of the machine.
     pub(super) fn is_control(&self) -> bool {
-        self.subject == Subject::Null && self.is_main && self.is_total
+        self.pair_kind == PairKind::Null && self.is_main && self.is_total
     }
 
     /// Returns the name of the configuration, for example `chat: telegraft ×3`.
@@ -241,12 +270,15 @@ impl MetricRow {
     /// `4.82 → 3.88 in 9 paired trials`.
     pub(super) fn ratio_operands(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
-        let difference = self
-            .difference
-            .filter(|difference| (difference.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
+        let difference = self.difference?;
+        let differs_from_quotient =
+            (difference.ratio.value / quotient - 1.0).abs() > MAX_ROUNDING_ERROR;
+        if !differs_from_quotient {
+            return None;
+        }
         let [b, a] = difference
             .figures
-            .map(|value| sig3(self.measure.in_shown_unit(value)));
+            .map(|value| sig3(self.statistic.in_shown_unit(value)));
         Some(match difference.ratio.trials {
             count if difference.is_geometric_mean => {
                 format!("{a} → {b} (geomean of {count} trials)")
@@ -262,7 +294,7 @@ impl MetricRow {
     }
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
-    pub(super) fn why(&self, letters: [&str; 2]) -> Option<String> {
+    pub(super) fn untestable_reason(&self, letters: [&str; 2]) -> Option<String> {
         Some(match self.untestable? {
             Untestable::Missing(side) => format!("not in {}", letters[side]),
             Untestable::NoGeometricMean => "0 or >timeout in single trials".to_owned(),
@@ -272,9 +304,9 @@ impl MetricRow {
             Untestable::Zero(side) => format!("0 in {}", letters[side]),
             Untestable::BeyondTimeout => {
                 let beyond = self.sides.iter().zip(letters);
-                let beyond = beyond.filter(|(sample, _)| sample.beyond_timeout > 0);
-                let describe = |(sample, letter): (&Sample, &str)| {
-                    let timed_out = sample.beyond_timeout;
+                let beyond = beyond.filter(|(sample, _)| sample.trials_beyond_timeout > 0);
+                let describe = |(sample, letter): (&SideSample, &str)| {
+                    let timed_out = sample.trials_beyond_timeout;
                     let total = sample.count();
                     format!(">timeout in {timed_out} of {total} trials of {letter}")
                 };
@@ -284,21 +316,21 @@ impl MetricRow {
     }
 }
 
-impl Sample {
+impl SideSample {
     pub(super) fn from_trials<'a>(
         trials: impl IntoIterator<Item = &'a Trial>,
         op: &str,
-        measure: Statistic,
-    ) -> Sample {
+        statistic: Statistic,
+    ) -> SideSample {
         let mut values = Vec::new();
         let mut lengths = Vec::new();
-        let mut step = 0.0_f64;
+        let mut resolution_us = 0.0_f64;
         for trial in trials {
             let mut readings = trial.readings.iter();
             if let Some(reading) =
-                readings.find(|reading| reading.op == op && reading.measure == measure)
+                readings.find(|reading| reading.op == op && reading.statistic == statistic)
             {
-                step = step.max(reading.step);
+                resolution_us = resolution_us.max(reading.resolution_us);
                 values.push((trial.turn, reading.value.clone()));
                 lengths.push(reading.seconds);
             }
@@ -307,29 +339,33 @@ impl Sample {
         let seconds = total
             .filter(|total| *total > 0.0)
             .map(|total| total / lengths.len() as f64);
-        Sample {
+        SideSample {
             seconds,
-            ..Sample::new(values, measure, step)
+            ..SideSample::new(values, statistic, resolution_us)
         }
     }
 
-    fn new(values: Vec<(Turn, TrialValue)>, measure: Statistic, step: f64) -> Sample {
+    fn new(
+        values: Vec<(Turn, TrialValue)>,
+        statistic: Statistic,
+        resolution_us: f64,
+    ) -> SideSample {
         let present: Vec<&TrialValue> = values.iter().map(|(_, value)| value).collect();
-        let pooled_value = measure.metric().pool(&present);
-        let beyond_timeout = match pooled_value {
+        let pooled_value = statistic.metric().pool(&present);
+        let trials_beyond_timeout = match pooled_value {
             PooledValue::BeyondTimeout => present
                 .iter()
                 .filter(|value| value.known().is_none())
                 .count(),
             _ => 0,
         };
-        Sample {
+        SideSample {
             seconds: None,
             estimate: pooled_value.known(),
             values,
-            measure,
-            beyond_timeout,
-            step,
+            statistic,
+            trials_beyond_timeout,
+            resolution_us,
         }
     }
 
@@ -346,19 +382,19 @@ impl Sample {
     }
 
     /// Returns a sample with the trials of all these samples.
-    pub(super) fn pooled(samples: &[&Sample]) -> Sample {
+    pub(super) fn pooled(samples: &[&SideSample]) -> SideSample {
         let values = samples.iter().flat_map(|sample| &sample.values);
-        let steps = samples.iter().map(|sample| sample.step);
-        let measure = samples
+        let resolutions_us = samples.iter().map(|sample| sample.resolution_us);
+        let statistic = samples
             .first()
-            .map_or(Statistic::OkPerS, |sample| sample.measure);
-        let step = steps.fold(0.0, f64::max);
-        Sample::new(values.cloned().collect(), measure, step)
+            .map_or(Statistic::OkPerS, |sample| sample.statistic);
+        let resolution_us = resolutions_us.fold(0.0, f64::max);
+        SideSample::new(values.cloned().collect(), statistic, resolution_us)
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no estimate.
-    pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
-        Some(unpaired([other, self], 0.0)?.ratio)
+    pub(super) fn divided_by(&self, other: &SideSample) -> Option<Estimate> {
+        Some(unpaired_difference([other, self], 0.0)?.ratio)
     }
 }
 
@@ -374,9 +410,9 @@ mod tests {
         let side = |us: u64| {
             let reading = Reading {
                 op: "send".to_owned(),
-                measure: Statistic::P99,
+                statistic: Statistic::P99,
                 value: TrialValue::Known(us as f64),
-                step: 0.0,
+                resolution_us: 0.0,
                 seconds: None,
             };
             vec![
@@ -392,7 +428,7 @@ mod tests {
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,
-            subject: Subject::UnderTest,
+            kind: PairKind::UnderTest,
             sides: [side(a_us), side(b_us)],
             may_be_interleaved: false,
             directories_differ: true,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::comparison::{Compared, Comparison};
-use super::pairs::{self, Configuration, Pair, Subject};
+use super::pairs::{self, Configuration, Pair, PairKind};
 use super::trial::{Statistic, Trial, TrialValue};
 use super::{Judgement, Setting};
 use crate::input::data::Data;
@@ -31,7 +31,7 @@ fn real_configurations() -> Vec<Configuration> {
             .trials
             .iter_mut()
             .flat_map(|trial| &mut trial.readings);
-        for reading in readings.filter(|reading| reading.measure.is_percentile()) {
+        for reading in readings.filter(|reading| reading.statistic.is_percentile()) {
             reading.value = TrialValue::Known(reading.value.known().unwrap());
         }
     }
@@ -47,11 +47,11 @@ fn real_configurations() -> Vec<Configuration> {
     configurations
 }
 
-fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
+fn scale(trial: &mut Trial, statistic: Statistic, factor: f64) {
     for reading in trial
         .readings
         .iter_mut()
-        .filter(|reading| reading.measure == measure)
+        .filter(|reading| reading.statistic == statistic)
     {
         match &mut reading.value {
             TrialValue::Rate(value, _) | TrialValue::Known(value) => *value *= factor,
@@ -65,7 +65,7 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
     let rate = |trial: &Trial| {
         let mut readings = trial.readings.iter();
         let total =
-            readings.find(|reading| reading.op == "all" && reading.measure == Statistic::OkPerS);
+            readings.find(|reading| reading.op == "all" && reading.statistic == Statistic::OkPerS);
         (total.unwrap().value.known().unwrap(), 1.0)
     };
     let [first, second] = sides
@@ -76,14 +76,14 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
 }
 
 /// Changes a trial of the current build.
-type Change = fn(&mut Trial, &mut Random);
+type InjectedChange = fn(&mut Trial, &mut Random);
 
 /// Adds rounds until the ratio is precise, as the regression check for CI does, or for a fixed
 /// number of `trials`. Each round has two different trials of one real configuration. Returns the
 /// judgement and the number of rounds.
 fn simulate_check(
     configuration: &Configuration,
-    change: Change,
+    change: InjectedChange,
     trials: Option<u32>,
     random: &mut Random,
 ) -> (Judgement, usize) {
@@ -92,10 +92,10 @@ fn simulate_check(
     for round in 1..=trials.unwrap_or(200) {
         let first = random.below(count);
         let second = (first + 1 + random.below(count - 1)) % count;
-        for (side, at) in sides.iter_mut().zip([first, second]) {
+        for (side, index) in sides.iter_mut().zip([first, second]) {
             side.push(Trial {
                 turn: (0, round),
-                ..configuration.trials[at].clone()
+                ..configuration.trials[index].clone()
             });
         }
         change(sides[1].last_mut().unwrap(), random);
@@ -122,7 +122,7 @@ fn resample(trials: &[Trial], random: &mut Random) -> Vec<Trial> {
 
 /// Whether `compare` names a difference between two runs that have the default suite's 20 trials of
 /// each configuration.
-fn names_a_difference(configurations: &[Configuration], random: &mut Random) -> bool {
+fn reports_a_difference(configurations: &[Configuration], random: &mut Random) -> bool {
     let mut pair = |configuration: &Configuration| Pair {
         sides: [
             resample(&configuration.trials, random),
@@ -134,14 +134,14 @@ fn names_a_difference(configurations: &[Configuration], random: &mut Random) -> 
         configuration.workload.ends_with("-heavy") && !configuration.system.contains(", websocket")
     };
     let mut comparison = Comparison::new(Compared::Sides, Default::default(), NOISE);
-    comparison.take_pairs(
+    comparison.compare_pairs(
         configurations
             .iter()
             .filter(is_in_default_suite)
             .map(&mut pair)
             .collect(),
     );
-    let warns = comparison.machine_change(&comparison.rows).is_some();
+    let warns = comparison.machine_drift(&comparison.rows).is_some();
     let sentence = comparison.sentence();
     let undecided = ["No significant difference", "The comparison of"];
     warns || !undecided.iter().any(|start| sentence.starts_with(start))
@@ -154,12 +154,10 @@ fn simulate(draws: usize, slack: f64) {
     let mut random = Random(SEED);
     let under_test: Vec<_> = configurations
         .iter()
-        .filter(|configuration| {
-            configuration.pair_with(configuration).subject == Subject::UnderTest
-        })
+        .filter(|configuration| configuration.pair_with(configuration).kind == PairKind::UnderTest)
         .collect();
     let percent = |count: usize| 100.0 * count as f64 / draws as f64;
-    let changes: [(&str, Change); 4] = [
+    let changes: [(&str, InjectedChange); 4] = [
         ("equal builds", |_, _| {}),
         ("a loss of 10 %", |trial, _| {
             scale(trial, Statistic::OkPerS, 0.9)
@@ -216,7 +214,7 @@ fn simulate(draws: usize, slack: f64) {
         assert!(is_right, "{summary}");
     }
     for trials in [3, 5] {
-        let mut passed = |change: Change| {
+        let mut passed = |change: InjectedChange| {
             let mut count = 0;
             for _ in 0..draws {
                 let configuration = under_test[random.below(under_test.len())];
@@ -238,7 +236,7 @@ fn simulate(draws: usize, slack: f64) {
     }
     let mut false_alarms = 0;
     for _ in 0..draws {
-        if names_a_difference(&configurations, &mut random) {
+        if reports_a_difference(&configurations, &mut random) {
             false_alarms += 1;
         }
     }

@@ -4,7 +4,7 @@
 //! interval until it shows no loss. So stalls are counted: a trial scores 1 if it stalled and 0 if
 //! not, and the difference of the shares gets Student's interval.
 
-use super::pairs::{Pair, Selection, Subject};
+use super::pairs::{Pair, PairKind, Selection};
 use super::rows::in_ratio_order;
 use super::trial::{Trial, TrialValue};
 use crate::groups::metric::Metric;
@@ -16,11 +16,18 @@ use crate::stats::Estimate;
 pub(super) struct Stalls {
     /// The index of the configuration's pair in the comparison.
     pub(super) pair: usize,
-    /// For each side, the number of compared trials that stalled, and of all compared trials.
-    pub(super) sides: [[usize; 2]; 2],
+    pub(super) sides: [StallCount; 2],
     /// The significance test. It compares mean logarithms, so a stalled trial enters as 1/e
-    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::rise`] converts back to shares.
+    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::share_increase`] converts back to
+    /// shares.
     pub(super) difference: Difference,
+}
+
+/// How many of the compared trials of one side stalled.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StallCount {
+    pub(super) stalled: usize,
+    pub(super) trials: usize,
 }
 
 impl Stalls {
@@ -32,19 +39,19 @@ impl Stalls {
         noise: f64,
         is_corrected: bool,
     ) -> Vec<Stalls> {
-        let under_test = (0..pairs.len()).filter(|at| pairs[*at].subject == Subject::UnderTest);
+        let under_test = (0..pairs.len()).filter(|index| pairs[*index].kind == PairKind::UnderTest);
         let tests = if is_corrected {
             under_test.clone().count()
         } else {
             1
         };
         under_test
-            .filter_map(|at| Stalls::for_pair(at, &pairs[at], selection, noise, tests))
+            .filter_map(|index| Stalls::for_pair(index, &pairs[index], selection, noise, tests))
             .collect()
     }
 
     fn for_pair(
-        at: usize,
+        index: usize,
         pair: &Pair,
         selection: Selection,
         noise: f64,
@@ -65,23 +72,24 @@ impl Stalls {
             .map(|side| side.iter().filter_map(score).collect::<Vec<_>>());
         let values = in_ratio_order(sides.each_ref().map(Vec::as_slice), pair.may_be_interleaved);
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
-        let counts = |side: &[&TrialValue]| {
-            [
-                side.iter().filter(|value| ***value != no_stall).count(),
-                side.len(),
-            ]
+        let counts = |side: &[&TrialValue]| StallCount {
+            stalled: side.iter().filter(|value| ***value != no_stall).count(),
+            trials: side.len(),
         };
         let stalls = Stalls {
-            pair: at,
+            pair: index,
+            // `shared` is in ratio order, with the second side first.
             sides: [1, 0].map(|side| counts(&shared.sides[side])),
             difference: shared.difference(None, Metric::OkPerS, noise)?.among(tests),
         };
-        let has_stalled = stalls.sides.iter().any(|[stalled, _]| *stalled > 0);
-        has_stalled.then_some(stalls)
+        if stalls.sides.iter().all(|side| side.stalled == 0) {
+            return None;
+        }
+        Some(stalls)
     }
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.
-    pub(super) fn rise(&self) -> Estimate {
+    pub(super) fn share_increase(&self) -> Estimate {
         let share = |ratio: f64| (0.0 - ratio.ln()).clamp(-1.0, 1.0);
         self.difference.ratio.converted(share)
     }

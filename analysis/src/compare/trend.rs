@@ -3,12 +3,12 @@
 //! The first and the last side are compared like any two sides. In addition, each row lists the
 //! value of every side, and the steps at which the values changed.
 //!
-//! Steps are found by binary segmentation: the sides are split where they differ most clearly, and
-//! both parts are split again, until no difference is seen. (Scott and Knott, "A cluster analysis
-//! method for grouping means in the analysis of variance", Biometrics 30, 1974.) Each possible
-//! split gets two tests. One compares all trials before the split with all after it, and so finds
-//! the right place even if trials vary a lot. The other compares only the two neighbouring sides,
-//! and finds changes that went away again.
+//! Steps (change points) are found by binary segmentation: the sides are split where they differ
+//! most clearly, and both parts are split again, until no difference is significant. (Scott and
+//! Knott, "A cluster analysis method for grouping means in the analysis of variance", Biometrics
+//! 30, 1974.) Each possible split gets two tests. One compares all trials before the split with all
+//! after it, and so finds the change point even if trials vary a lot. The other compares only the
+//! two neighbouring sides, and finds changes that went away again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -18,7 +18,7 @@ use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
 use super::names;
 use super::pairs::{self, Configuration, Pair};
-use super::rows::{self, MetricRow, Sample};
+use super::rows::{self, MetricRow, SideSample};
 use super::side::Side;
 use super::trend_rows::{Step, Trend, TrendRow, TrendSide};
 use super::trial::{self, Statistic, Trial};
@@ -40,7 +40,7 @@ const LETTERS: [&str; MOST_SIDES] = [
 struct MeasuredSide {
     side: Side,
     name: String,
-    short: Option<String>,
+    short_name: Option<String>,
     configurations: Vec<Configuration>,
     started: Option<SystemTime>,
 }
@@ -59,11 +59,11 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
         "a trend has 2 to {MOST_SIDES} sides"
     );
     let paths: Vec<&[PathBuf]> = sides.iter().map(Vec::as_slice).collect();
-    let short = names::short(&paths);
+    let short_names = names::short_names(&paths);
     let mut measured = Vec::new();
-    for (at, paths) in paths.into_iter().enumerate() {
-        let short = short.as_ref().map(|names| names[at].clone());
-        measured.push(MeasuredSide::read(paths, short)?);
+    for (index, paths) in paths.into_iter().enumerate() {
+        let short_name = short_names.as_ref().map(|names| names[index].clone());
+        measured.push(MeasuredSide::read(paths, short_name)?);
     }
     let times_known = measured
         .iter()
@@ -80,20 +80,20 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
         .iter()
         .any(|measured_side| measured_side.side.is_other_tool());
     let time_warning = if times_known {
-        differs::ONE_AFTER_THE_OTHER
+        differs::NOT_INTERLEAVED
     } else {
-        differs::NO_TIMES
+        differs::NO_TIMESTAMPS
     };
     comparison.warnings.push(time_warning.to_owned());
-    compare(&mut comparison, &measured);
-    warn(&mut comparison, &measured);
+    fill_rows_and_trend(&mut comparison, &measured);
+    add_warnings(&mut comparison, &measured);
     let sides = measured.into_iter().map(|measured_side| measured_side.side);
-    comparison.take_notes(LETTERS.into_iter().zip(sides));
+    comparison.add_notes(LETTERS.into_iter().zip(sides));
     Ok(comparison)
 }
 
 impl MeasuredSide {
-    fn read(paths: &[PathBuf], short: Option<String>) -> Result<MeasuredSide, AnalysisError> {
+    fn read(paths: &[PathBuf], short_name: Option<String>) -> Result<MeasuredSide, AnalysisError> {
         let mut side = Side::read(paths)?;
         let configurations = side.configurations();
         let mut started = None;
@@ -103,7 +103,7 @@ impl MeasuredSide {
         }
         Ok(MeasuredSide {
             name: side.name(),
-            short,
+            short_name,
             configurations,
             started,
             side,
@@ -114,11 +114,14 @@ impl MeasuredSide {
         let Side::Results(data) = &self.side else {
             return None;
         };
-        let known = data.environments();
-        let revisions: BTreeSet<&str> = known
+        let revisions: BTreeSet<&str> = data
+            .environments()
             .filter_map(|environment| environment.git_revision.as_deref())
             .collect();
-        (!revisions.is_empty()).then(|| revisions.into_iter().collect::<Vec<_>>().join(", "))
+        if revisions.is_empty() {
+            return None;
+        }
+        Some(revisions.into_iter().collect::<Vec<_>>().join(", "))
     }
 }
 
@@ -135,14 +138,14 @@ fn drop_measurements(data: &mut Data) {
 }
 
 /// Fills in the rows of the comparison and its trend.
-fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
+fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let last = measured.len() - 1;
-    let (on_several_sides, on_one_side): (Vec<_>, Vec<_>) = series(measured)
+    let (on_several_sides, on_one_side): (Vec<_>, Vec<_>) = configuration_histories(measured)
         .into_iter()
         .partition(|history| history.count() > 1);
     for history in on_one_side {
         for (side, configuration) in history.members() {
-            comparison.take_unpaired(LETTERS[side], vec![configuration.name()]);
+            comparison.add_unpaired(LETTERS[side], vec![configuration.name()]);
         }
     }
 
@@ -168,22 +171,22 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             pair_indexes.push(None);
         }
     }
-    comparison.take_pairs(pairs);
+    comparison.compare_pairs(pairs);
 
     let mut trend_rows = Vec::new();
     for (history, pair) in on_several_sides.iter().zip(pair_indexes) {
         trend_rows.extend(history.rows(comparison, pair));
     }
     find_steps(comparison, &mut trend_rows);
-    let short = |at: usize| {
-        let name = measured[at].short.clone();
-        name.unwrap_or_else(|| LETTERS[at].to_owned())
+    let short_name = |index: usize| {
+        let name = measured[index].short_name.clone();
+        name.unwrap_or_else(|| LETTERS[index].to_owned())
     };
-    comparison.name_sides([short(0), short(last)]);
-    let side = |(at, measured_side): (usize, &MeasuredSide)| TrendSide {
-        letter: LETTERS[at],
+    comparison.name_sides([short_name(0), short_name(last)]);
+    let side = |(index, measured_side): (usize, &MeasuredSide)| TrendSide {
+        letter: LETTERS[index],
         name: measured_side.name.clone(),
-        short: short(at),
+        short_name: short_name(index),
         started: measured_side.started,
         revision: measured_side.revision(),
     };
@@ -194,36 +197,42 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
 }
 
 /// Finds the steps of all rows. If a row changed from the first side to the last, there must be a
-/// step, so its tests are corrected only for the number of places where it can be. In all other
+/// step, so its tests are corrected only for the number of its possible positions. In all other
 /// rows, the tests are corrected for the number of these rows, too.
 fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
-    let changed = |row: &TrendRow| row.change.is_some_and(|at| comparison.rows[at].differs());
+    let changed = |row: &TrendRow| {
+        row.change
+            .is_some_and(|index| comparison.rows[index].differs())
+    };
     let unchanged_rows = trend_rows.iter().filter(|row| !changed(row)).count();
     for row in trend_rows {
-        let mut known: Vec<(usize, &Sample)> = row.values.iter().enumerate().collect();
-        known.retain(|(_, sample)| sample.estimate.is_some());
-        let positions = known.len().saturating_sub(1);
+        let mut estimated_sides: Vec<(usize, &SideSample)> =
+            row.values.iter().enumerate().collect();
+        estimated_sides.retain(|(_, sample)| sample.estimate.is_some());
+        let positions = estimated_sides.len().saturating_sub(1);
         let tests = if changed(row) {
             positions * TESTS_PER_POSITION
         } else {
             positions * TESTS_PER_POSITION * unchanged_rows
         };
-        let test = |before: &[(usize, &Sample)], after: &[(usize, &Sample)]| {
+        let test = |before: &[(usize, &SideSample)], after: &[(usize, &SideSample)]| {
             let [before, after] = [before, after].map(|sides| {
-                let samples: Vec<&Sample> = sides.iter().map(|(_, sample)| *sample).collect();
-                Sample::pooled(&samples)
+                let samples: Vec<&SideSample> = sides.iter().map(|(_, sample)| *sample).collect();
+                SideSample::pooled(&samples)
             });
-            let difference = rows::unpaired([&before, &after], comparison.noise)?.among(tests);
+            let difference =
+                rows::unpaired_difference([&before, &after], comparison.noise)?.among(tests);
             difference.is_significant().then_some(difference)
         };
-        let mut ends = splits(&known, &test);
-        ends.push(known.len());
+        let mut ends = splits(&estimated_sides, &test);
+        ends.push(estimated_sides.len());
         let mut steps = Vec::new();
         let mut start = 0;
         for (&split, &end) in ends.iter().zip(&ends[1..]) {
-            if let Some(change) = test(&known[start..split], &known[split..end]) {
-                let (at, _) = known[split];
-                steps.push(Step { at, change });
+            if let Some(change) = test(&estimated_sides[start..split], &estimated_sides[split..end])
+            {
+                let (next_side, _) = estimated_sides[split];
+                steps.push(Step { next_side, change });
             }
             start = split;
         }
@@ -231,47 +240,47 @@ fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
     }
 }
 
-/// The number of tests in [`splits`] for each place where a step can be.
+/// The number of tests in [`splits`] for each possible position of a step.
 const TESTS_PER_POSITION: usize = 2;
 
 /// Returns the indexes of the sides that begin a new part, in ascending order.
 fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> Vec<usize> {
-    let tested = (1..sides.len()).flat_map(|at| {
-        let pooled = test(&sides[..at], &sides[at..]);
-        let neighbours = test(&sides[at - 1..at], &sides[at..=at]);
+    let tested = (1..sides.len()).flat_map(|index| {
+        let pooled = test(&sides[..index], &sides[index..]);
+        let neighbours = test(&sides[index - 1..index], &sides[index..=index]);
         let differences = [pooled, neighbours].into_iter().flatten();
-        differences.filter_map(move |tested| Some((at, tested.p()?)))
+        differences.filter_map(move |tested| Some((index, tested.p()?)))
     });
-    let clearest = tested.min_by(|(_, a), (_, b)| a.total_cmp(b));
-    let Some((at, _)) = clearest else {
+    let most_significant = tested.min_by(|(_, a), (_, b)| a.total_cmp(b));
+    let Some((index, _)) = most_significant else {
         return Vec::new();
     };
-    let mut starts = splits(&sides[..at], test);
-    starts.push(at);
-    let later = splits(&sides[at..], test);
-    starts.extend(later.into_iter().map(|later| at + later));
+    let mut starts = splits(&sides[..index], test);
+    starts.push(index);
+    let later = splits(&sides[index..], test);
+    starts.extend(later.into_iter().map(|later| index + later));
     starts
 }
 
 /// Adds warnings about each side, and about differences between neighbouring sides that may
 /// invalidate a step.
-fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
-    let data = |at: usize| match &measured[at].side {
+fn add_warnings(comparison: &mut Comparison, measured: &[MeasuredSide]) {
+    let data = |index: usize| match &measured[index].side {
         Side::Results(data) => Some(&**data),
         Side::OtherTool(_) => None,
     };
-    for at in 0..measured.len() {
-        if let Some(data) = data(at) {
-            let warnings = differs::side_warnings(data, LETTERS[at]);
+    for index in 0..measured.len() {
+        if let Some(data) = data(index) {
+            let warnings = differs::side_warnings(data, LETTERS[index]);
             comparison.warnings.extend(warnings);
         }
-        let before = at.checked_sub(1).and_then(data);
-        if let (Some(before), Some(after)) = (before, data(at)) {
+        let before = index.checked_sub(1).and_then(data);
+        if let (Some(before), Some(after)) = (before, data(index)) {
             let both = BothSides {
                 data: [before, after],
-                letters: [LETTERS[at - 1], LETTERS[at]],
+                letters: [LETTERS[index - 1], LETTERS[index]],
             };
-            comparison.warnings.extend(both.warnings_of_step());
+            comparison.warnings.extend(both.neighbour_warnings());
         }
     }
     if let (Some(first), Some(last)) = (data(0), data(measured.len() - 1)) {
@@ -279,34 +288,34 @@ fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             data: [first, last],
             letters: comparison.letters,
         };
-        comparison.differs = both.expected_differences();
+        comparison.other_differences = both.expected_differences();
     }
 }
 
 /// The same configuration on all sides, or `None` where a side lacks it.
-struct ConfigurationOverTime<'a>(Vec<Option<&'a Configuration>>);
+struct ConfigurationHistory<'a>(Vec<Option<&'a Configuration>>);
 
 /// Returns all configurations, in order of their first appearance.
-fn series(measured: &[MeasuredSide]) -> Vec<ConfigurationOverTime<'_>> {
-    let mut histories: Vec<ConfigurationOverTime<'_>> = Vec::new();
+fn configuration_histories(measured: &[MeasuredSide]) -> Vec<ConfigurationHistory<'_>> {
+    let mut histories: Vec<ConfigurationHistory<'_>> = Vec::new();
     for (side, measured_side) in measured.iter().enumerate() {
         let latest = histories
             .iter()
-            .filter_map(|series| series.members().last());
+            .filter_map(|history| history.members().last());
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
         for configuration in &measured_side.configurations {
             let matched = configuration.find_match(&measured_side.configurations, &latest);
-            let at = matched.unwrap_or_else(|| {
-                histories.push(ConfigurationOverTime(vec![None; measured.len()]));
+            let index = matched.unwrap_or_else(|| {
+                histories.push(ConfigurationHistory(vec![None; measured.len()]));
                 histories.len() - 1
             });
-            histories[at].0[side] = Some(configuration);
+            histories[index].0[side] = Some(configuration);
         }
     }
     histories
 }
 
-impl<'a> ConfigurationOverTime<'a> {
+impl<'a> ConfigurationHistory<'a> {
     /// The sides that have the configuration.
     fn members(&self) -> impl Iterator<Item = (usize, &'a Configuration)> {
         let members = self.0.iter().enumerate();
@@ -325,9 +334,9 @@ impl<'a> ConfigurationOverTime<'a> {
         // Take the trials from the whole series: if any side lacks histograms, the first and last
         // must not use theirs.
         let valid = self.trials();
-        let side = |at: usize, configuration: &Configuration| -> Vec<Trial> {
+        let side = |index: usize, configuration: &Configuration| -> Vec<Trial> {
             let invalid = configuration.trials.iter().filter(|trial| trial.is_invalid);
-            valid[at].iter().chain(invalid).cloned().collect()
+            valid[index].iter().chain(invalid).cloned().collect()
         };
         Some(Pair {
             sides: [side(0, first), side(last, latest)],
@@ -348,24 +357,24 @@ impl<'a> ConfigurationOverTime<'a> {
         trials
     }
 
-    /// Returns the rows of the configuration, without steps. `pair` is the index of its first and
-    /// last side in the comparison's rows.
+    /// Returns the rows of the configuration, without steps. `pair` is the index of the pair of its
+    /// first and last side.
     fn rows(&self, comparison: &Comparison, pair: Option<usize>) -> Vec<TrendRow> {
         let (_, configuration) = self.members().next().expect("a series has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
-        let row = |(op, measure): &(&str, Statistic)| {
+        let row = |(op, statistic): &(&str, Statistic)| {
             let is_same_row = |row: &MetricRow| {
-                pair == Some(row.pair) && row.op == *op && row.measure == *measure
+                pair == Some(row.pair) && row.op == *op && row.statistic == *statistic
             };
             let values = trials
                 .iter()
-                .map(|trials| Sample::from_trials(trials, op, *measure));
+                .map(|trials| SideSample::from_trials(trials, op, *statistic));
             TrendRow {
                 workload: configuration.workload.clone(),
                 system: configuration.system.clone(),
                 op: (*op).to_owned(),
-                measure: *measure,
+                statistic: *statistic,
                 is_total: rows::is_total(op, &keys),
                 values: values.collect(),
                 change: comparison.rows.iter().position(is_same_row),

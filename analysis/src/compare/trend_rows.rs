@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use super::rows::{MetricRow, Sample};
+use super::rows::{MetricRow, SideSample};
 use super::trial::Statistic;
 use crate::groups::pairing::Difference;
 
@@ -20,7 +20,7 @@ pub(super) struct TrendSide {
     /// The names of all directories or files.
     pub(super) name: String,
     /// The name in sentences.
-    pub(super) short: String,
+    pub(super) short_name: String,
     /// When the first run started; unknown for other tools.
     pub(super) started: Option<SystemTime>,
     /// The revisions of the build, if they are known.
@@ -33,11 +33,11 @@ pub(super) struct TrendRow {
     pub(super) workload: String,
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) measure: Statistic,
+    pub(super) statistic: Statistic,
     /// Whether the row covers all operations of its workload, as in [`MetricRow::is_total`].
     pub(super) is_total: bool,
     /// The trials of each side.
-    pub(super) values: Vec<Sample>,
+    pub(super) values: Vec<SideSample>,
     /// The index in the comparison's rows of the change from the first to the last side; `None` if
     /// one of them lacks the configuration.
     pub(super) change: Option<usize>,
@@ -57,6 +57,6 @@ pub(super) fn step_towards<'a>(steps: &'a [Step], change: &MetricRow) -> Option<
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
     /// The index of the first side after the step.
-    pub(super) at: usize,
+    pub(super) next_side: usize,
     pub(super) change: Difference,
 }

@@ -19,17 +19,17 @@ pub(super) enum Statistic {
     P50,
     P99,
     /// The share of the deliveries that arrived. Only the operation `seen` has it.
-    Arrived,
+    DeliveryRatio,
 }
 
 /// The value of one statistic of one operation in a trial.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reading {
     pub(super) op: String,
-    pub(super) measure: Statistic,
+    pub(super) statistic: Statistic,
     pub(super) value: TrialValue,
     /// The resolution of the value if it is coarser than [`Metric::step`].
-    pub(super) step: f64,
+    pub(super) resolution_us: f64,
     /// The length of the trial, if it is known.
     pub(super) seconds: Option<f64>,
 }
@@ -63,7 +63,7 @@ impl Statistic {
     /// so it is treated as a rate.
     pub(super) fn metric(self) -> Metric {
         match self {
-            Statistic::OkPerS | Statistic::Arrived => Metric::OkPerS,
+            Statistic::OkPerS | Statistic::DeliveryRatio => Metric::OkPerS,
             Statistic::P50 => Metric::P50,
             Statistic::P99 => Metric::P99,
         }
@@ -83,17 +83,17 @@ impl Statistic {
             Statistic::OkPerS => "ok_per_s",
             Statistic::P50 => "response_p50_us",
             Statistic::P99 => "response_p99_us",
-            Statistic::Arrived => "arrived_share",
+            Statistic::DeliveryRatio => "arrived_share",
         }
     }
 
     /// The name and unit for readers.
-    pub(super) fn shown(self) -> &'static str {
+    pub(super) fn label_with_unit(self) -> &'static str {
         match self {
             Statistic::OkPerS => "ops/s",
             Statistic::P50 => "p50 ms",
             Statistic::P99 => "p99 ms",
-            Statistic::Arrived => "arrived %",
+            Statistic::DeliveryRatio => "arrived %",
         }
     }
 
@@ -103,7 +103,7 @@ impl Statistic {
             Statistic::OkPerS => "throughput",
             Statistic::P50 => "p50",
             Statistic::P99 => "p99",
-            Statistic::Arrived => "delivery ratio",
+            Statistic::DeliveryRatio => "delivery ratio",
         }
     }
 
@@ -112,19 +112,23 @@ impl Statistic {
         match self {
             Statistic::OkPerS => value,
             Statistic::P50 | Statistic::P99 => value / 1000.0,
-            Statistic::Arrived => value * 100.0,
+            Statistic::DeliveryRatio => value * 100.0,
         }
     }
 
-    /// Returns the value in a run; `None` if the measure does not apply to the operation.
+    /// Returns the value in a run; `None` if the statistic does not apply to the operation.
     fn value_in(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match (self, op.as_str() == SEEN) {
-            (Statistic::Arrived, true) => {
+            (Statistic::DeliveryRatio, true) => {
                 let row = run.row(op)?;
-                let due = row.ok as f64 + missed(row) as f64;
-                (due > 0.0).then(|| TrialValue::Rate(row.ok as f64 / due, due))
+                let expected = row.ok as f64 + missed(row) as f64;
+                if expected > 0.0 {
+                    Some(TrialValue::Rate(row.ok as f64 / expected, expected))
+                } else {
+                    None
+                }
             }
-            (Statistic::Arrived, false) => None,
+            (Statistic::DeliveryRatio, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
             // If the read ratio is varied, it determines each operation's rate, so more reads
@@ -146,12 +150,12 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     operations.extend(recorded_ops.filter(|op| is_apart(op.as_str())));
     let mut readings = Vec::new();
     for op in operations {
-        for &measure in Statistic::VARIANTS {
-            readings.extend(measure.value_in(run, op).map(|value| Reading {
+        for &statistic in Statistic::VARIANTS {
+            readings.extend(statistic.value_in(run, op).map(|value| Reading {
                 op: op.to_string(),
-                measure,
+                statistic,
                 value,
-                step: 0.0,
+                resolution_us: 0.0,
                 seconds: Some(run.config().duration_s),
             }));
         }
@@ -168,7 +172,7 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
 /// is left out, and all sides are pooled in the same way.
 pub(super) fn unify_percentiles(sides: &mut [Vec<Trial>]) {
     let lacks_histogram = |reading: &Reading| {
-        reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
+        reading.statistic.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
     };
     let mut readings = sides.iter().flatten().flat_map(|trial| &trial.readings);
     if !readings.any(lacks_histogram) {
@@ -180,7 +184,7 @@ pub(super) fn unify_percentiles(sides: &mut [Vec<Trial>]) {
                 reading.value = TrialValue::clone(percentile);
                 true
             }
-            // No operation was due, so the trial has no percentile.
+            // No operation was scheduled, so the trial has no percentile.
             TrialValue::Histogram(_, None) => false,
             _ => true,
         });

@@ -11,7 +11,7 @@ use telegraft_formats::results::latency_histogram;
 
 /// The number of steps in each half of the remaining distance to 100 %. This is the Java library's
 /// default.
-const STEPS: f64 = 5.0;
+const STEPS_PER_HALF_DISTANCE: f64 = 5.0;
 
 /// The number of values in each bucket.
 #[derive(Clone, Debug, Default)]
@@ -143,27 +143,27 @@ impl Distribution {
     /// Calls `visit` with the value, the percentile and the number of values up to it, for each
     /// step.
     fn each_step(&self, mut visit: impl FnMut(u64, f64, u64)) {
-        let mut level = 0.0;
+        let mut percentile = 0.0;
         let mut total = 0_u64;
         for (value, bucket) in &self.buckets {
             total = total.saturating_add(bucket.count);
             let reached = 100.0 * total as f64 / self.count as f64;
-            while bucket.count > 0 && reached >= level {
-                visit(*value, level, total);
+            while bucket.count > 0 && reached >= percentile {
+                visit(*value, percentile, total);
                 if total >= self.count {
                     // All steps from here to 100 % would have the same value.
                     visit(*value, 100.0, total);
                     return;
                 }
-                let halves = (100.0 / (100.0 - level)).log2().floor();
-                let next = level + 100.0 / (STEPS * (halves + 1.0).exp2());
-                if next <= level {
+                let halves = (100.0 / (100.0 - percentile)).log2().floor();
+                let next = percentile + 100.0 / (STEPS_PER_HALF_DISTANCE * (halves + 1.0).exp2());
+                if next <= percentile {
                     // So close to 100 %, f64 cannot distinguish steps. Only the highest value is
                     // left.
                     visit(self.max(), 100.0, self.count);
                     return;
                 }
-                level = next;
+                percentile = next;
             }
         }
     }

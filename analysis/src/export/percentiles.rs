@@ -109,7 +109,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     };
     for run in &data.runs {
         for (tag, latencies) in &run.latencies {
-            let text = distribution(latencies).text(US_PER_MS, missing(&[run], tag));
+            let text = distribution(latencies).text(US_PER_MS, count_without_latency(&[run], tag));
             write("runs", &run.name, tag, text)?;
         }
     }
@@ -126,7 +126,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
                 "pooled",
                 &name,
                 tag,
-                sum.text(US_PER_MS, missing(&runs, tag)),
+                sum.text(US_PER_MS, count_without_latency(&runs, tag)),
             )?;
         }
     }
@@ -175,8 +175,8 @@ fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
     tags.map(String::as_str).collect()
 }
 
-/// Counts the due operations of a tag in `runs` that have no latency.
-fn missing(runs: &[&Run], tag: &str) -> u64 {
+/// Counts the scheduled operations of a tag in `runs` that have no latency.
+fn count_without_latency(runs: &[&Run], tag: &str) -> u64 {
     let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
     let missed_in = |run: &&Run| match run.row(&op) {
         Some(row) => missed(row),
@@ -188,20 +188,20 @@ fn missing(runs: &[&Run], tag: &str) -> u64 {
 
 /// Returns a name of letters, digits, `.`, `_` and `-`, which does not start with `.`.
 fn safe_name(name: &str) -> String {
-    let mut plain = String::new();
+    let mut safe = String::new();
     for c in name.chars().take(MAX_NAME_CHARS) {
         match c {
-            'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => plain.push(c),
-            '.' if !plain.is_empty() => plain.push(c),
-            '×' => plain.push('x'),
-            _ if !plain.ends_with('-') => plain.push('-'),
+            'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => safe.push(c),
+            '.' if !safe.is_empty() => safe.push(c),
+            '×' => safe.push('x'),
+            _ if !safe.ends_with('-') => safe.push('-'),
             _ => {}
         }
     }
-    if plain.is_empty() {
+    if safe.is_empty() {
         "-".to_owned()
     } else {
-        plain
+        safe
     }
 }
 

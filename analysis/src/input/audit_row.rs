@@ -5,7 +5,7 @@ use telegraft_formats::results::{
     AuditResult, BadValue, FailureKind, FailureRow, OrOther, Row, RunRow, SCHEMA_VERSION,
 };
 
-/// A part of a row, which can be read even if the row's figures are damaged.
+/// A part of a row, which can be read even if the row's metrics are damaged.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct AuditRow {
     schema_version: u32,
@@ -17,7 +17,10 @@ pub(crate) struct AuditRow {
 impl AuditRow {
     /// Returns the violation of a run that has no results, if it found one.
     pub(super) fn from_failure(row: &FailureRow) -> Option<AuditRow> {
-        (row.kind == FailureKind::Violation).then(|| AuditRow {
+        if row.kind != FailureKind::Violation {
+            return None;
+        }
+        Some(AuditRow {
             schema_version: SCHEMA_VERSION,
             run_id: row.run_id.clone(),
             system: row.system.clone(),

@@ -11,15 +11,15 @@ pub(crate) struct Cluster {
     pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
-    /// The number of seconds from the first one with a known CPU or message rate on.
+    /// The number of seconds, starting at the first with a known CPU usage or message rate.
     pub(crate) sampled_seconds: u64,
     /// The cores that the leader of each second used.
     pub(crate) leader_cores: Option<Rate>,
-    /// The figures of the leader's consensus actor.
+    /// The metrics of the leader's consensus actor.
     pub(crate) actor: Actor,
 }
 
-/// The figures of the consensus actor, over the leader's seconds. Older results have none of these
+/// The metrics of the consensus actor, over the leader's seconds. Older results have none of these
 /// values.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Actor {
@@ -225,7 +225,7 @@ impl RunRows {
 
     /// Takes the rows and sums them up. If a replica has several rows for one second, only the
     /// first is used.
-    pub(crate) fn finish(&mut self) -> Finished {
+    pub(crate) fn finish(&mut self) -> ClusterSummary {
         let mut rows = std::mem::take(&mut self.rows);
         // The sort is stable, so the first of several rows stays first.
         rows.sort_by_key(|row| (row.state.second, row.replica));
@@ -253,7 +253,7 @@ impl RunRows {
             if has_rates || cluster.sampled_seconds > 0 {
                 cluster.sampled_seconds += 1;
             }
-            // A leader that was cut off may not know its successor, which has a higher term.
+            // A partitioned leader may not know its successor, which has a higher term.
             let leader = second.iter().filter(|row| row.state.leads());
             let leader = leader.max_by_key(|row| row.state.term);
             if let Some(leader) = leader {
@@ -288,7 +288,7 @@ impl RunRows {
                 replica.stale_entries = OverSeconds::from_counts(samples.stale_entries);
             }
         }
-        Finished {
+        ClusterSummary {
             cluster,
             seconds,
             duplicates,
@@ -298,7 +298,7 @@ impl RunRows {
 
 /// The totals of a run's rows.
 #[derive(Debug)]
-pub(crate) struct Finished {
+pub(crate) struct ClusterSummary {
     pub(crate) cluster: Cluster,
     /// The seconds of each replica, in the order of time.
     pub(crate) seconds: BTreeMap<u64, Vec<ReplicaSecond>>,

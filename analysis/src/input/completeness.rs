@@ -13,7 +13,7 @@ use crate::input::run::{ConfigurationKey, Run};
 
 /// Returns the operations whose rows each run lacks: another trial of its configuration has them.
 /// The row for all operations is missing if another run of the directory has it.
-pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
+pub(crate) fn find_missing_rows(runs: &[&Run]) -> Vec<Vec<Op>> {
     let mut operations: HashMap<ConfigurationKey<'_>, Vec<&Op>> = HashMap::new();
     let mut sources_with_total: HashSet<usize> = HashSet::new();
     for run in runs {
@@ -68,7 +68,7 @@ mod tests {
     }
 
     fn missing_names(runs: &[Run]) -> Vec<Vec<String>> {
-        let lacking = lacking(&runs.iter().collect::<Vec<_>>());
+        let lacking = find_missing_rows(&runs.iter().collect::<Vec<_>>());
         let texts = |ops: Vec<Op>| ops.iter().map(Op::to_string).collect();
         lacking.into_iter().map(texts).collect()
     }

@@ -188,14 +188,14 @@ pub(crate) fn read(root: &Path, baseline: Option<&str>) -> Result<Benchmarks, Re
 
 /// Whether a file of the last run is missing or cut off, as after Ctrl-C.
 fn is_incomplete(directory: &Path) -> bool {
-    let is_cut_off = |bytes: Vec<u8>| {
+    let is_truncated = |bytes: Vec<u8>| {
         (bytes.len() as u64) < MAX_FILE_BYTES
             && serde_json::from_slice::<IgnoredAny>(&bytes).is_err_and(|error| error.is_eof())
     };
     let files = [ESTIMATES, BENCHMARK].map(|name| directory.join(NEW).join(name));
     files
         .iter()
-        .any(|path| !path.exists() || content(path).is_ok_and(is_cut_off))
+        .any(|path| !path.exists() || read_bounded(path).is_ok_and(is_truncated))
 }
 
 fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<(), ResultsError> {
@@ -235,7 +235,7 @@ fn benchmark(
     directory: &Path,
     baseline: Option<&str>,
 ) -> Result<Benchmark, ResultsError> {
-    let id: Id = json(&directory.join(NEW).join(BENCHMARK))?;
+    let id: Id = read_json(&directory.join(NEW).join(BENCHMARK))?;
     // Refuse a `root` above criterion's directory: the depth limit would hide some benchmarks.
     if !id
         .directory_name
@@ -284,7 +284,7 @@ fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
     const Z_95: f64 = 1.96;
     let ratio = new.point_estimate / old.point_estimate;
     let stored =
-        json::<Estimates>(&directory.join(CHANGE).join(ESTIMATES)).map(|change| change.mean);
+        read_json::<Estimates>(&directory.join(CHANGE).join(ESTIMATES)).map(|change| change.mean);
     if let Ok(Statistic {
         point_estimate,
         confidence_interval: bounds,
@@ -303,7 +303,7 @@ fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
 /// Returns the estimates in a directory, and when they were written.
 fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> {
     let path = directory.join(ESTIMATES);
-    let estimates: Estimates = json(&path)?;
+    let estimates: Estimates = read_json(&path)?;
     let is_valid = |time: &Statistic| {
         let Bounds {
             confidence_level,
@@ -325,12 +325,12 @@ fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> 
     Ok((estimates, written.map_err(io_failure("read", &path))?))
 }
 
-fn json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
-    serde_json::from_slice(&content(path)?)
+fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
+    serde_json::from_slice(&read_bounded(path)?)
         .map_err(|error| unknown_layout(path, &error.to_string()))
 }
 
-fn content(path: &Path) -> Result<Vec<u8>, ResultsError> {
+fn read_bounded(path: &Path) -> Result<Vec<u8>, ResultsError> {
     // Reading a pipe could block forever.
     if !path.is_file() {
         return Err(unknown_layout(path, "the file is missing"));

@@ -11,7 +11,6 @@ use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
 use crate::input::audit_row::AuditRow;
-use crate::input::machine_and_build::UNLIKE;
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
@@ -39,6 +38,8 @@ pub(crate) struct Data {
     pub(crate) unused: Vec<String>,
     /// What is wrong with the files.
     pub(crate) problems: Vec<Problem>,
+    /// The files in `problems` that are intact, but record a resume on another machine or build.
+    pub(crate) changed_setup_files: Vec<String>,
     /// The system that the report's findings are about.
     pub(crate) subject: Subject,
     /// The subject's results alone, if it is a user's program beside other systems, or in several
@@ -135,6 +136,7 @@ impl Data {
             lost_runs: self.lost_runs,
             unused: self.unused.clone(),
             problems: self.problems.clone(),
+            changed_setup_files: self.changed_setup_files.clone(),
             subject: self.subject.clone(),
             of_program: self.of_program.clone(),
             unreadable: self.unreadable.clone(),
@@ -173,7 +175,7 @@ impl Data {
         notes
     }
 
-    /// Counts what could not be read, with the first reason for each file.
+    /// Returns warnings about what could not be read, with the first reason for each file.
     pub(crate) fn unread(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.lost_runs > 0 {
@@ -184,16 +186,18 @@ impl Data {
             let damaged = problems
                 .iter()
                 .find(|problem| problem.is_spreadsheet_damage());
-            warnings.push(match (damaged, problems[0].to_string()) {
-                (Some(problem), _) => {
-                    format!(
-                        "{} is damaged, so some results are missing: {problem}.",
-                        problem.file
-                    )
-                }
-                (None, text) if text.contains(UNLIKE) => text,
-                (None, text) if problems.len() == 1 => format!("Problem in {text}."),
-                (None, text) => format!("Several problems, the first in {text}."),
+            let first = problems[0];
+            warnings.push(if let Some(problem) = damaged {
+                format!(
+                    "{} is damaged, so some results are missing: {problem}.",
+                    problem.file
+                )
+            } else if self.changed_setup_files.contains(&first.file) {
+                first.to_string()
+            } else if problems.len() == 1 {
+                format!("Problem in {first}.")
+            } else {
+                format!("Several problems, the first in {first}.")
             });
         }
         let lacks_histograms = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
@@ -246,7 +250,7 @@ impl Data {
         }
     }
 
-    /// Returns the rows and seconds of a stress run, if there are any.
+    /// Returns the measurements of a stress run, if `runs.csv` has them.
     pub(crate) fn run_of(&self, stress: &Stress) -> Option<&Run> {
         self.runs_in(stress.source)
             .find(|run| run.config().run_id == stress.run_id)

@@ -7,9 +7,9 @@ use crate::input::data::Data;
 use crate::lists::{distinct, grouped_by, listed, text_if};
 
 /// The most runs that a sentence names.
-const MAX_NAMED: usize = 6;
+const MAX_NAMED_RUNS: usize = 6;
 /// The most characters of a reason that a sentence quotes.
-const MAX_REASON: usize = 160;
+const MAX_REASON_CHARS: usize = 160;
 
 impl Data {
     /// Whether a run failed, and still has no results.
@@ -50,12 +50,16 @@ impl Data {
 fn sentence(attempts: &[FailureRow], predicate: &str) -> Option<String> {
     let runs = grouped_by(attempts, |attempt| attempt.run_id.clone());
     let mut reason = printable(&runs.first()?.last()?.reason);
-    if let Some((end, _)) = reason.char_indices().nth(MAX_REASON) {
+    if let Some((end, _)) = reason.char_indices().nth(MAX_REASON_CHARS) {
         let word_end = reason[..end].rfind(' ').unwrap_or(end);
         reason.replace_range(word_end.., " …");
     }
-    let names = runs.iter().take(MAX_NAMED).map(|run| run[0].run_id.clone());
-    let more = (runs.len() > MAX_NAMED).then(|| format!("{} more", runs.len() - MAX_NAMED));
+    let names = runs
+        .iter()
+        .take(MAX_NAMED_RUNS)
+        .map(|run| run[0].run_id.clone());
+    let more =
+        (runs.len() > MAX_NAMED_RUNS).then(|| format!("{} more", runs.len() - MAX_NAMED_RUNS));
     let count = counted(runs.len(), "run");
     let names = listed(names.chain(more), "and");
     let first = text_if(runs.len() > 1, "first ");

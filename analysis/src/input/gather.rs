@@ -40,7 +40,7 @@ impl Data {
         for (path, name) in directories.iter().zip(names(&directories)) {
             opened.push(data.open(path, name)?);
         }
-        note_missing_rows(&mut opened);
+        mark_missing_rows(&mut opened);
         let all_runs: Vec<&Run> = opened
             .iter()
             .flat_map(|directory| &directory.runs)
@@ -50,17 +50,21 @@ impl Data {
             let offset = data.runs.len();
             let drawn_here =
                 (0..directory.runs.len()).filter(|run| drawn.contains(&(offset + run)));
-            directory.read_measured(&drawn_here.collect());
+            directory.read_large_files(&drawn_here.collect());
             let incomplete = directory.runs.iter().filter_map(completeness::problem);
             directory.problems.extend(incomplete);
-            let mut problems = read::shorten(directory.problems);
+            let mut problems = read::truncate_problems(directory.problems);
             let name = &data.sources[index].name;
             let is_file = directories[index].is_file();
             for problem in &mut problems {
+                let is_setup_change = directory.changed_setup_files.contains(&problem.file);
                 if is_file && problem.file == RunRow::FILE {
                     problem.file.clone_from(name);
                 } else if directories.len() > 1 {
                     problem.file = format!("{name}/{}", problem.file);
+                }
+                if is_setup_change {
+                    data.changed_setup_files.push(problem.file.clone());
                 }
             }
             data.lost_runs += directory.lost_runs.len();
@@ -178,12 +182,12 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
 }
 
 /// Notes in each run which of its rows are missing.
-fn note_missing_rows(opened: &mut [Directory]) {
+fn mark_missing_rows(opened: &mut [Directory]) {
     let all_runs: Vec<&Run> = opened
         .iter()
         .flat_map(|directory| &directory.runs)
         .collect();
-    let lacking = completeness::lacking(&all_runs);
+    let lacking = completeness::find_missing_rows(&all_runs);
     let runs = opened.iter_mut().flat_map(|directory| &mut directory.runs);
     for (run, lacking) in runs.zip(lacking) {
         run.lacking = lacking;

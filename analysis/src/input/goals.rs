@@ -10,6 +10,9 @@ use crate::stats::Responses;
 
 /// Returns the SLOs that the pooled runs miss; `None` without SLOs, or if a histogram is missing.
 pub(crate) fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
+    if workload.slo.is_empty() {
+        return None;
+    }
     let seconds: f64 = runs.iter().map(|run| run.config().duration_s).sum();
     let mut misses = Vec::new();
     for (operation, slo) in &workload.slo {
@@ -44,5 +47,5 @@ pub(crate) fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<
         };
         misses.extend(judge(&measured, slo).iter().map(Miss::to_string));
     }
-    (!workload.slo.is_empty()).then_some(misses)
+    Some(misses)
 }

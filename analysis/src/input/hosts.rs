@@ -7,7 +7,7 @@ use telegraft_formats::results::{Measurement, RunLine, RunRow, Testbed};
 pub(crate) struct WritePath {
     /// The round trip to the leader, and that to the follower that completes a majority.
     pub(crate) network_us: f64,
-    /// The sync of that follower, or of a single replica.
+    /// The fsync time of that follower, or of a single replica.
     pub(crate) sync_us: f64,
 }
 

@@ -3,9 +3,6 @@
 pub(crate) use telegraft_formats::results::{BUILD, HOST, MACHINE, OfEnvironment};
 use telegraft_formats::results::{Environment, Problem, Testbed};
 
-/// Begins the list of runs that a resumed suite has measured on other machines.
-pub(crate) const UNLIKE: &str = "measured these runs, so do not compare them with the others";
-
 /// Whether two directories have equal machines and the same build. A directory without an
 /// environment differs from all others.
 pub(crate) fn same(one: Option<&Environment>, other: Option<&Environment>) -> bool {
@@ -43,7 +40,9 @@ pub(super) fn setup_changes(stem: &str, setup: &str, resumes: Vec<Resume>) -> Ve
         }
         let runs = measured.join(", ");
         if !resume.has_same_setup && !runs.is_empty() {
-            let reason = format!("{setup} {UNLIKE}: {runs}");
+            let reason = format!(
+                "{setup} measured these runs, so do not compare them with the others: {runs}"
+            );
             problems.push(Problem::of_file(
                 format!("{stem}-{}.json", index + 2),
                 reason,

@@ -35,7 +35,7 @@ const MAX_PROBLEMS: usize = 20;
 const MAX_PROBLEMS_PER_FILE: usize = 5 * MAX_PROBLEMS;
 
 /// The most runs without a row that are listed.
-const MAX_UNRECORDED: usize = 1_000;
+const MAX_WITHOUT_ROW: usize = 1_000;
 
 /// The content of a result directory, or of a file of runs alone.
 #[derive(Debug, Default)]
@@ -56,12 +56,14 @@ pub(crate) struct Directory {
     pub(crate) lost_runs: BTreeSet<String>,
     /// What was left out.
     pub(crate) problems: Vec<Problem>,
+    /// The files in `problems` that are intact, but record a resume on another machine or build.
+    pub(crate) changed_setup_files: Vec<String>,
     /// Why a `runs.csv` that is not empty has no readable run.
     pub(crate) unreadable: Option<Problem>,
     /// The index of the first run with each name. Files other than `runs.csv` have only the name.
-    by_id: HashMap<String, usize>,
+    run_index_by_id: HashMap<String, usize>,
     /// Runs that other files name but `runs.csv` lacks, each with its first line there.
-    unrecorded: BTreeMap<String, String>,
+    runs_without_row: BTreeMap<String, String>,
 }
 
 impl Directory {
@@ -93,7 +95,7 @@ impl Directory {
         self.source.testbed = self
             .read_small_file(dir, "hosts.json", ResultDir::read_testbed)
             .flatten();
-        if let Err(error) = self.note_later_machines(dir) {
+        if let Err(error) = self.read_resumes(dir) {
             self.problems.push(error.into());
         }
         self.read_runs(&dir.path().join(RunRow::FILE));
@@ -118,7 +120,7 @@ impl Directory {
     fn read_failures(&mut self, dir: &ResultDir) {
         for (_, row) in self.rows::<FailureRow>(dir) {
             self.failed_audits.extend(AuditRow::from_failure(&row));
-            if self.by_id.contains_key(&row.run_id) {
+            if self.run_index_by_id.contains_key(&row.run_id) {
                 self.source.repeated.push(row);
             } else {
                 self.source.failed.push(row);
@@ -160,27 +162,34 @@ impl Directory {
     }
 
     /// Lists the runs that a resumed suite measured on other machines or with another build.
-    fn note_later_machines(&mut self, dir: &ResultDir) -> Result<(), ResultsError> {
+    fn read_resumes(&mut self, dir: &ResultDir) -> Result<(), ResultsError> {
         let environment = self.source.environment.as_ref();
-        let testbed = self.source.testbed.as_ref();
         let resumes = dir.read_later_environments()?.into_iter();
         let resumes = resumes.map(|resumed| Resume {
             has_same_setup: same(environment, Some(&resumed.environment)),
             pending_runs: resumed.runs,
         });
         let setup = "another machine or another build";
-        self.problems
-            .extend(setup_changes("environment", setup, resumes.collect()));
+        let changes = setup_changes("environment", setup, resumes.collect());
+        self.add_setup_changes(changes);
         self.source.later_testbeds = dir.read_later("hosts")?;
+        let testbed = self.source.testbed.as_ref();
         let resumes = self.source.later_testbeds.iter();
         let resumes = resumes.map(|resumed| Resume {
             has_same_setup: same_hosts(testbed, Some(resumed)),
             pending_runs: resumed.runs.clone(),
         });
         let setup = "hosts with different hardware, RTTs or builds";
-        self.problems
-            .extend(setup_changes("hosts", setup, resumes.collect()));
+        let changes = setup_changes("hosts", setup, resumes.collect());
+        self.add_setup_changes(changes);
         Ok(())
+    }
+
+    fn add_setup_changes(&mut self, changes: Vec<Problem>) {
+        for change in changes {
+            self.changed_setup_files.push(change.file.clone());
+            self.problems.push(change);
+        }
     }
 
     fn read_small_file<T>(
@@ -284,7 +293,7 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
         self.problems.append(&mut skipped.finish());
         for (at, run) in self.runs.iter().enumerate() {
             let id = run.config().run_id.clone();
-            self.by_id.entry(id).or_insert(at);
+            self.run_index_by_id.entry(id).or_insert(at);
         }
         if self.problems.is_empty() && self.runs.iter().all(Run::audit_fine) {
             return;
@@ -292,7 +301,7 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
         // A damaged row may still name its run and a violation. Errors are ignored, because the
         // first pass has listed them.
         let _ = for_each_row(file, |_, row: AuditRow| {
-            if !self.by_id.contains_key(&row.run_id) {
+            if !self.run_index_by_id.contains_key(&row.run_id) {
                 self.lost_runs.insert(row.run_id.clone());
             }
             if is_violation(&row.audit) {
@@ -310,25 +319,25 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
         list: fn(&mut Run) -> &mut Vec<T>,
     ) {
         for (line, row) in self.rows::<T>(dir) {
-            if let Some(at) = self.by_id.get(run_id(&row)) {
+            if let Some(at) = self.run_index_by_id.get(run_id(&row)) {
                 list(&mut self.runs[*at]).push(row);
-            } else if self.unrecorded.len() < MAX_UNRECORDED {
-                let first_mention = self.unrecorded.entry(run_id(&row).to_owned());
+            } else if self.runs_without_row.len() < MAX_WITHOUT_ROW {
+                let first_mention = self.runs_without_row.entry(run_id(&row).to_owned());
                 first_mention.or_insert_with(|| format!("{}:{line}", T::FILE));
             }
         }
     }
 
     /// Reads the large files. Only the `drawn` runs keep their per-second values.
-    pub(crate) fn read_measured(&mut self, drawn: &BTreeSet<usize>) {
+    pub(crate) fn read_large_files(&mut self, drawn: &BTreeSet<usize>) {
         measured::read(self, drawn);
-        self.note_unrecorded_runs();
+        self.report_runs_without_row();
     }
 
     /// Lists the runs that were interrupted: other files have rows of them, but `runs.csv` has
     /// none.
-    fn note_unrecorded_runs(&mut self) {
-        for (run_id, first_mention) in std::mem::take(&mut self.unrecorded) {
+    fn report_runs_without_row(&mut self) {
+        for (run_id, first_mention) in std::mem::take(&mut self.runs_without_row) {
             if self.stress.iter().any(|stress| stress.run_id == run_id) {
                 // Its verdict is listed as a problem already.
                 continue;
@@ -392,7 +401,7 @@ impl SkippedRows {
     }
 }
 
-/// The problems that [`shorten`] counts together.
+/// The problems that [`truncate_problems`] counts together.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct ProblemGroup {
     file: String,
@@ -426,7 +435,7 @@ impl ProblemGroup {
 
 /// Shortens a list of problems. Of many problems in one file, or of equal problems in many
 /// histogram logs, only the first ones and the number of the others remain.
-pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
+pub(crate) fn truncate_problems(problems: Vec<Problem>) -> Vec<Problem> {
     let mut counts: BTreeMap<ProblemGroup, usize> = BTreeMap::new();
     let mut kept = Vec::new();
     for problem in problems {

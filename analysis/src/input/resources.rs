@@ -20,26 +20,26 @@ impl Run {
     pub(crate) fn cpu_cores(&self, replicas: Replicas) -> Option<f64> {
         if replicas == Replicas::All {
             // A system that is not scraped has only the total in `runs.csv`, where 0 means unknown.
-            let total = Some(self.config().cluster_cpu_cores).filter(|cores| *cores > 0.0);
+            let recorded = self.config().cluster_cpu_cores;
+            let total = if recorded > 0.0 { Some(recorded) } else { None };
             return self
                 .cluster_rate(|replica| replica.in_any_role.cpu_cores)
                 .or(total);
         }
         let rates = self.usages(replicas).filter_map(|usage| usage.cpu_cores);
-        let together = rates.reduce(|one, other| Rate {
+        let pooled = rates.reduce(|one, other| Rate {
             sum: one.sum + other.sum,
             seconds: one.seconds + other.seconds,
         });
-        together.map(Rate::per_s)
+        pooled.map(Rate::per_s)
     }
 
     pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {
         let peaks = self.usages(replicas).filter_map(|usage| usage.peak_bytes);
         let peaks: Vec<f64> = peaks.map(|bytes| bytes as f64).collect();
         match replicas {
-            Replicas::All => self
-                .is_whole_cluster(peaks.len())
-                .then(|| peaks.iter().sum()),
+            Replicas::All if self.is_whole_cluster(peaks.len()) => Some(peaks.iter().sum()),
+            Replicas::All => None,
             Replicas::Leader | Replicas::Follower => mean(&peaks),
         }
     }

@@ -24,7 +24,10 @@ use crate::stats::Responses;
 /// Precedes the missing rows and shards in a verdict.
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
 
-/// How long after a fault a write that was on its way may still succeed, in milliseconds.
+/// In the column `steady` of `runs.csv`, precedes the reason why steadiness was not tested.
+const STEADINESS_NOT_JUDGED: &str = "not judged";
+
+/// How long after a fault an in-flight write may still succeed, in milliseconds.
 const IN_FLIGHT_MS: f64 = 100.0;
 
 /// How far the time of a fault's event may be from the start of its outage, in milliseconds.
@@ -69,7 +72,7 @@ pub(crate) struct Run {
     pub(crate) events: Vec<EventRow>,
     /// The elections after the load.
     pub(crate) elections: Vec<ElectionRow>,
-    /// Each generator's own figures; empty unless the job had several.
+    /// Each generator's own metrics; empty unless the job had several.
     pub(crate) generators: Vec<GeneratorRow>,
     /// When measuring began, since the epoch.
     pub(crate) start: Option<Duration>,
@@ -205,9 +208,9 @@ impl Run {
     fn begins_final_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
         // Only the beginning of a fault names the role of its replica.
         let begins_fault = event.event.is_fault() && !event.detail.is_empty();
-        let left_ms = (self.config().duration_s - event.at_s) * 1e3;
+        let remaining_ms = (self.config().duration_s - event.at_s) * 1e3;
         let lasts_to_the_end = outage_ms > IN_FLIGHT_MS
-            && (left_ms - IN_FLIGHT_MS..left_ms + EVENT_SKEW_MS).contains(&outage_ms);
+            && (remaining_ms - IN_FLIGHT_MS..remaining_ms + EVENT_SKEW_MS).contains(&outage_ms);
         begins_fault && self.total(missed) > 0 && lasts_to_the_end
     }
 
@@ -275,8 +278,12 @@ impl Run {
     /// them.
     pub(crate) fn audited_in_part(&self) -> Option<(usize, usize)> {
         let row = self.config();
-        let read = row.audited_replicas.filter(|read| *read < row.replicas)?;
-        self.audited().then_some((read, row.replicas))
+        let audited = row.audited_replicas?;
+        if self.audited() && audited < row.replicas {
+            Some((audited, row.replicas))
+        } else {
+            None
+        }
     }
 
     /// Whether no row and no shard is missing.
@@ -284,12 +291,16 @@ impl Run {
         self.lacking.is_empty() && self.shards.as_ref().is_none_or(Shards::complete)
     }
 
-    /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
+    /// Whether the run is complete, and neither its verdict nor its audit found anything wrong.
     pub(crate) fn valid(&self) -> bool {
-        let late = [RunVerdict::ScheduleMissed, RunVerdict::GeneratorSaturated];
-        let is_excused =
-            |row: &RunLine| self.met_goal && late.iter().any(|verdict| row.verdict == *verdict);
-        let rows_are_valid = self.rows.iter().all(|row| row.counts() || is_excused(row));
+        let late_verdicts = [RunVerdict::ScheduleMissed, RunVerdict::GeneratorSaturated];
+        let is_late_but_met_slo = |row: &RunLine| {
+            self.met_goal && late_verdicts.iter().any(|verdict| row.verdict == *verdict)
+        };
+        let rows_are_valid = self
+            .rows
+            .iter()
+            .all(|row| row.counts() || is_late_but_met_slo(row));
         self.is_complete() && self.audit_fine() && rows_are_valid
     }
 
@@ -326,15 +337,16 @@ impl Run {
     }
 
     /// Whether the run is long enough to show effects that grow slowly, and to tell them from a
-    /// slow moment of the machine.
+    /// brief slowdown of the machine.
     pub(crate) fn is_long(&self) -> bool {
         self.config().duration_s >= 20.0
     }
 
-    /// Whether the figures drifted during the run, or its times were too short.
+    /// Whether the run failed the test for a steady state.
     pub(crate) fn is_unsteady(&self) -> bool {
-        let steady = self.config().steady.as_str();
-        !["", "steady"].contains(&steady) && !steady.starts_with("not judged")
+        // Any text that is not a known word describes the drift, or says why there was no test.
+        let steady = &self.config().steady;
+        !steady.is_known() && !steady.as_str().starts_with(STEADINESS_NOT_JUDGED)
     }
 
     /// The number of leader changes. The samples miss a change within the first second, which only
@@ -362,7 +374,7 @@ impl Run {
         let problems = problems.join("; ");
         if problems.is_empty() {
             verdict
-        } else if verdict == valid {
+        } else if self.rows.iter().all(|row| row.verdict == RunVerdict::Valid) {
             format!("{INCOMPLETE}{problems}")
         } else {
             format!("{verdict}; {INCOMPLETE}{problems}")
@@ -402,7 +414,8 @@ impl Run {
     pub(crate) fn ok_per_s_of(&self, op: &Op) -> Option<f64> {
         match self.row(op) {
             Some(row) => Some(row.ok_per_s),
-            None => (op == ALL).then(|| self.ok_per_s()),
+            None if op == ALL => Some(self.ok_per_s()),
+            None => None,
         }
     }
 
@@ -494,7 +507,7 @@ impl Shards {
     }
 }
 
-/// Returns the number of operations that were due and did not succeed.
+/// Returns the number of operations that were scheduled and did not succeed.
 pub(crate) fn missed(row: &RunRow) -> u64 {
     sum([row.failed, row.unknown, row.unfinished].into_iter())
 }
@@ -504,11 +517,11 @@ pub(crate) fn sum(counts: impl Iterator<Item = u64>) -> u64 {
     counts.fold(0, u64::saturating_add)
 }
 
-/// Lists the different values except `usual`, or returns `usual` if there are no others.
-pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, usual: &str) -> String {
-    let found = distinct(values.filter(|value| *value != usual));
+/// Lists the different values except `default`, or returns `default` if there are no others.
+pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, default: &str) -> String {
+    let found = distinct(values.filter(|value| *value != default));
     if found.is_empty() {
-        return usual.to_owned();
+        return default.to_owned();
     }
     found.join("; ")
 }

@@ -181,7 +181,7 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
     let names = names.map(|(number, run)| (*number, data.source_of(run).to_owned()));
     let names = names.collect();
     let runs: Vec<Run> = by_number.into_values().collect();
-    let (window_s, start_skew) = window(&runs);
+    let (window_s, start_skew) = measurement_window(&runs);
     let lengths = || runs.iter().map(|run| run.config().duration_s);
     let shortest = lengths().fold(f64::INFINITY, f64::min);
     let longest = lengths().fold(0.0, f64::max);
@@ -235,9 +235,9 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         // All generators scraped the same cluster.
         cluster: runs.iter().find_map(|run| run.cluster.clone()),
         timeline: timelines.map(Timeline::sum),
-        stages: first_filled(runs, |run| &run.stages),
-        refusals: first_filled(runs, |run| &run.refusals),
-        events: first_filled(runs, |run| &run.events),
+        stages: first_non_empty(runs, |run| &run.stages),
+        refusals: first_non_empty(runs, |run| &run.refusals),
+        events: first_non_empty(runs, |run| &run.events),
         lacking: distinct(runs.iter().flat_map(|run| run.lacking.clone())),
         shards: Some(shards),
         ..runs[0].clone()
@@ -262,7 +262,7 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
 }
 
 /// Returns the rows of the first shard that has any.
-fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
+fn first_non_empty<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
     let found = runs.iter().map(rows).find(|rows| !rows.is_empty());
     found.cloned().unwrap_or_default()
 }
@@ -273,7 +273,7 @@ fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
 /// The time is that from the first start to the last end, by the cluster's clock. Without the
 /// offsets of their clocks, the generators' own clocks are used. If the time is then much longer
 /// than the longest shard, the clocks probably differ, and the time is that of the longest shard.
-fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
+fn measurement_window(runs: &[Run]) -> (f64, Option<StartSkew>) {
     let durations = runs.iter().map(|run| run.config().duration_s);
     let longest = durations.clone().fold(0.0, f64::max);
     let starts: Option<Vec<_>> = runs.iter().map(|run| run.start).collect();
@@ -292,17 +292,17 @@ fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
     let starts = starts.iter().enumerate();
     let starts = starts.map(|(index, start)| start.as_secs_f64() - offset_s(index));
     let first = starts.clone().fold(f64::INFINITY, f64::min);
-    let begun_s = starts.map(|start| start - first);
-    let ended_s = begun_s
+    let starts_s = starts.map(|start| start - first);
+    let ends_s = starts_s
         .clone()
         .zip(durations)
         .map(|(start, duration)| start + duration);
-    let span_s = ended_s.fold(0.0, f64::max);
+    let span_s = ends_s.fold(0.0, f64::max);
     if span_s <= longest * MAX_DURATION_RATIO {
         return (span_s, None);
     }
     let skew = StartSkew {
-        seconds: begun_s.fold(0.0, f64::max),
+        seconds: starts_s.fold(0.0, f64::max),
         is_certain: offsets.is_some(),
     };
     let window_s = if skew.is_certain { span_s } else { longest };
@@ -363,7 +363,7 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         unfinished: total(|row| row.unfinished),
         duration_s: window_s,
         ok_per_s: per_s(rows.iter().map(|row| row.completed()).sum(), window_s),
-        response_mean_us: mean(response.as_ref(), rows),
+        response_mean_us: merged_mean_us(response.as_ref(), rows),
         response_p50_us: percentile(&response, 500),
         response_p90_us: percentile(&response, 900),
         response_p95_us: percentile(&response, 950),
@@ -385,10 +385,10 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
             .max(),
         // The outage ended when the first generator's write succeeded.
         failover_ms: gaps.reduce(f64::min),
-        audit: audit(rows),
+        audit: merged_audit(rows),
         verdict: verdict(rows),
-        steady: combined(rows, |row| &row.steady),
-        slo: slo(rows),
+        steady: common_value_or_texts(rows, |row| &row.steady),
+        slo: merged_slo(rows),
         // Each generator audited the replicas that it had as targets.
         audited_replicas: rows.iter().map(|row| row.audited_replicas).min().flatten(),
         // The shards ran on different machines.
@@ -407,7 +407,7 @@ fn per_s(count: f64, seconds: f64) -> f64 {
     if seconds > 0.0 { count / seconds } else { 0.0 }
 }
 
-fn mean(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
+fn merged_mean_us(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
     if let Some(histogram) = histogram {
         return (histogram.count() > 0).then(|| histogram.mean_us());
     }
@@ -421,8 +421,8 @@ fn mean(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
 }
 
 /// `ok` only if every shard's audit is `ok`: one shard without an audit makes the whole `skipped`.
-fn audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
-    let findings = labelled(rows, |row| &row.audit);
+fn merged_audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
+    let findings = texts_by_shard(rows, |row| &row.audit);
     if findings.is_empty() {
         let audits = rows.iter().map(|row| row.audit.as_str());
         unusual_values(audits, AuditResult::Ok.name()).into()
@@ -438,26 +438,29 @@ fn verdict(rows: &[&RunRow]) -> OrOther<RunVerdict> {
     worst.cloned().unwrap_or_default()
 }
 
-fn slo(rows: &[&RunRow]) -> OrOther<SloResult> {
+fn merged_slo(rows: &[&RunRow]) -> OrOther<SloResult> {
     if rows.iter().any(|row| row.slo.misses().is_some()) {
-        SloResult::missed(&labelled(rows, |row| &row.slo))
+        SloResult::missed(&texts_by_shard(rows, |row| &row.slo))
     } else {
-        combined(rows, |row| &row.slo)
+        common_value_or_texts(rows, |row| &row.slo)
     }
 }
 
 /// The value that all rows agree on; else the texts that are not known words, each with its shard.
-fn combined<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> OrOther<W> {
+fn common_value_or_texts<W: Word>(
+    rows: &[&RunRow],
+    value: fn(&RunRow) -> &OrOther<W>,
+) -> OrOther<W> {
     let first = value(rows[0]);
     if rows.iter().all(|row| value(row) == first) {
         first.clone()
     } else {
-        labelled(rows, value).join("; ").into()
+        texts_by_shard(rows, value).join("; ").into()
     }
 }
 
 /// `shard 2/4: …` for each row whose value is not a known word.
-fn labelled<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> Vec<String> {
+fn texts_by_shard<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> Vec<String> {
     let other_texts = rows.iter().filter(|row| !value(row).is_known());
     other_texts
         .map(|row| {

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-/// How a situation has ended, the worst first.
+/// The outcome of a situation (a scripted fault scenario). The worst comes first.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, strum::Display,
 )]
@@ -44,8 +44,8 @@ pub(crate) struct Situation {
 }
 
 impl Situation {
-    /// Describes the result. Snapshot situations are recognised by their name, because earlier
-    /// versions wrote no field `unseen`.
+    /// Describes the result. A snapshot situation passes without proof that a snapshot was sent.
+    /// It is recognised by its name, because older files do not record this caveat.
     pub(crate) fn result(&self) -> String {
         match self.standing {
             Standing::Passed if self.name.starts_with("snapshot-") => {

@@ -34,7 +34,7 @@ impl Data {
     }
 
     /// Returns a system as a subject.
-    fn classified(&self, name: &str) -> Subject {
+    fn subject_named(&self, name: &str) -> Subject {
         let mut rows = self.runs.iter().map(Run::config);
         let row = rows.find(|row| row.system.as_str() == name);
         match OrOther::<System>::from(name).known() {
@@ -49,7 +49,7 @@ impl Data {
     pub(super) fn choose_subject(&mut self) {
         let systems = self.systems();
         let preferred = systems.iter().min_by_key(|(source, name)| {
-            let subject = self.classified(name);
+            let subject = self.subject_named(name);
             let listed = &self.sources[*source].systems;
             let position_in_suite = listed.iter().position(|other| other == name);
             (
@@ -68,7 +68,7 @@ impl Data {
         if directories > 1 {
             notes.push(format!("The code of {name} may have changed, so its directories are not pooled. Each finding comes from the first directory that has its experiment. Violations are reported from all directories."));
         }
-        self.subject = self.classified(name);
+        self.subject = self.subject_named(name);
         if self.subject.is_program() && !notes.is_empty() {
             self.unused.extend(notes);
             let selected = self.of_system(&self.subject);
@@ -85,7 +85,7 @@ impl Data {
             .into_iter()
             .map(|(_, name)| name)
             .chain(failed);
-        let mut others = distinct(names.map(|name| self.classified(name)));
+        let mut others = distinct(names.map(|name| self.subject_named(name)));
         others.retain(|other| *other != self.subject);
         others.into_iter().map(|other| self.of_system(&other))
     }
@@ -120,8 +120,8 @@ impl Data {
             selected.drop_repetitions();
         }
         for source in (0..self.sources.len()).rev() {
-            let is_here = |(directory, _): &(usize, &str)| *directory == source;
-            if systems.iter().any(is_here) && !selected.systems().iter().any(is_here) {
+            let is_in_source = |(directory, _): &(usize, &str)| *directory == source;
+            if systems.iter().any(is_in_source) && !selected.systems().iter().any(is_in_source) {
                 selected.remove_source(source);
             }
         }
@@ -190,10 +190,10 @@ impl Data {
             .retain_mut(|situation| renumber(&mut situation.source));
         // If the removed directory was the first with its machine and build, the next one takes
         // over.
-        let mut next_alike = None;
+        let mut next_with_same_setup = None;
         for run in &mut self.runs {
             if !renumber(&mut run.machine_and_build) {
-                run.machine_and_build = *next_alike.get_or_insert(run.source);
+                run.machine_and_build = *next_with_same_setup.get_or_insert(run.source);
             }
         }
     }

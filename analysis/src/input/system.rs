@@ -69,14 +69,15 @@ fn is_read_fallback(provided: &RunRow, requested: &RunRow) -> bool {
         && provided.consistency == ReadConsistency::Linearizable
 }
 
-/// Returns what slowed the links between the replicas; `None` if nothing did.
+/// Returns the mechanism that injected network delay between the replicas, if any.
 pub(crate) fn delay_by(row: &RunRow) -> Option<&str> {
     let conditions = [row.rtt_us, row.jitter_us, row.bandwidth_bytes_per_s];
     let is_slowed = conditions.into_iter().flatten().any(|amount| amount > 0);
     match &row.delay_by {
         Some(mechanism) => Some(mechanism.as_str()),
         // Older results have no such column.
-        None => is_slowed.then(|| DelayBy::Replicas.name()),
+        None if is_slowed => Some(DelayBy::Replicas.name()),
+        None => None,
     }
 }
 

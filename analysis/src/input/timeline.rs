@@ -10,7 +10,7 @@ use crate::input::op::{ALL, Op, is_apart};
 
 /// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show
 /// them.
-const MAX_FINE_S: u32 = 60;
+const MAX_SECONDS_WITH_TENTHS: u32 = 60;
 
 /// If a run ends within a second, that second gets a rate only if it lasted at least this long, in
 /// seconds.
@@ -21,7 +21,8 @@ const MIN_PARTIAL_SECOND_S: f64 = 0.2;
 pub(crate) struct Timeline {
     /// The seconds of each operation, in the order of time.
     pub(crate) operations: BTreeMap<Op, Vec<OpSecond>>,
-    /// The successes in the tenths of the first [`MAX_FINE_S`] seconds, by operation and second.
+    /// The successes in the tenths of the first [`MAX_SECONDS_WITH_TENTHS`] seconds, by operation
+    /// and second.
     pub(crate) tenths: BTreeMap<Op, BTreeMap<u32, Tenths>>,
     /// The seconds of each replica, in the order of time.
     pub(crate) replicas: BTreeMap<u64, Vec<ReplicaSecond>>,
@@ -35,8 +36,8 @@ pub(crate) struct OpSecond {
     pub(crate) ok: u64,
     /// The successes from which the rate is computed. They include operations that began in the
     /// warm-up, but none that ended after the measured time.
-    answered: u64,
-    /// Operations that were due and did not succeed.
+    completed: u64,
+    /// Operations that were scheduled and did not succeed.
     pub(crate) missed: u64,
     /// The 99th percentile of the response times of successful operations; unknown for a merged
     /// run.
@@ -50,33 +51,37 @@ impl OpSecond {
     /// run ended too early in this second.
     pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
         let measured_s = (duration_s - f64::from(self.second)).min(1.0);
-        (measured_s >= MIN_PARTIAL_SECOND_S).then(|| self.answered as f64 / measured_s)
+        if measured_s >= MIN_PARTIAL_SECOND_S {
+            Some(self.completed as f64 / measured_s)
+        } else {
+            None
+        }
     }
 
-    /// Returns the 99th percentile of the response times of all operations that were due. It is
-    /// known if less than one in 100 did not succeed, as in [`LatencyUs::at`].
+    /// Returns the 99th percentile of the response times of all operations that were scheduled. It
+    /// is known if less than one in 100 did not succeed, as in [`LatencyUs::at`].
     pub(crate) fn p99(&self) -> LatencyUs {
-        self.unless_missed(self.p99_us, 100)
+        self.percentile_or_timeout(self.p99_us, 100)
     }
 
     /// Like [`OpSecond::p99`], for the median.
     pub(crate) fn p50(&self) -> LatencyUs {
-        self.unless_missed(self.p50_us, 2)
+        self.percentile_or_timeout(self.p50_us, 2)
     }
 
     fn add_counts(&mut self, other: &OpSecond) {
         self.ok = self.ok.saturating_add(other.ok);
-        self.answered = self.answered.saturating_add(other.answered);
+        self.completed = self.completed.saturating_add(other.completed);
         self.missed = self.missed.saturating_add(other.missed);
     }
 
     /// Returns a percentile of the successes. It is beyond the timeout if a share of at least
     /// 1 / `one_in` of the operations did not succeed.
-    fn unless_missed(&self, percentile_us: Option<u64>, one_in: u128) -> LatencyUs {
+    fn percentile_or_timeout(&self, percentile_us: Option<u64>, one_in: u128) -> LatencyUs {
         let missed = u128::from(self.missed);
-        let due = u128::from(self.ok) + missed;
+        let scheduled = u128::from(self.ok) + missed;
         match percentile_us {
-            _ if missed > 0 && missed * one_in >= due => LatencyUs::BeyondTimeout,
+            _ if missed > 0 && missed * one_in >= scheduled => LatencyUs::BeyondTimeout,
             Some(us) => LatencyUs::Known(us),
             None => LatencyUs::None,
         }
@@ -90,13 +95,13 @@ impl Timeline {
         let second = OpSecond {
             second: row.second,
             ok: row.ok,
-            answered: row.ok_per_100ms.map_or(row.ok, sum_of_tenths),
+            completed: row.ok_per_100ms.map_or(row.ok, sum_of_tenths),
             missed: sum([row.failed, row.unknown, row.unfinished].into_iter()),
             p99_us: row.response_p99_us,
             p50_us: row.response_p50_us,
         };
         if let Some(tenths) = row.ok_per_100ms
-            && row.second < MAX_FINE_S
+            && row.second < MAX_SECONDS_WITH_TENTHS
         {
             let by_second = self.tenths.entry(row.op.clone()).or_default();
             by_second.insert(row.second, tenths);

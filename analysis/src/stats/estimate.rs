@@ -104,7 +104,12 @@ pub fn typical(trials: &[f64]) -> Option<Estimate> {
 pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
     let numerator = Sample::geometric_mean(numerator)?;
     let denominator = Sample::geometric_mean(denominator)?;
-    Some(numerator.divided_by(&denominator, false).estimate(1.0))
+    Some(
+        numerator
+            .mean()
+            .divided_by(denominator.mean())
+            .estimate(1.0),
+    )
 }
 
 #[cfg(test)]
@@ -112,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_vague_range_is_cut_short() {
+    fn a_huge_upper_bound_is_capped_only_if_the_interval_includes_1() {
         let text = |low, high| Interval { low, high }.as_changes();
         assert_eq!(text(0.001, 4_401.0), "−99.9 to over +10,000 %");
         assert_eq!(text(200.0, 300.0), "+19,900 to +29,900 %");

@@ -13,7 +13,7 @@ const GAP_WEIGHT: f64 = 2.0;
 
 /// A wider gap comes from a stall that the pooled percentile already shows, so it raises the upper
 /// end no further.
-const GAP_OF_STALL: f64 = std::f64::consts::LN_2;
+const MAX_GAP_WITHOUT_STALL: f64 = std::f64::consts::LN_2;
 
 /// A positive value or ratio whose logarithm is a mean over trials, with the error of that mean.
 #[derive(Clone, Copy, Debug)]
@@ -81,8 +81,9 @@ impl LogMean {
     /// Returns the interval of a percentile of all trials' operations together. `self` is the
     /// geometric mean of the trials' percentiles.
     ///
-    /// The more the trials differ, the further the slow ones lift the `pooled` percentile above
-    /// that mean. A sample estimates this gap poorly, so the gap adds to the error of the mean.
+    /// The more the trials differ, the further the slow ones lift the `pooled` percentile
+    /// above that mean. A sample estimates this gap poorly, so the gap adds to the error of the
+    /// mean.
     pub(crate) fn interval_of_pooled(self, pooled: f64) -> Option<Interval> {
         if self.trials < MIN_TRIALS {
             return None;
@@ -96,7 +97,7 @@ impl LogMean {
         let without_gap = pooled.min(self.value) / factor(0.0);
         Some(Interval {
             low: (pooled / factor(gap)).max(without_gap),
-            high: pooled * factor(gap.min(GAP_OF_STALL)),
+            high: pooled * factor(gap.min(MAX_GAP_WITHOUT_STALL)),
         })
     }
 
@@ -119,7 +120,7 @@ impl LogMean {
         (self.trials > 1).then(|| student::two_sided(self.t(), self.df))
     }
 
-    pub(super) fn tested(self) -> Paired {
+    pub(super) fn t_test(self) -> Paired {
         Paired {
             ratio: self.estimate(1.0),
             p: self.p(),

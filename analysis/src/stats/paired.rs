@@ -13,7 +13,7 @@ pub struct Paired {
     pub p: Option<f64>,
 }
 
-/// Tests the logarithms of the ratios of `pairs`, each a numerator and a denominator. A slow moment
+/// Tests the logarithms of the ratios of `pairs`, each a numerator and a denominator. A slowdown
 /// of the machine that hits both trials of a pair cancels out, whereas it widens the interval of
 /// [`super::ratio`].
 ///
@@ -26,7 +26,7 @@ pub fn paired(pairs: &[(f64, f64)]) -> Option<Paired> {
         (*denominator > 0.0).then(|| numerator / denominator)
     };
     let ratios: Vec<f64> = pairs.iter().map(ratio).collect::<Option<_>>()?;
-    Some(Sample::geometric_mean(&ratios)?.mean().tested())
+    Some(Sample::geometric_mean(&ratios)?.mean().t_test())
 }
 
 #[cfg(test)]

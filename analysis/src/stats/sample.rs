@@ -20,7 +20,7 @@ impl Sample {
     /// Divides the sum of the trials' amounts by the sum of their seconds. Returns `None` unless
     /// all are finite and not negative, and both sums are positive.
     pub(crate) fn rate(trials: &[(f64, f64)]) -> Option<Sample> {
-        let value = pooled(trials).filter(|rate| *rate > 0.0)?;
+        let value = pooled_rate(trials).filter(|rate| *rate > 0.0)?;
         let mean_amount = mean(trials.iter().map(|(amount, _)| *amount));
         let mut influences: Vec<f64> = trials
             .iter()
@@ -68,7 +68,7 @@ impl Sample {
     }
 
     /// Divides by another sample. If `is_paired`, trials with the same index ran side by side, so
-    /// that a slow moment of the machine cancels out. Otherwise the interval is Welch's.
+    /// that a slowdown of the machine cancels out. Otherwise the interval is Welch's.
     pub(crate) fn divided_by(&self, other: &Sample, is_paired: bool) -> LogMean {
         if !is_paired {
             return self.mean().divided_by(other.mean());
@@ -86,7 +86,7 @@ fn mean(values: impl ExactSizeIterator<Item = f64>) -> f64 {
     values.sum::<f64>() / count
 }
 
-fn pooled(trials: &[(f64, f64)]) -> Option<f64> {
+fn pooled_rate(trials: &[(f64, f64)]) -> Option<f64> {
     let is_valid = |value: f64| value >= 0.0 && value.is_finite();
     if !trials
         .iter()
@@ -105,7 +105,7 @@ fn pooled(trials: &[(f64, f64)]) -> Option<f64> {
 ///
 /// Returns `None` if there are no seconds, or if a number is negative or not finite.
 pub fn rate(trials: &[(f64, f64)]) -> Option<Estimate> {
-    pooled(trials)?;
+    pooled_rate(trials)?;
     Some(match Sample::rate(trials) {
         Some(sample) => sample.estimate(),
         // The trials are valid, so their rate is 0.
@@ -123,7 +123,7 @@ pub fn rate(trials: &[(f64, f64)]) -> Option<Estimate> {
 pub fn rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
     let numerator = Sample::rate(numerator)?;
     let denominator = Sample::rate(denominator)?;
-    Some(numerator.divided_by(&denominator, false).tested())
+    Some(numerator.mean().divided_by(denominator.mean()).t_test())
 }
 
 /// Like [`rate_ratio`], for trials of which those with the same index ran side by side.
@@ -135,7 +135,7 @@ pub fn paired_rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -
     }
     let numerator = Sample::rate(numerator)?;
     let denominator = Sample::rate(denominator)?;
-    Some(numerator.divided_by(&denominator, true).tested())
+    Some(numerator.divided_by(&denominator, true).t_test())
 }
 
 #[cfg(test)]
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_of_nothing_is_zero_and_has_no_ratio() {
+    fn a_rate_without_operations_is_zero_and_has_no_ratio() {
         let nothing = [(0.0, 1.0); 3];
         let some = [(5.0, 1.0); 3];
         let found = rate(&nothing).unwrap();

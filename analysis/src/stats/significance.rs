@@ -23,8 +23,9 @@ pub struct Welch {
 /// Source: Welch, "The generalization of 'Student's' problem when several different population
 /// variances are involved", Biometrika 34, 1947.
 pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
-    let [a, b] = [a, b].map(Sample::geometric_mean);
-    let ratio = a?.divided_by(&b?, false);
+    let mean_a = Sample::geometric_mean(a)?.mean();
+    let mean_b = Sample::geometric_mean(b)?.mean();
+    let ratio = mean_a.divided_by(mean_b);
     Some(Welch {
         t: ratio.t(),
         df: ratio.df(),

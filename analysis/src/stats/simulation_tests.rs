@@ -57,7 +57,7 @@ impl Random {
 type Draw = fn(&mut Random) -> f64;
 
 /// Distributions of trials. The intervals are made for the first one.
-const SHAPES: [(&str, Draw); 6] = [
+const DISTRIBUTIONS: [(&str, Draw); 6] = [
     ("log-normal", |random| random.log_normal(SPREAD)),
     ("normal", |random| 1.0 + SPREAD * random.normal()),
     ("uniform", |random| 1.0 + SPREAD * (random.uniform() - 0.5)),
@@ -86,7 +86,7 @@ fn coverage(draw: Draw, n: usize) -> f64 {
 #[ignore = "slow: CI runs it"]
 fn intervals_cover_the_true_value_as_often_as_claimed() {
     eprintln!("seed {SEED}: 2,000 intervals of 95 % each, and how many % cover the truth");
-    for (name, draw) in SHAPES {
+    for (name, draw) in DISTRIBUTIONS {
         let coverages = [3, 5, 10].map(|n| coverage(draw, n));
         let [three, five, ten] = coverages;
         eprintln!("{name}: n = 3: {three:.1}, n = 5: {five:.1}, n = 10: {ten:.1}");
@@ -131,7 +131,7 @@ fn interleaved_trials(random: &mut Random, rounds: usize, drift: f64) -> [Vec<(f
 }
 
 #[test]
-fn intervals_of_ratios_hold_the_truth_despite_drift_and_stalls() {
+fn intervals_of_ratios_cover_the_true_value_despite_drift_and_stalls() {
     for rounds in [5, 10, 20] {
         let mut random = Random(SEED + 3);
         let percent = percent_covering(0.65, || {
@@ -149,7 +149,7 @@ fn intervals_of_ratios_hold_the_truth_despite_drift_and_stalls() {
 /// A third of these samples contain no stall, so their intervals cannot allow for one. Coverage is
 /// therefore lower for a rate than for a ratio.
 #[test]
-fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
+fn intervals_of_rates_mostly_cover_the_true_value_despite_stalls() {
     let truth = 20_000.0 * (0.95 + 0.05 * 0.1) * 0.005_f64.exp();
     let mut random = Random(SEED + 4);
     let percent = percent_covering(truth, || {
@@ -205,7 +205,7 @@ fn percentile_coverage(
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
+fn intervals_of_rate_median_and_p99_cover_the_true_value_when_trials_differ() {
     let mut random = Random(SEED + 6);
     for spread in [0.05_f64, 0.2, 0.4] {
         let population = trials_of_responses(&mut random, spread, false);
@@ -229,7 +229,7 @@ fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
 
 /// A sample without a stall underestimates the p99, and its interval cannot allow for that.
 #[test]
-fn intervals_of_percentiles_mostly_hold_the_truth_despite_stalls() {
+fn intervals_of_percentiles_mostly_cover_the_true_value_despite_stalls() {
     let mut random = Random(SEED + 5);
     let population = trials_of_responses(&mut random, 0.1, true);
     for (metric, n, min_percent) in [

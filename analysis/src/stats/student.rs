@@ -50,15 +50,15 @@ pub fn quantile(p: f64, df: f64) -> f64 {
     }
     // 1 − p is exact if p is above one half.
     if p < 0.5 {
-        -distance(2.0 * p, 1.0 - 2.0 * p, df)
+        -critical_value(2.0 * p, 1.0 - 2.0 * p, df)
     } else {
-        distance(2.0 * (1.0 - p), 2.0 * p - 1.0, df)
+        critical_value(2.0 * (1.0 - p), 2.0 * p - 1.0, df)
     }
 }
 
 /// Returns the `t` ≥ 0 for which a value is farther from 0 with probability `outer`, and nearer
 /// with probability `inner` = 1 − `outer`.
-fn distance(outer: f64, inner: f64, df: f64) -> f64 {
+fn critical_value(outer: f64, inner: f64, df: f64) -> f64 {
     if outer <= 0.0 {
         return f64::INFINITY;
     }
@@ -150,13 +150,13 @@ impl Tails {
         let prefactor = (a * ln_x(r)).exp() * complement.sqrt() * gamma_ratio(a) / PI.sqrt();
         // The fraction converges fast on this side of the beta distribution's mean.
         if x < (a + 1.0) / (a + 2.5) {
-            let outer = prefactor / a * fraction(x, a, 0.5);
+            let outer = prefactor / a * continued_fraction(x, a, 0.5);
             Tails {
                 outer,
                 inner: 1.0 - outer,
             }
         } else {
-            let inner = prefactor / 0.5 * fraction(complement, 0.5, a);
+            let inner = prefactor / 0.5 * continued_fraction(complement, 0.5, a);
             Tails {
                 outer: 1.0 - inner,
                 inner,
@@ -166,7 +166,7 @@ impl Tails {
 }
 
 /// The continued fraction of I_x(a, b), without the factor before it (DLMF 8.17.22).
-fn fraction(x: f64, a: f64, b: f64) -> f64 {
+fn continued_fraction(x: f64, a: f64, b: f64) -> f64 {
     /// Replaces a denominator of 0.
     const TINY: f64 = 1e-300;
     let nonzero = |value: f64| if value.abs() < TINY { TINY } else { value };
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quantile_leads_back_to_its_probability() {
+    fn quantile_inverts_cdf() {
         for df in [0.05, 0.5, 1.0, 1.7, 2.0, 4.4, 8.0, 29.3, 1000.0, 1e6] {
             for p in [1e-300, 1e-100, 1e-12, 0.001, 0.025, 0.3, 0.49] {
                 let t = quantile(p, df);

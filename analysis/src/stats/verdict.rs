@@ -128,8 +128,8 @@ mod tests {
         );
         assert_eq!(verdict(estimate(0.980, 0.99, 0.995), 0.02), Verdict::Slower);
         assert_eq!(verdict(estimate(1.0, 1.0, 1.0), 0.0), Verdict::WithinNoise);
-        let unseen = judge(&estimate(0.99, 1.0, 1.01), Some(1.0), Better::Lower, 0.02);
-        assert_eq!(unseen, Verdict::WithinNoise);
+        let not_significant = judge(&estimate(0.99, 1.0, 1.01), Some(1.0), Better::Lower, 0.02);
+        assert_eq!(not_significant, Verdict::WithinNoise);
     }
 
     #[test]

@@ -33,7 +33,7 @@ fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table, Problem> {
     let found = tables.iter().find(|table| table.name == name);
     found.copied().ok_or_else(|| {
         let names = tables.iter().map(|table| table.name.clone());
-        unknown("table", name, names.collect())
+        unknown_name("table", name, names.collect())
     })
 }
 
@@ -42,7 +42,7 @@ fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Pr
     let found: Option<&&Figure> = figures.iter().find(|figure| figure.name == name);
     let figure = found.ok_or_else(|| {
         let names = figures.iter().map(|figure| figure.name.clone());
-        unknown("figure", name, names.collect())
+        unknown_name("figure", name, names.collect())
     })?;
     let picture = format!(
         "![{}]({})",
@@ -69,7 +69,7 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
         let names = items_by_anchor
             .iter()
             .map(|(anchor, _)| (*anchor).to_owned());
-        unknown("section with findings", anchor, names.collect())
+        unknown_name("section with findings", anchor, names.collect())
     })?;
     Ok(items.join("\n"))
 }
@@ -115,7 +115,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     let column_index = column_index.ok_or_else(|| {
         let names = table.columns.iter().map(|column| column.key.to_string());
         let item = format!("column of the table `{name}`");
-        unknown(&item, column, names.collect())
+        unknown_name(&item, column, names.collect())
     })?;
     let wanted = normalized(row);
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
@@ -125,7 +125,11 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     };
     let found = find_row(begins_with).or_else(|| find_row(matches_with_extra_settings));
     let Some(row_index) = found else {
-        return Err(unknown(&format!("row of the table `{name}`"), row, keys));
+        return Err(unknown_name(
+            &format!("row of the table `{name}`"),
+            row,
+            keys,
+        ));
     };
     Ok(match &table.rows[row_index][column_index] {
         Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
@@ -167,7 +171,7 @@ fn normalized(key: &str) -> String {
     key.trim().replace('×', "x")
 }
 
-fn unknown(item: &str, name: &str, known: Vec<String>) -> Problem {
+fn unknown_name(item: &str, name: &str, known: Vec<String>) -> Problem {
     Problem::UnknownName {
         item: item.to_owned(),
         name: name.to_owned(),

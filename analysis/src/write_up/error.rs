@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 /// The number of known names that an error lists at most.
-const LISTED_NAMES: usize = 40;
+const MAX_LISTED_NAMES: usize = 40;
 
 /// A problem with a line of a write-up.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -93,7 +93,7 @@ fn listed(names: &[String]) -> String {
     if names.is_empty() {
         return "the results have none".to_owned();
     }
-    let shown = &names[..names.len().min(LISTED_NAMES)];
+    let shown = &names[..names.len().min(MAX_LISTED_NAMES)];
     let more = match names.len() - shown.len() {
         0 => String::new(),
         more => format!(" and {more} more"),

@@ -96,7 +96,7 @@ pub fn write_up_with(
     file: &Path,
     check: bool,
 ) -> Result<Outcome, WriteUpError> {
-    let bytes = fs::read(file).map_err(failed("read", file))?;
+    let bytes = fs::read(file).map_err(io_error("read", file))?;
     let source = String::from_utf8(bytes).map_err(|error| WriteUpError::Markers {
         path: file.to_owned(),
         errors: vec![not_utf8(&error)],
@@ -127,7 +127,7 @@ pub fn write_up_with(
         return Ok(Outcome::Same);
     }
     if !check {
-        replace(file, &text).map_err(failed("write", file))?;
+        replace(file, &text).map_err(io_error("write", file))?;
     }
     Ok(Outcome::Changed)
 }
@@ -164,7 +164,7 @@ impl Results {
         Ok(Results {
             document,
             out: out.to_owned(),
-            plots: relative(file, &out.join(PLOTS)).map_err(failed("read", file))?,
+            plots: relative(file, &out.join(PLOTS)).map_err(io_error("read", file))?,
             command: command(paths, out),
         })
     }
@@ -200,7 +200,7 @@ fn command(paths: &[PathBuf], out: &Path) -> String {
     command
 }
 
-fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> WriteUpError {
+fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> WriteUpError {
     let path = path.to_owned();
     move |source| WriteUpError::Io {
         action,
@@ -267,7 +267,7 @@ mod tests {
 
     #[test]
     fn links_are_relative_to_the_file() {
-        let work = tempfile::tempdir().expect("there is a place");
+        let work = tempfile::tempdir().expect("the temporary directory is writable");
         fs::create_dir_all(work.path().join("docs")).expect("it can be made");
         fs::create_dir_all(work.path().join("results/a b")).expect("it can be made");
         let file = work.path().join("docs/write-up.md");
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn files_are_replaced_as_a_whole_or_not_at_all() {
-        let work = tempfile::tempdir().expect("there is a place");
+        let work = tempfile::tempdir().expect("the temporary directory is writable");
         let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
         let file = work.path().join("w.md");
         let run = |check| write_up(std::slice::from_ref(&data), &data, &file, check);

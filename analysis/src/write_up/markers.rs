@@ -124,7 +124,7 @@ impl<'a> Comment<'a> {
 }
 
 /// Splits a file into parts, and finds errors in its markers.
-pub(super) fn parts(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
+pub(super) fn parse_segments(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
     let mut parser = Parser::new(source);
     let mut from = 0;
     while let Some(comment) = next_comment(source, from, parser.open.is_some()) {
@@ -149,7 +149,7 @@ pub(super) fn parts(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
 struct Parser<'a> {
     source: &'a str,
     line_break: &'static str,
-    parts: Vec<Segment<'a>>,
+    segments: Vec<Segment<'a>>,
     errors: Vec<LineError>,
     /// The last marker without an end marker so far.
     open: Option<Comment<'a>>,
@@ -165,7 +165,7 @@ impl<'a> Parser<'a> {
                 Some(at) if source[..at].ends_with('\r') => "\r\n",
                 _ => "\n",
             },
-            parts: Vec::new(),
+            segments: Vec::new(),
             errors: Vec::new(),
             open: None,
             parsed_until: 0,
@@ -207,8 +207,8 @@ impl<'a> Parser<'a> {
         match begin.request() {
             Ok(request) => {
                 let before = &self.source[self.parsed_until..begin.start];
-                self.parts.push(Segment::Text(before));
-                self.parts.push(Segment::Marked(Marked {
+                self.segments.push(Segment::Text(before));
+                self.segments.push(Segment::Marked(Marked {
                     line: self.line_of(begin.start),
                     request,
                     begin: begin.whole,
@@ -226,9 +226,9 @@ impl<'a> Parser<'a> {
             let marker = open.inside.to_owned();
             self.error(open.start, Problem::NoEnd { marker });
         }
-        self.parts
+        self.segments
             .push(Segment::Text(&self.source[self.parsed_until..]));
-        (self.parts, self.errors)
+        (self.segments, self.errors)
     }
 }
 
@@ -267,7 +267,7 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
     let mut fence: Option<(char, usize)> = None;
     let mut line_start = from;
     // A fence must begin its line, so the rest of a line that began before `from` is not a fence.
-    let mut whole_line = from == 0 || source[..from].ends_with('\n');
+    let mut starts_at_line_start = from == 0 || source[..from].ends_with('\n');
     for line in source[from..].split_inclusive('\n') {
         if line_start > at && fence.is_none() {
             return None;
@@ -280,7 +280,7 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
         });
         let rest = &unindented[fence_len..];
         if let Some(fence_char) = fence_char
-            && whole_line
+            && starts_at_line_start
             && indent <= 3
             && fence_len >= 3
         {
@@ -300,7 +300,7 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
                 unchanged => unchanged,
             };
         }
-        whole_line = true;
+        starts_at_line_start = true;
         line_start += line.len();
     }
     fence.map(|_| source.len())

@@ -9,7 +9,7 @@
 //! | `<!-- telegraft:value TABLE/ROW/COLUMN -->` | a cell of a table, within a line |
 //!
 //! `ROW` consists of the row's text cells before its first number, joined with `/`; the last ones
-//! may be left out. The first matching row counts. Marks (⚠) are ignored, and `x` matches `×`.
+//! may be left out. The first matching row is used. Marks (⚠) are ignored, and `x` matches `×`.
 //! `COLUMN` is the column's name in the table's CSV file. For example,
 //! `latency/chat/send/telegraft x3/p99_ms` is a number.
 //!

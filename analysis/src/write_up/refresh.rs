@@ -1,7 +1,7 @@
 //! Refreshes the text of a write-up.
 
 use super::error::{LineError, Problem};
-use super::markers::{Request, Segment, parts};
+use super::markers::{Request, Segment, parse_segments};
 
 /// Returns `source` with new contents of all markers. `content` finds what a marker asks for.
 ///
@@ -11,10 +11,10 @@ pub(super) fn refresh(
     source: &str,
     mut content: impl FnMut(Request<'_>) -> Result<String, Problem>,
 ) -> Result<String, Vec<LineError>> {
-    let (parts, mut errors) = parts(source);
+    let (segments, mut errors) = parse_segments(source);
     let mut text = String::new();
-    for part in parts {
-        match part {
+    for segment in segments {
+        match segment {
             Segment::Text(unchanged) => text.push_str(unchanged),
             Segment::Marked(marked) => match content(marked.request) {
                 Ok(content) => marked.write(&content, &mut text),

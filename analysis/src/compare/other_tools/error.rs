@@ -10,7 +10,7 @@ const SUPPORTED_INPUTS: &str = "compare reads result directories, and the text o
 /// An error in a tool's output.
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}")]
-pub(super) struct Unreadable {
+pub(super) struct ParseError {
     /// The line, if the error belongs to one.
     pub(super) line: Option<u64>,
     pub(super) reason: Reason,
@@ -36,13 +36,13 @@ pub(super) enum Reason {
          errors: it is truncated or edited",
         all_digits(stated.round()), all_digits(*listed)
     )]
-    WrongCount { stated: f64, listed: f64 },
+    CountMismatch { stated: f64, listed: f64 },
     #[error(
         "the success rate of this summary does not match its responses and errors: it is truncated or edited"
     )]
-    WrongSuccessRate,
+    SuccessRateMismatch,
     #[error("this metric appears twice in one run: outputs are mixed, or a run's start is missing")]
-    Repeated,
+    DuplicateMetric,
     #[error(
         "this run has a different operation mix than the one in line {0}, so they are not trials of one \
          workload: save each workload in a file of its own"
@@ -51,24 +51,24 @@ pub(super) enum Reason {
     #[error("a file may have at most {max} {items}")]
     TooMany { max: usize, items: &'static str },
     #[error("{0:?} is not a number{hint}", hint = comma_hint(.0))]
-    NoNumber(String),
+    InvalidNumber(String),
     #[error("{0:?} is not a latency{hint}", hint = comma_hint(.0))]
-    NoLatency(String),
+    InvalidLatency(String),
 }
 
 impl Reason {
     /// Turns the reason into an error at this line number.
-    pub(super) fn at(self, line: u64) -> Unreadable {
-        Unreadable {
+    pub(super) fn at(self, line: u64) -> ParseError {
+        ParseError {
             line: Some(line),
             reason: self,
         }
     }
 }
 
-impl From<Reason> for Unreadable {
-    fn from(reason: Reason) -> Unreadable {
-        Unreadable { line: None, reason }
+impl From<Reason> for ParseError {
+    fn from(reason: Reason) -> ParseError {
+        ParseError { line: None, reason }
     }
 }
 

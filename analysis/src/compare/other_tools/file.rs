@@ -1,13 +1,13 @@
 //! Parses one file with the reader of its tool.
 
-use super::error::{Reason, Unreadable};
+use super::error::{ParseError, Reason};
 use super::line::lines;
-use super::run::{Content, ToolRun};
+use super::run::{ParsedFile, ToolRun};
 use super::warning::{Gap, Warning};
 use super::{summary, unsupported, ycsb};
 
 /// Returns the runs in a file. There is at least one, and all are trials of one workload.
-pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
+pub(super) fn parse(text: &str) -> Result<ParsedFile, ParseError> {
     let unsupported = unsupported::find(text);
     // Both readers see the whole file, so that a mix of tools is noticed.
     let mut content = ycsb::parse(lines(text))?;
@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
             .into());
     }
     for run in &content.runs[1..] {
-        run.check_like(&content.runs[0])?;
+        run.check_same_workload(&content.runs[0])?;
     }
     if content.runs.len() > 1 {
         let count = content.runs.len();
@@ -38,13 +38,15 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
         .extend(unsupported.map(Warning::Unsupported));
     let lacks_rate = |run: &ToolRun| run.warnings.contains(&Gap::Throughput.into());
     if !content.runs.iter().any(lacks_rate) {
-        content.warnings.extend(unfinished(text).map(Warning::Gap));
+        content
+            .warnings
+            .extend(find_unfinished_run(text).map(Warning::Gap));
     }
     Ok(content)
 }
 
 /// Finds a run that begins, and states no rate before the next one begins or the file ends.
-fn unfinished(text: &str) -> Option<Gap> {
+fn find_unfinished_run(text: &str) -> Option<Gap> {
     const STARTS: [&str; 3] = ["Starting test.", "[OVERALL], RunTime(ms)", "Summary:"];
     const RATES: [&str; 2] = ["Throughput(ops/sec)", "Requests/sec"];
     // The start marker and the line number of the run that has no rate yet.
@@ -79,7 +81,11 @@ mod tests {
             (format!("Starting test.\nException\n{whole}"), Some(1)),
             ("Summary:\nRequests/sec: 9\nSummary:\n".to_owned(), Some(3)),
         ] {
-            assert_eq!(unfinished(&text), line.map(Gap::Unfinished), "{text}");
+            assert_eq!(
+                find_unfinished_run(&text),
+                line.map(Gap::Unfinished),
+                "{text}"
+            );
         }
     }
 }

@@ -27,8 +27,8 @@ mod ycsb;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use error::{Reason, Unreadable};
-use run::{Content, ToolRun};
+use error::{ParseError, Reason};
+use run::{ParsedFile, ToolRun};
 pub(super) use text::unreadable;
 use tool::Tool;
 use warning::{Gap, Warning};
@@ -36,7 +36,6 @@ use warning::{Gap, Warning};
 use super::pairs::Configuration;
 use super::trial::Trial;
 use crate::AnalysisError;
-use crate::input::op::ALL;
 
 /// The warning if both sides come from one tool.
 pub(super) const SAME_TOOL: &str = "the tool's output does not say when and with which options it ran: \
@@ -64,11 +63,11 @@ impl Output {
                 .and_then(|content| output.add_file(&name.to_string_lossy(), content))
                 .map_err(|error| unreadable(path, error.line, &error.to_string()))?;
         }
-        output.warn_about_lacking_operations();
+        output.warn_about_missing_operations();
         Ok(output)
     }
 
-    fn add_file(&mut self, name: &str, content: Content) -> Result<(), Unreadable> {
+    fn add_file(&mut self, name: &str, content: ParsedFile) -> Result<(), ParseError> {
         let trials_before = self.trials.len();
         let has_several_runs = content.runs.len() > 1;
         for (number, run) in (1..).zip(content.runs) {
@@ -109,11 +108,10 @@ impl Output {
         }
         for operation in &run.operations {
             // If there are several operations, each has its own warning and their total needs none.
-            let is_total = operation.name.rsplit(' ').next() == Some(ALL.as_str());
-            if operation.failed > 0.0 && (run.operations.len() == 1 || !is_total) {
+            if operation.failure_ratio > 0.0 && (run.operations.len() == 1 || !operation.is_total) {
                 let warning = Warning::Failures {
                     op: operation.name.clone(),
-                    share: operation.failed,
+                    share: operation.failure_ratio,
                 };
                 self.warn(&name, &warning);
             }
@@ -124,16 +122,16 @@ impl Output {
         self.trials.push((name, run));
     }
 
-    fn warn_about_lacking_operations(&mut self) {
+    fn warn_about_missing_operations(&mut self) {
         let operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
         let all_names: BTreeSet<&String> = operations.map(|op| &op.name).collect();
-        let mut lacking = Vec::new();
+        let mut missing = Vec::new();
         for (name, run) in &self.trials {
             if let Some(absent) = all_names.iter().find(|op| run.operation(op).is_none()) {
-                lacking.push((name.clone(), Gap::Operation((*absent).clone())));
+                missing.push((name.clone(), Gap::Operation((*absent).clone())));
             }
         }
-        for (name, gap) in lacking {
+        for (name, gap) in missing {
             self.warn(&name, &gap.into());
         }
     }
@@ -162,7 +160,7 @@ impl Output {
     }
 
     /// Warns about trials that are on both sides.
-    pub(super) fn shared_with(&self, other: &Output) -> Option<String> {
+    pub(super) fn shared_trials_warning(&self, other: &Output) -> Option<String> {
         let trials = self.trials.iter();
         let on_both = trials.filter(|(_, run)| other.original_name(run).is_some());
         let shared: Vec<&str> = on_both.map(|(name, _)| name.as_str()).collect();

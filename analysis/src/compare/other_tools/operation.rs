@@ -6,12 +6,14 @@ use crate::compare::trial::{Reading, Statistic, TrialValue};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Operation {
     pub(super) name: String,
+    /// Whether these are the results of all operations of a run or phase together.
+    pub(super) is_total: bool,
     /// Successful operations per second, if the tool reports them by operation.
     pub(super) ok_per_s: Option<f64>,
     /// The length of the run, if the tool printed it.
     pub(super) seconds: Option<f64>,
     /// The fraction that failed.
-    pub(super) failed: f64,
+    pub(super) failure_ratio: f64,
     /// This operation's count, for comparing the mixes of runs; 0 if other operations already
     /// include it.
     pub(super) mix_count: f64,
@@ -27,11 +29,11 @@ impl Operation {
     /// operations, as in Telegraft's own runs. If `is_weighted`, the rate is weighted by its run's
     /// length; otherwise its weight is one second.
     pub(super) fn readings(&self, is_weighted: bool) -> Vec<Reading> {
-        let reading = |measure, value, step| Reading {
+        let reading = |statistic, value, resolution_us| Reading {
             op: self.name.clone(),
-            measure,
+            statistic,
             value,
-            step,
+            resolution_us,
             seconds: self.seconds,
         };
         let mut readings = Vec::new();
@@ -48,19 +50,19 @@ impl Operation {
         }
         // If the printed median includes the times of failures, fast failures would lower it.
         let max_failed_for_p50 = if self.has_timed_failures { 0.01 } else { 0.5 };
-        for (measure, latency, max_failed) in [
+        for (statistic, latency, max_failed) in [
             (Statistic::P50, self.p50, max_failed_for_p50),
             (Statistic::P99, self.p99, 0.01),
         ] {
             let Some(latency) = latency else {
                 continue;
             };
-            let value = if self.failed > max_failed {
+            let value = if self.failure_ratio > max_failed {
                 TrialValue::BeyondTimeout
             } else {
                 TrialValue::Known(latency.us)
             };
-            readings.push(reading(measure, value, latency.step_us));
+            readings.push(reading(statistic, value, latency.step_us));
         }
         readings
     }
@@ -95,7 +97,10 @@ impl PrintedLatency {
             .split_once('.')
             .map_or(0, |(_, fraction)| fraction.len());
         let exponent = i32::from(exponent.parse::<i16>().ok()?) - i32::try_from(decimals).ok()?;
-        (value.is_finite() && value >= 0.0).then_some(PrintedLatency {
+        if !value.is_finite() || value < 0.0 {
+            return None;
+        }
+        Some(PrintedLatency {
             us: value * factor,
             step_us: 10_f64.powi(exponent) * factor,
         })

@@ -1,6 +1,6 @@
 //! The runs in a file, in the form that all tools share.
 
-use super::error::{Reason, Unreadable};
+use super::error::{ParseError, Reason};
 use super::operation::Operation;
 use super::tool::Tool;
 use super::warning::Warning;
@@ -14,7 +14,7 @@ const MAX_MIX_DIFFERENCE: f64 = 0.2;
 
 /// The content of a file.
 #[derive(Debug, Default)]
-pub(super) struct Content {
+pub(super) struct ParsedFile {
     pub(super) runs: Vec<ToolRun>,
     /// Warnings that belong to no single run.
     pub(super) warnings: Vec<Warning>,
@@ -42,7 +42,7 @@ impl ToolRun {
     }
 
     /// Checks that this run can be another trial of the workload of `first`.
-    pub(super) fn check_like(&self, first: &ToolRun) -> Result<(), Unreadable> {
+    pub(super) fn check_same_workload(&self, first: &ToolRun) -> Result<(), ParseError> {
         if self.tool != first.tool {
             let reason = Reason::OtherTool {
                 found: self.tool,
@@ -81,7 +81,7 @@ pub(super) fn check_limit(
     max: usize,
     items: &'static str,
     line: u64,
-) -> Result<(), Unreadable> {
+) -> Result<(), ParseError> {
     if count < max {
         Ok(())
     } else {

@@ -1,7 +1,7 @@
 //! Recognises output that `compare` does not read, so that messages can name it.
 
 /// Pairs of a text that identifies an unsupported format, and that format's name for messages.
-const MARKS: [(&str, &str); 14] = [
+const SIGNATURES: [(&str, &str); 14] = [
     ("Transfer/sec:", "the output of wrk"),
     ("http_req_duration", "the output of k6"),
     ("iteration_duration", "the output of k6"),
@@ -20,6 +20,8 @@ const MARKS: [(&str, &str); 14] = [
 
 /// Returns the name of the unsupported output in `text`, if it has any.
 pub(super) fn find(text: &str) -> Option<&'static str> {
-    let found = MARKS.iter().find(|(mark, _)| text.contains(mark));
+    let found = SIGNATURES
+        .iter()
+        .find(|(signature, _)| text.contains(signature));
     found.map(|(_, name)| *name)
 }

@@ -11,16 +11,16 @@ pub(super) const INCONCLUSIVE: &str = "inconclusive";
 
 /// Returns the result of a row, for example `12 % slower (6 to 18 %)`. `letters` are those of its
 /// sides.
-pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
+pub(super) fn result_text(row: &MetricRow, letters: [&str; 2]) -> String {
     if row.untestable == Some(Untestable::BeyondTimeout) {
         let sides = row.sides.iter().zip(letters);
-        let failing = sides.filter(|(sample, _)| sample.beyond_timeout > 0);
+        let failing = sides.filter(|(sample, _)| sample.trials_beyond_timeout > 0);
         let failing: Vec<&str> = failing.map(|(_, letter)| letter).collect();
         return format!("too many failures in {}", failing.join(" and "));
     }
     let Some(difference) = row.difference.filter(|difference| difference.is_tested()) else {
         return row
-            .why(letters)
+            .untestable_reason(letters)
             .unwrap_or(Verdict::TooFewTrials.to_string());
     };
     match difference.change() {
@@ -32,20 +32,20 @@ pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
         }
         Change::Inconclusive(range) => format!("{INCONCLUSIVE} ({})", range.as_changes()),
         Change::Small(range) => format!("{} ({})", difference.verdict(), range.as_changes()),
-        Change::Untested | Change::Significant(_) => change(row),
+        Change::Untested | Change::Significant(_) => change_text(row),
     }
 }
 
 /// Returns the change of a row with its interval, for example `12 % slower (6 to 18 %)`. The
 /// interval must exclude 1.
-fn change(row: &MetricRow) -> String {
+fn change_text(row: &MetricRow) -> String {
     let Some(ratio) = row.ratio() else {
         return String::new();
     };
-    let words = match row.measure {
+    let words = match row.statistic {
         Statistic::OkPerS => ["slower", "faster", "fast"],
         Statistic::P50 | Statistic::P99 => ["lower", "higher", "high"],
-        Statistic::Arrived => ["fewer", "more", "many"],
+        Statistic::DeliveryRatio => ["fewer", "more", "many"],
     };
     let text = change_in_words(ratio.value, words);
     let Some(Interval { low, high }) = ratio.interval else {
@@ -60,17 +60,17 @@ fn change(row: &MetricRow) -> String {
 
 /// Names a row that differs, and its change:
 /// `chat: telegraft ×3, send p99 ms: 12 % higher (6 to 18 %)`.
-pub(crate) fn described(row: &MetricRow) -> String {
+pub(crate) fn describe_row(row: &MetricRow) -> String {
     format!(
         "{}, {} {}: {}",
         row.configuration(),
         row.op,
-        row.measure.shown(),
-        change(row)
+        row.statistic.label_with_unit(),
+        change_text(row)
     )
 }
 
-/// Returns for each measure the range that covers the intervals of all these rows.
+/// Returns for each statistic the range that covers the intervals of all these rows.
 pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Statistic, Interval)> {
     let mut ranges: Vec<(Statistic, Interval)> = Vec::new();
     for row in rows {
@@ -79,13 +79,13 @@ pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Stat
         };
         match ranges
             .iter_mut()
-            .find(|(measure, _)| *measure == row.measure)
+            .find(|(statistic, _)| *statistic == row.statistic)
         {
             Some((_, range)) => {
                 range.low = range.low.min(interval.low);
                 range.high = range.high.max(interval.high);
             }
-            None => ranges.push((row.measure, interval)),
+            None => ranges.push((row.statistic, interval)),
         }
     }
     ranges

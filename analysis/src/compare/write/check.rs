@@ -1,11 +1,11 @@
 //! The result of the check for regressions in one sentence.
 
 use super::change::ranges;
-use super::sentence::weight_of;
+use super::sentence::row_weight;
 use crate::compare::comparison::Comparison;
-use crate::compare::control::MachineChange;
+use crate::compare::control::MachineDrift;
 use crate::compare::judgement::{Judgement, Regressions};
-use crate::compare::pairs::Subject;
+use crate::compare::pairs::PairKind;
 use crate::compare::rows::MetricRow;
 use crate::compare::trial::Statistic;
 use crate::lists::listed;
@@ -14,17 +14,19 @@ use crate::stats::Better;
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
-    pub(super) fn sentence_of_check(&self, regressions: &Regressions) -> String {
+    pub(super) fn regression_sentence(&self, regressions: &Regressions) -> String {
         let limit = all_digits(regressions.limit * 100.0);
         let baseline = &self.baseline;
         match regressions.judgement() {
             Judgement::Regressed => {
-                let rank = |row: &MetricRow| (row.is_main, weight_of(row));
-                let rows = regressions.rows.iter().map(|at| &self.rows[*at]);
+                let rank = |row: &MetricRow| (row.is_main, row_weight(row));
+                let rows = regressions.rows.iter().map(|index| &self.rows[*index]);
                 let worst_row =
                     rows.reduce(|one, other| if rank(other) > rank(one) { other } else { one });
                 let finding = match worst_row {
-                    Some(row) => self.finding(row) + &self.location(row) + &self.since(row),
+                    Some(row) => {
+                        self.finding(row) + &self.location_clause(row) + &self.since_clause(row)
+                    }
                     None => self.stalls_finding(&self.stalls[regressions.stalls[0]]),
                 };
                 let others = match regressions.found.len() - 1 {
@@ -54,47 +56,45 @@ impl Comparison {
     }
 
     /// Whether the sentence of the check, or one of its reasons, quotes the row with this index.
-    pub(super) fn is_quoted(&self, at: usize, regressions: &Regressions) -> bool {
-        let row = &self.rows[at];
-        let name = format!("{}, {}", row.configuration(), row.op);
-        let is_worst = |(measure, worst): (Statistic, f64)| {
+    pub(super) fn is_quoted(&self, index: usize, regressions: &Regressions) -> bool {
+        let row = &self.rows[index];
+        let is_worst = |(statistic, worst): (Statistic, f64)| {
             let interval = row.ratio().and_then(|ratio| ratio.interval);
-            measure == row.measure
+            statistic == row.statistic
                 && interval.is_some_and(|interval| [interval.low, interval.high].contains(&worst))
         };
-        regressions.rows.contains(&at)
-            || regressions
-                .not_judged
-                .iter()
-                .any(|reason| reason.contains(&name))
+        regressions.rows.contains(&index)
+            || regressions.cited_operations.contains(&row.operation_key())
             || (regressions.judgement() == Judgement::Passed
                 && self.possible_losses().any(is_worst))
     }
 
-    /// Returns the worst ratio that the intervals allow, for each measure in which that is a loss.
+    /// Returns the worst ratio that the intervals allow, for each statistic in which that is a
+    /// loss.
     fn possible_losses(&self) -> impl Iterator<Item = (Statistic, f64)> {
         let under_test = self
             .rows
             .iter()
-            .filter(|row| row.subject == Subject::UnderTest);
+            .filter(|row| row.pair_kind == PairKind::UnderTest);
         ranges(under_test)
             .into_iter()
-            .filter_map(|(measure, range)| match measure.better() {
-                Better::Higher => (range.low < 1.0).then_some((measure, range.low)),
-                Better::Lower => (range.high > 1.0).then_some((measure, range.high)),
+            .filter_map(|(statistic, range)| match statistic.better() {
+                Better::Higher if range.low < 1.0 => Some((statistic, range.low)),
+                Better::Lower if range.high > 1.0 => Some((statistic, range.high)),
+                Better::Higher | Better::Lower => None,
             })
     }
 
     /// Says how large a loss the intervals allow.
     fn possible_losses_text(&self) -> String {
-        let losses = self.possible_losses().map(|(measure, worst)| {
+        let losses = self.possible_losses().map(|(statistic, worst)| {
             let direction = if worst < 1.0 { "lower" } else { "higher" };
-            format!("{} % {direction} {}", percent_off(worst), measure.noun())
+            format!("{} % {direction} {}", percent_off(worst), statistic.noun())
         });
         let largest_rise = self
             .stalls
             .iter()
-            .filter_map(|stalls| stalls.rise().interval)
+            .filter_map(|stalls| stalls.share_increase().interval)
             .map(|interval| interval.high)
             .filter(|high| *high > 0.0)
             .reduce(f64::max);
@@ -112,11 +112,11 @@ impl Comparison {
 
     /// Describes a change of `null`:
     /// `machine drift: in after, null has 40 % lower throughput in chat`.
-    pub(in crate::compare) fn machine_changed(&self, change: MachineChange<'_>) -> String {
+    pub(in crate::compare) fn describe_drift(&self, change: MachineDrift<'_>) -> String {
         let row = change.row;
         let system = &row.system;
         let verb = super::sentence::predicate(row.into(), None);
-        let [_, second] = &self.short;
+        let [_, second] = &self.short_names;
         format!(
             "machine drift: in {second}, {system} {verb} in {}",
             row.workload

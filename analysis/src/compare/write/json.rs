@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use telegraft_formats::results::utc;
 
 use crate::compare::comparison::{Compared, Comparison};
-use crate::compare::rows::{MetricRow, Sample};
-use crate::compare::stalls::Stalls;
+use crate::compare::rows::{MetricRow, SideSample};
+use crate::compare::stalls::{StallCount, Stalls};
 use crate::compare::trend_rows::Trend;
 use crate::stats::{ALPHA, CONFIDENCE, Estimate, confidence};
 
@@ -18,7 +18,7 @@ impl Comparison {
     /// their ratio B/A with the interval that decides, the p-value before and after correction, and
     /// the verdict.
     pub fn json(&self) -> String {
-        let (compared, setting) = match self.what {
+        let (compared, setting) = match self.compared {
             Compared::Sides => ("sides", None),
             Compared::Trend => ("trend", None),
             Compared::Setting(setting) => ("setting", Some(setting.name())),
@@ -49,14 +49,14 @@ impl Comparison {
             "stalls": self.stalls.iter().map(|stalls| self.stalls_row(stalls)).collect::<Vec<Value>>(),
             "regression_limit": regressions.map(|check| check.limit),
             "regressions": regressions.map(|check| {
-                let rows = check.rows.iter().map(|at| self.row(&self.rows[*at]));
-                let stalls = check.stalls.iter().map(|at| self.stalls_row(&self.stalls[*at]));
+                let rows = check.rows.iter().map(|index| self.row(&self.rows[*index]));
+                let stalls = check.stalls.iter().map(|index| self.stalls_row(&self.stalls[*index]));
                 rows.chain(stalls).collect::<Vec<Value>>()
             }),
             "not_judged": regressions.map(|check| &check.not_judged),
             "trend": self.trend.as_ref().map(trend),
             "warnings": self.all_warnings(),
-            "differs": self.differs,
+            "differs": self.other_differences,
             "unpaired": self.unpaired,
             "invalid": self.invalid,
             "problems": problems.collect::<Vec<Value>>(),
@@ -70,7 +70,7 @@ impl Comparison {
             "workload": row.workload,
             "system": row.system,
             "op": row.op,
-            "metric": row.measure.key(),
+            "metric": row.statistic.key(),
             "a": side(a),
             "b": side(b),
             "ratio": row.ratio().map(estimate),
@@ -84,7 +84,7 @@ impl Comparison {
             "p_adjusted": row.difference.and_then(|difference| difference.adjusted_p()),
             "noise": row.difference.map_or(self.noise, |difference| difference.noise),
             "verdict": row.verdict().map_or("untestable", <&str>::from),
-            "why": row.why(self.letters),
+            "why": row.untestable_reason(self.letters),
         })
     }
 
@@ -102,7 +102,7 @@ impl Comparison {
             "ratio_from": null,
             "noise": difference.noise,
             "why": null,
-            "rise": estimate(stalls.rise()),
+            "rise": estimate(stalls.share_increase()),
             "paired": difference.is_paired,
             "p": difference.p(),
             "p_adjusted": difference.adjusted_p(),
@@ -111,8 +111,8 @@ impl Comparison {
     }
 }
 
-fn stalled_share([stalled, all]: [usize; 2]) -> Value {
-    json!({"value": stalled as f64 / all as f64, "low": null, "high": null, "trials": all})
+fn stalled_share(StallCount { stalled, trials }: StallCount) -> Value {
+    json!({"value": stalled as f64 / trials as f64, "low": null, "high": null, "trials": trials})
 }
 
 fn trend(trend: &Trend) -> Value {
@@ -124,11 +124,11 @@ fn trend(trend: &Trend) -> Value {
             "git_revision": side.revision,
         })
     });
-    let letter = |at: usize| trend.sides[at].letter;
+    let letter = |index: usize| trend.sides[index].letter;
     let rows = trend.rows.iter().map(|row| {
         let steps = row.steps.iter().map(|step| {
             json!({
-                "at": letter(step.at),
+                "at": letter(step.next_side),
                 "ratio": estimate(step.change.ratio),
                 "p_adjusted": step.change.adjusted_p(),
                 "verdict": <&str>::from(step.change.verdict()),
@@ -138,9 +138,9 @@ fn trend(trend: &Trend) -> Value {
             "workload": row.workload,
             "system": row.system,
             "op": row.op,
-            "metric": row.measure.key(),
+            "metric": row.statistic.key(),
             "values": row.values.iter().map(side).collect::<Vec<Value>>(),
-            "first_step": row.steps.first().map(|step| letter(step.at)),
+            "first_step": row.steps.first().map(|step| letter(step.next_side)),
             "steps": steps.collect::<Vec<Value>>(),
         })
     });
@@ -150,13 +150,13 @@ fn trend(trend: &Trend) -> Value {
     })
 }
 
-fn side(sample: &Sample) -> Value {
+fn side(sample: &SideSample) -> Value {
     let mut value = sample
         .estimate
         .map_or_else(|| json!({"value": null}), estimate);
     value["trials"] = json!(sample.count());
     value["trial_s"] = json!(sample.seconds);
-    value["trials_beyond_timeout"] = json!(sample.beyond_timeout);
+    value["trials_beyond_timeout"] = json!(sample.trials_beyond_timeout);
     value
 }
 

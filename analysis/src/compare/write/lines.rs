@@ -4,7 +4,7 @@ use telegraft_formats::workload::SEEN;
 
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::name;
-use crate::compare::rows::{MetricRow, Sample};
+use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::Statistic;
@@ -21,13 +21,13 @@ const NO_HISTOGRAM_NOTE: &str =
     "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.";
 const DELIVERY_NOTE: &str = "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.";
 
-/// One measure of one operation on all sides, of which a trend has more than two.
-pub(super) struct Line<'a> {
+/// One statistic of one operation on all sides, of which a trend has more than two.
+pub(super) struct TableLine<'a> {
     pub(super) workload: &'a str,
     pub(super) system: &'a str,
     pub(super) op: &'a str,
-    pub(super) measure: Statistic,
-    pub(super) values: &'a [Sample],
+    pub(super) statistic: Statistic,
+    pub(super) values: &'a [SideSample],
     /// The change from the first side to the last; `None` if one of them lacks the configuration.
     pub(super) change: Option<&'a MetricRow>,
     pub(super) steps: &'a [Step],
@@ -35,20 +35,20 @@ pub(super) struct Line<'a> {
     pub(super) is_listed: bool,
 }
 
-impl Line<'_> {
+impl TableLine<'_> {
     /// Returns the cell with the pooled value of a side.
     pub(super) fn value(&self, side: usize) -> Cell {
         let sample = &self.values[side];
-        if sample.beyond_timeout > 0 {
+        if sample.trials_beyond_timeout > 0 {
             return Cell::BeyondTimeout;
         }
         let value = sample.estimate.map(|estimate| estimate.value);
-        Cell::number(value.map(|value| self.measure.in_shown_unit(value)))
+        Cell::number(value.map(|value| self.statistic.in_shown_unit(value)))
     }
 }
 
 /// States the number and the length of the trials: `5 trials of 10 s`.
-pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
+pub(super) fn trials_text(sample: &SideSample, is_paired: bool) -> String {
     let seconds = sample
         .seconds
         .map(|seconds| all_digits(Number::sig3(seconds).rounded()));
@@ -61,28 +61,28 @@ pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
 }
 
 impl Comparison {
-    pub(super) fn lines<'a>(&'a self) -> Vec<Line<'a>> {
-        let metric_line = |(at, row): (usize, &'a MetricRow)| Line {
+    pub(super) fn lines<'a>(&'a self) -> Vec<TableLine<'a>> {
+        let metric_line = |(index, row): (usize, &'a MetricRow)| TableLine {
             workload: &row.workload,
             system: &row.system,
             op: &row.op,
-            measure: row.measure,
+            statistic: row.statistic,
             values: &row.sides,
             change: Some(row),
             steps: &[],
-            is_listed: self.is_listed(at),
+            is_listed: self.is_listed(index),
         };
-        let trend_line = |row: &'a TrendRow| Line {
+        let trend_line = |row: &'a TrendRow| TableLine {
             workload: &row.workload,
             system: &row.system,
             op: &row.op,
-            measure: row.measure,
+            statistic: row.statistic,
             values: &row.values,
-            change: row.change.map(|at| &self.rows[at]),
+            change: row.change.map(|index| &self.rows[index]),
             steps: &row.steps,
             is_listed: row.is_total
                 || is_apart(&row.op)
-                || row.change.is_some_and(|at| self.is_listed(at)),
+                || row.change.is_some_and(|index| self.is_listed(index)),
         };
         match &self.trend {
             Some(trend) => trend.rows.iter().map(trend_line).collect(),
@@ -102,7 +102,7 @@ impl Comparison {
     pub(super) fn legend(&self) -> Vec<String> {
         let [a, b] = &self.sides;
         let Some(trend) = &self.trend else {
-            return match self.what {
+            return match self.compared {
                 Compared::Setting(_) => vec![format!(
                     "A is the baseline, {}. Headings read A → B.",
                     self.baseline
@@ -116,7 +116,10 @@ impl Comparison {
                 text += " (baseline)";
             }
             if let Some(started) = side.started {
-                text += &format!(", {} UTC", crate::compare::differs::minute(started));
+                text += &format!(
+                    ", {} UTC",
+                    crate::compare::differs::format_to_minute(started)
+                );
             }
             if let Some(revision) = &side.revision {
                 text += &format!(", Telegraft {revision}");
@@ -131,21 +134,21 @@ impl Comparison {
         let any_row = |predicate: fn(&MetricRow) -> bool| self.rows.iter().any(predicate);
         let mut lines = Vec::new();
         lines.extend(self.confidence_note());
-        if any_row(|row| row.measure.is_percentile() && row.ratio_operands().is_some()) {
+        if any_row(|row| row.statistic.is_percentile() && row.ratio_operands().is_some()) {
             lines.push(POOLING_NOTE.to_owned());
         }
-        if any_row(|row| row.sides.iter().any(Sample::is_mean_of_percentiles)) {
+        if any_row(|row| row.sides.iter().any(SideSample::is_mean_of_percentiles)) {
             lines.push(NO_HISTOGRAM_NOTE.to_owned());
         }
         if any_row(|row| row.op == SEEN) {
             lines.push(DELIVERY_NOTE.to_owned());
         }
         for stalls in &self.stalls {
-            lines.push(self.stalls_described(stalls) + ".");
+            lines.push(self.describe_stalls(stalls) + ".");
         }
-        let differs = self.differs.join("; ");
-        if !differs.is_empty() {
-            lines.push(format!("Other differences: {differs}."));
+        let differences = self.other_differences.join("; ");
+        if !differences.is_empty() {
+            lines.push(format!("Other differences: {differences}."));
         }
         lines
     }
@@ -182,15 +185,19 @@ impl Comparison {
 
     /// Describes stalls:
     /// `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
-    pub(in crate::compare) fn stalls_described(&self, stalls: &Stalls) -> String {
+    pub(in crate::compare) fn describe_stalls(&self, stalls: &Stalls) -> String {
         let pair = &self.pairs[stalls.pair];
         let [a, b] = self.letters;
-        let [[stalled_a, trials_a], [stalled_b, trials_b]] = stalls.sides;
-        let range = stalls.rise().interval.map_or(String::new(), |interval| {
-            let [low, high] =
-                [interval.low, interval.high].map(|share| signed_percent(1.0 + share));
-            format!(" ({low} to {high} % of the trials)")
-        });
+        let [stalled_a, stalled_b] = stalls.sides.map(|side| side.stalled);
+        let [trials_a, trials_b] = stalls.sides.map(|side| side.trials);
+        let range = stalls
+            .share_increase()
+            .interval
+            .map_or(String::new(), |interval| {
+                let [low, high] =
+                    [interval.low, interval.high].map(|share| signed_percent(1.0 + share));
+                format!(" ({low} to {high} % of the trials)")
+            });
         let configuration = name(&pair.workload, &pair.system);
         let trials_a = pluralize(trials_a, "trial");
         format!(

@@ -18,10 +18,10 @@ mod plot;
 mod sentence;
 mod terminal;
 
-pub(super) use change::described;
+pub(super) use change::describe_row;
 use telegraft_formats::results::Problem;
 
-use super::comparison::{Compared, Comparison, Invalid};
+use super::comparison::{Compared, Comparison, InvalidRun};
 use super::rows::MetricRow;
 use crate::input::data::file_kind;
 use crate::input::op::is_apart;
@@ -30,14 +30,14 @@ use crate::lists::{grouped_by, text_if};
 impl Comparison {
     /// Whether the terminal lists a row. It leaves out single operations that only repeat their
     /// total.
-    fn is_listed(&self, at: usize) -> bool {
-        let row = &self.rows[at];
+    fn is_listed(&self, index: usize) -> bool {
+        let row = &self.rows[index];
         let is_its_total = |other: &&MetricRow| {
-            other.pair == row.pair && other.is_total && other.measure == row.measure
+            other.pair == row.pair && other.is_total && other.statistic == row.statistic
         };
         let total = || self.rows.iter().find(is_its_total);
         let regressions = self.regressions.as_ref();
-        let is_quoted = regressions.is_some_and(|check| self.is_quoted(at, check));
+        let is_quoted = regressions.is_some_and(|check| self.is_quoted(index, check));
         row.is_total
             || is_apart(&row.op)
             || is_quoted
@@ -47,17 +47,17 @@ impl Comparison {
     /// Returns the facts that may invalidate the comparison, beginning with a change of the
     /// machine.
     fn all_warnings(&self) -> Vec<String> {
-        let machine = self.machine_change(&self.rows);
-        let machine = machine.map(|change| self.machine_changed(change));
+        let machine = self.machine_drift(&self.rows);
+        let machine = machine.map(|change| self.describe_drift(change));
         machine.into_iter().chain(self.warnings.clone()).collect()
     }
 
     /// Lists what the table does not contain, and why. Of each kind, it names at most `max_names`,
     /// and counts the rest.
-    fn left_out(&self, max_names: usize) -> Vec<String> {
+    fn exclusions(&self, max_names: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for unpaired in self.unpaired.chunk_by(|one, other| one.side == other.side) {
-            let reason = match self.what {
+            let reason = match self.compared {
                 Compared::Sides | Compared::Trend => format!("only in {}", unpaired[0].side),
                 Compared::Setting(setting) => {
                     let setting = setting.name();
@@ -72,12 +72,12 @@ impl Comparison {
             }
             lines.push(format!("{reason}: {}", names.join("; ")));
         }
-        let has_one_source = self.what.has_one_source();
+        let has_one_source = self.compared.has_one_source();
         let side_suffix = |side: &str| text_if(!has_one_source, format!(" ({side})"));
-        for alike in grouped_by(&self.invalid, |&invalid| {
+        for group in grouped_by(&self.invalid, |&invalid| {
             (invalid.side, invalid.verdict.as_str())
         }) {
-            let line = |invalid: &Invalid| {
+            let line = |invalid: &InvalidRun| {
                 format!(
                     "{}{} is excluded: {}",
                     invalid.run,
@@ -85,14 +85,14 @@ impl Comparison {
                     invalid.why
                 )
             };
-            lines.extend(truncated(alike.into_iter().map(line).collect(), max_names));
+            lines.extend(truncated(group.into_iter().map(line).collect(), max_names));
         }
-        for alike in grouped_by(&self.problems, |&(side, problem)| {
+        for group in grouped_by(&self.problems, |&(side, problem)| {
             (side, file_kind(problem))
         }) {
             let line =
                 |(side, problem): &(&str, Problem)| format!("{problem}{}", side_suffix(side));
-            lines.extend(truncated(alike.into_iter().map(line).collect(), max_names));
+            lines.extend(truncated(group.into_iter().map(line).collect(), max_names));
         }
         lines
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::lines::{Line, trials};
+use super::lines::{TableLine, trials_text};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::MetricRow;
 use crate::number::{Number, all_digits, signed_percent};
@@ -33,7 +33,7 @@ impl Comparison {
     /// # Errors
     /// If a file cannot be written, or the plot would replace a file that is not a plot.
     pub fn write(&self, path: &Path) -> Result<Vec<PathBuf>, AnalysisError> {
-        // Further files cannot be written beside a pipe or a device.
+        // The plot cannot be written beside a pipe or a device.
         let is_file = path.is_file() || !path.exists();
         let mut written = vec![path.to_owned()];
         let mut figure = None;
@@ -72,7 +72,7 @@ impl Comparison {
         if !self.is_empty() {
             lead.blocks.push(Block::Table(self.table()));
         }
-        let title = match self.what {
+        let title = match self.compared {
             Compared::Sides => "Comparison with the baseline".to_owned(),
             Compared::Trend => "Trend over several measurements".to_owned(),
             Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
@@ -94,7 +94,7 @@ impl Comparison {
             let limit = all_digits(regressions.limit * 100.0);
             add_section(&format!("Regressions of more than {limit} %"), lines);
         }
-        add_section("Excluded from the table", self.left_out(usize::MAX));
+        add_section("Excluded from the table", self.exclusions(usize::MAX));
         page(&document, "", "")
     }
 
@@ -127,7 +127,7 @@ impl Comparison {
     }
 
     fn verdict_text(&self, row: &MetricRow) -> Option<String> {
-        if let Some(reason) = row.why(self.letters) {
+        if let Some(reason) = row.untestable_reason(self.letters) {
             return Some(reason);
         }
         if row
@@ -139,25 +139,25 @@ impl Comparison {
         row.verdict().map(|verdict| verdict.to_string())
     }
 
-    fn cells(&self, line: &Line<'_>) -> Vec<Cell> {
+    fn cells(&self, line: &TableLine<'_>) -> Vec<Cell> {
         let mut counts: Vec<String> = line
             .values
             .iter()
-            .map(|sample| trials(sample, false))
+            .map(|sample| trials_text(sample, false))
             .collect();
         if counts.iter().all(|count| *count == counts[0]) {
             counts.truncate(1);
         }
-        let measure = line.measure.shown();
+        let statistic = line.statistic.label_with_unit();
         let counts = counts.join(", ");
-        let names = [line.workload, line.system, line.op, measure, &counts];
+        let names = [line.workload, line.system, line.op, statistic, &counts];
         let mut cells = names.map(Cell::text).to_vec();
         cells.extend((0..line.values.len()).map(|side| line.value(side)));
         let difference = line.change.and_then(|row| row.difference);
         let letters = self.all_letters();
         let steps = line.steps.iter().map(|step| {
             let change = signed_percent(step.change.ratio.value);
-            format!("{change} % at {}", letters[step.at])
+            format!("{change} % at {}", letters[step.next_side])
         });
         let results = [
             difference.map(|difference| signed_percent(difference.ratio.value)),

@@ -2,7 +2,7 @@
 
 use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
-use crate::compare::rows::Sample;
+use crate::compare::rows::SideSample;
 use crate::compare::trend_rows::{Trend, TrendRow};
 use crate::compare::trial::Statistic;
 use crate::plots::Plot;
@@ -24,7 +24,7 @@ impl Comparison {
             .collect();
         series.sort_by(|one, other| largest_change(other).total_cmp(&largest_change(one)));
         let measurement = |side: &crate::compare::trend_rows::TrendSide| Measurement {
-            name: side.short.clone(),
+            name: side.short_name.clone(),
             letter: side.letter.to_owned(),
         };
         Some(trend::draw(&trend::TrendPlot {
@@ -36,10 +36,10 @@ impl Comparison {
 }
 
 fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
-    let total_changes = |measure| {
+    let total_changes = |statistic| {
         let row = rows
             .iter()
-            .find(|row| row.is_total && row.measure == measure);
+            .find(|row| row.is_total && row.statistic == statistic);
         row.map_or_else(|| vec![None; trend.sides.len()], |row| changes(&row.values))
     };
     Series {
@@ -50,10 +50,10 @@ fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
 }
 
 /// Returns the change of each sample against the first one, in percent.
-fn changes(samples: &[Sample]) -> Vec<Option<DrawnEstimate>> {
-    let change = |(at, sample): (usize, &Sample)| {
+fn changes(samples: &[SideSample]) -> Vec<Option<DrawnEstimate>> {
+    let change = |(index, sample): (usize, &SideSample)| {
         let mut ratio = sample.divided_by(&samples[0])?;
-        if at == 0 {
+        if index == 0 {
             ratio.interval = None;
         }
         Some(ratio.converted(|ratio| (ratio - 1.0) * 100.0).into())

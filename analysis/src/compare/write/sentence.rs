@@ -6,7 +6,7 @@ use telegraft_formats::workload::{SEEN, counted};
 
 use super::change::{INCONCLUSIVE, ranges};
 use crate::compare::comparison::{Compared, Comparison};
-use crate::compare::pairs::{Names, Subject};
+use crate::compare::pairs::{PairKind, SideWording};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{TrendRow, step_towards};
@@ -31,11 +31,11 @@ struct ConfigurationRows<'a> {
 
 /// The combined verdict of all rows of one configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum CombinedVerdict {
     Faster,
     Slower,
     /// Some rows are faster, and some are slower.
-    Both,
+    Mixed,
     /// No row differs, but one side alone has too many failures for a percentile.
     Failures,
     NoDifferenceSeen,
@@ -52,7 +52,7 @@ impl Comparison {
         if let Some(found) = &self.regressions
             && !self.is_empty()
         {
-            return self.sentence_of_check(found);
+            return self.regression_sentence(found);
         }
         if let Some(reason) = self.why_no_valid_trials() {
             return format!("There is nothing to compare: {reason}.");
@@ -60,38 +60,47 @@ impl Comparison {
         if self.is_empty() {
             return format!("There is nothing to compare: {}.", self.why_no_pairs());
         }
-        if self.what == Compared::Halves {
+        if self.compared == Compared::Halves {
             return self.halves_sentence();
         }
-        let groups = self.groups();
-        if groups.iter().all(|group| group.state() == State::Unknown) {
+        let groups = self.rows_by_configuration();
+        if groups
+            .iter()
+            .all(|group| group.combined_verdict() == CombinedVerdict::Unknown)
+        {
             return self.too_few_trials_text();
         }
         let largest = |verdict| {
             let rows = groups.iter().filter_map(|group| group.largest_row(verdict));
-            rows.max_by(|one, other| weight_of(one).total_cmp(&weight_of(other)))
+            rows.max_by(|one, other| row_weight(one).total_cmp(&row_weight(other)))
         };
         let faster = largest(Verdict::Faster);
         let slower = largest(Verdict::Slower);
         let (first, second) = match (faster, slower) {
-            (Some(faster), Some(slower)) if weight_of(slower) > weight_of(faster) => {
+            (Some(faster), Some(slower)) if row_weight(slower) > row_weight(faster) => {
                 (Some(slower), Some(faster))
             }
             (Some(faster), slower) => (Some(faster), slower),
             (None, slower) => (slower, None),
         };
-        let failing = groups.iter().find_map(ConfigurationRows::failing);
+        let one_sided_failure = groups.iter().find_map(ConfigurationRows::one_sided_failure);
         let changed_stalls = self
             .stalls
             .iter()
             .find(|stalls| stalls.difference.is_significant());
-        let mut text = match (first, failing) {
-            (Some(row), _) => self.finding(row) + &self.location(row) + &self.since(row),
-            (None, Some(failing)) => {
-                format!("Only {}{}", self.one_side_fails(failing), self.step_text())
+        let mut text = match (first, one_sided_failure) {
+            (Some(row), _) => {
+                self.finding(row) + &self.location_clause(row) + &self.since_clause(row)
+            }
+            (None, Some(one_sided_failure)) => {
+                format!(
+                    "Only {}{}",
+                    self.one_sided_failure_text(one_sided_failure),
+                    self.step_text()
+                )
             }
             (None, None) if changed_stalls.is_some() => {
-                let range = range(groups.iter());
+                let range = main_intervals_text(groups.iter());
                 let start = if is_inconclusive(groups.iter()) {
                     "The stall frequency differs, and the rest is inconclusive"
                 } else {
@@ -99,7 +108,11 @@ impl Comparison {
                 };
                 format!("{start}{range}{}", self.step_text())
             }
-            (None, None) => self.no_difference(&groups) + &range(groups.iter()) + &self.step_text(),
+            (None, None) => {
+                self.no_difference_text(&groups)
+                    + &main_intervals_text(groups.iter())
+                    + &self.step_text()
+            }
         };
         if let (Some(first), Some(second)) = (first, second) {
             text += ", but ";
@@ -109,30 +122,30 @@ impl Comparison {
                 self.finding(second)
             };
             if first.pair != second.pair {
-                text += &self.location(second);
+                text += &self.location_clause(second);
             }
         }
-        if let (Some(_), Some(failing)) = (first, failing) {
-            text += &format!("; only {}", self.one_side_fails(failing));
+        if let (Some(_), Some(one_sided_failure)) = (first, one_sided_failure) {
+            text += &format!("; only {}", self.one_sided_failure_text(one_sided_failure));
         }
-        let failing = failing.map(|(row, _)| row);
-        let named_pairs = [first, second, failing].map(|row| row.map(|row| row.pair));
+        let one_sided_failure = one_sided_failure.map(|(row, _)| row);
+        let named_pairs = [first, second, one_sided_failure].map(|row| row.map(|row| row.pair));
         let others = groups
             .iter()
             .filter(|group| !named_pairs.contains(&Some(group.rows[0].pair)));
-        let others: Vec<&ConfigurationRows<'_>> = match first.or(failing) {
+        let others: Vec<&ConfigurationRows<'_>> = match first.or(one_sided_failure) {
             Some(_) => others.collect(),
             // The sentence already speaks of all configurations without a difference.
             None => others
-                .filter(|group| group.state() == State::Unknown)
+                .filter(|group| group.combined_verdict() == CombinedVerdict::Unknown)
                 .collect(),
         };
         text += &self.summarise_others(&others);
         if let Some(stalls) = changed_stalls {
             text += &format!("; {}", self.stalls_finding(stalls));
         }
-        let names_system_under_test = first.is_some_and(|row| row.subject == Subject::UnderTest);
-        if names_system_under_test && self.machine_change(&self.rows).is_some() {
+        let names_system_under_test = first.is_some_and(|row| row.pair_kind == PairKind::UnderTest);
+        if names_system_under_test && self.machine_drift(&self.rows).is_some() {
             text += "; the control (null) changed too, so this may be machine drift";
         }
         text + "." + &uncertain_text(&groups)
@@ -144,28 +157,28 @@ impl Comparison {
         if self.regressions.is_some() {
             return Vec::new();
         }
-        let groups = self.groups();
-        let (mut rows, _) = by_certainty(&groups);
+        let groups = self.rows_by_configuration();
+        let (mut rows, _) = partition_uncertain(&groups);
         rows.sort_by(|one, other| largest_factor(other).total_cmp(&largest_factor(one)));
         rows.iter()
-            .map(|row| row.configuration() + &intervals(&[row]))
+            .map(|row| row.configuration() + &intervals_text(&[row]))
             .collect()
     }
 
     /// Returns the rows of each configuration. `null` says something only about the machine, so it
     /// is left out unless there is nothing else.
-    fn groups(&self) -> Vec<ConfigurationRows<'_>> {
-        let only_null = self.rows.iter().all(|row| row.subject == Subject::Null);
+    fn rows_by_configuration(&self) -> Vec<ConfigurationRows<'_>> {
+        let only_null = self.rows.iter().all(|row| row.pair_kind == PairKind::Null);
         let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
-        rows.retain(|row| only_null || row.subject != Subject::Null);
+        rows.retain(|row| only_null || row.pair_kind != PairKind::Null);
         let pairs = rows.chunk_by(|one, other| one.pair == other.pair);
         let pairs = pairs.map(<[_]>::to_vec);
         pairs.map(|rows| ConfigurationRows { rows }).collect()
     }
 
     fn why_no_pairs(&self) -> String {
-        let [a, b] = &self.short;
-        match self.what {
+        let [a, b] = &self.short_names;
+        match self.compared {
             Compared::Sides | Compared::Trend => {
                 let advice = ". Their systems differ, so add --by system";
                 let advice = text_if(self.systems_differ, advice);
@@ -187,8 +200,8 @@ impl Comparison {
             let counts = self.rows.iter().map(|row| row.sides[side].count());
             counts.max().is_some_and(|most| most < MIN_TRIALS)
         };
-        let [a, b] = &self.short;
-        let subject = match (self.what, has_too_few(0), has_too_few(1)) {
+        let [a, b] = &self.short_names;
+        let subject = match (self.compared, has_too_few(0), has_too_few(1)) {
             (_, false, false) => {
                 return "Nothing could be tested: the last column of the table says why."
                     .to_owned();
@@ -200,16 +213,16 @@ impl Comparison {
         };
         format!(
             "{subject} too few trials for a significance test: {}.",
-            self.advice()
+            self.more_trials_advice()
         )
     }
 
     /// Says how to get enough trials.
-    fn advice(&self) -> String {
+    fn more_trials_advice(&self) -> String {
         if self.has_other_tool {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
         } else {
-            let min_trials = match self.what {
+            let min_trials = match self.compared {
                 Compared::Halves => MIN_TRIALS * 2,
                 _ => MIN_TRIALS,
             };
@@ -230,8 +243,8 @@ impl Comparison {
         if alarms.is_empty() {
             format!(
                 "A/A test: as expected, odd and even trials show no significant difference in {rows}{}.{}",
-                range(self.groups().iter()),
-                uncertain_text(&self.groups())
+                main_intervals_text(self.rows_by_configuration().iter()),
+                uncertain_text(&self.rows_by_configuration())
             )
         } else {
             format!(
@@ -245,20 +258,20 @@ impl Comparison {
 
     /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`,
     /// where `after` is a side.
-    fn one_side_fails(&self, (row, side): (&MetricRow, usize)) -> String {
-        let side_name = match self.what {
+    fn one_sided_failure_text(&self, (row, side): (&MetricRow, usize)) -> String {
+        let side_name = match self.compared {
             Compared::Setting(_) => self.letters[side],
-            _ => &self.short[side],
+            _ => &self.short_names[side],
         };
         format!(
             "{side_name} has too many failures to measure {}{}",
-            metric(row.into()),
-            self.location(row)
+            metric_name(row.into()),
+            self.location_clause(row)
         )
     }
 
-    fn no_difference(&self, groups: &[ConfigurationRows<'_>]) -> String {
-        let sides = match (self.what, &self.short) {
+    fn no_difference_text(&self, groups: &[ConfigurationRows<'_>]) -> String {
+        let sides = match (self.compared, &self.short_names) {
             (Compared::Setting(_), _) => format!("{} and the other values", self.baseline),
             (_, [a, b]) => format!("{a} and {b}"),
         };
@@ -290,26 +303,32 @@ impl Comparison {
         else {
             return String::new();
         };
-        let names = Names::for_sides(&trend.sides[before].short, &trend.sides[after].short);
-        let changed = Changed {
+        let names = SideWording::for_sides(
+            &trend.sides[before].short_name,
+            &trend.sides[after].short_name,
+        );
+        let change = StatisticChange {
             op: &row.op,
             is_total: row.is_total,
-            measure: row.measure,
+            statistic: row.statistic,
             ratio: ratio.value,
         };
         format!(
             ", but in between, {} {}{}",
             names.subject,
-            predicate(changed, Some(&names)),
-            in_clause(self.name_of(&row.workload, &row.system))
+            predicate(change, Some(&names)),
+            in_clause(self.configuration_name(&row.workload, &row.system))
         )
     }
 
     /// Describes a row's change: `after has 5 % higher throughput than before`, with the names of
     /// the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
-        let [a, b] = &self.short;
-        let names = row.names.clone().unwrap_or_else(|| Names::for_sides(a, b));
+        let [a, b] = &self.short_names;
+        let names = row
+            .names
+            .clone()
+            .unwrap_or_else(|| SideWording::for_sides(a, b));
         format!("{} {}", names.subject, predicate(row.into(), Some(&names)))
     }
 
@@ -317,10 +336,14 @@ impl Comparison {
     /// with the names of the sides.
     pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
         let pair = &self.pairs[stalls.pair];
-        let [[stalled_a, trials_a], [stalled_b, trials_b]] = stalls.sides;
-        let [a, b] = &self.short;
-        let names = pair.names.clone().unwrap_or_else(|| Names::for_sides(a, b));
-        let Names {
+        let [stalled_a, stalled_b] = stalls.sides.map(|side| side.stalled);
+        let [trials_a, trials_b] = stalls.sides.map(|side| side.trials);
+        let [a, b] = &self.short_names;
+        let names = pair
+            .names
+            .clone()
+            .unwrap_or_else(|| SideWording::for_sides(a, b));
+        let SideWording {
             subject,
             condition,
             other,
@@ -328,7 +351,7 @@ impl Comparison {
         let condition = format!(" {condition}");
         let location = match pair.names {
             Some(_) => format!(" in {}", pair.workload),
-            None => in_clause(self.name_of(&pair.workload, &pair.system)),
+            None => in_clause(self.configuration_name(&pair.workload, &pair.system)),
         };
         let condition = condition.trim_end();
         format!(
@@ -337,23 +360,23 @@ impl Comparison {
     }
 
     /// Returns where a row was measured, for the end of a clause: ` in chat (telegraft ×3)`.
-    pub(super) fn location(&self, row: &MetricRow) -> String {
-        in_clause(self.name(row))
+    pub(super) fn location_clause(&self, row: &MetricRow) -> String {
+        in_clause(self.row_configuration_name(row))
     }
 
     /// Returns the name of a row's configuration. Sentences that name the sides by their settings
     /// have the system already.
-    fn name(&self, row: &MetricRow) -> Option<String> {
+    fn row_configuration_name(&self, row: &MetricRow) -> Option<String> {
         match &row.names {
             Some(_) => Some(row.workload.clone()),
-            None => self.name_of(&row.workload, &row.system),
+            None => self.configuration_name(&row.workload, &row.system),
         }
     }
 
     /// Returns the workload, and the system if there are several: `chat (telegraft ×3)`. Other
     /// tools have no workloads.
-    fn name_of(&self, workload: &str, system: &str) -> Option<String> {
-        match (self.has_other_tool, self.several_systems()) {
+    fn configuration_name(&self, workload: &str, system: &str) -> Option<String> {
+        match (self.has_other_tool, self.has_several_systems()) {
             (true, _) => None,
             (false, true) => Some(format!("{workload} ({system})")),
             (false, false) => Some(workload.to_owned()),
@@ -361,7 +384,7 @@ impl Comparison {
     }
 
     /// Names the first side of a trend at which the row's change is seen.
-    pub(super) fn since(&self, row: &MetricRow) -> String {
+    pub(super) fn since_clause(&self, row: &MetricRow) -> String {
         match self.first_changed_side(row) {
             Some(side) => format!(", since {side}"),
             None => String::new(),
@@ -373,52 +396,56 @@ impl Comparison {
         let trend_row = trend.rows.iter().find(|trend_row| {
             trend_row
                 .change
-                .is_some_and(|at| std::ptr::eq(&self.rows[at], row))
+                .is_some_and(|index| std::ptr::eq(&self.rows[index], row))
         })?;
         let step = step_towards(&trend_row.steps, row)?;
-        Some(trend.sides[step.at].short.as_str())
+        Some(trend.sides[step.next_side].short_name.as_str())
     }
 
     /// Sums up the configurations that the sentence has not named, for example `; faster in 2 other
     /// workloads and no significant difference in 3`.
     fn summarise_others(&self, others: &[&ConfigurationRows<'_>]) -> String {
-        let is_by_setting = matches!(self.what, Compared::Setting(_));
+        let is_by_setting = matches!(self.compared, Compared::Setting(_));
         if !is_by_setting && let [only] = others {
             return format!("; {}", self.describe_only_other(only));
         }
         let noun = if is_by_setting {
             "comparison"
-        } else if self.several_systems() {
+        } else if self.has_several_systems() {
             "configuration"
         } else {
             "workload"
         };
         let mut parts: Vec<String> = Vec::new();
-        for (state, outcome) in [
-            (State::Faster, "faster"),
-            (State::Slower, "slower"),
-            (State::Both, "mixed results"),
-            (State::Failures, "too many failures"),
-            (State::NoDifferenceSeen, "no significant difference"),
-            (State::Unknown, "too few trials"),
+        for (verdict, outcome) in [
+            (CombinedVerdict::Faster, "faster"),
+            (CombinedVerdict::Slower, "slower"),
+            (CombinedVerdict::Mixed, "mixed results"),
+            (CombinedVerdict::Failures, "too many failures"),
+            (
+                CombinedVerdict::NoDifferenceSeen,
+                "no significant difference",
+            ),
+            (CombinedVerdict::Unknown, "too few trials"),
         ] {
             let groups = others.iter().copied();
-            let groups = groups.filter(|group| group.state() == state);
+            let groups = groups.filter(|group| group.combined_verdict() == verdict);
             let count = groups.clone().count();
             if count == 0 {
                 continue;
             }
-            let inconclusive = state == State::NoDifferenceSeen && is_inconclusive(groups.clone());
+            let inconclusive =
+                verdict == CombinedVerdict::NoDifferenceSeen && is_inconclusive(groups.clone());
             let outcome = if inconclusive { INCONCLUSIVE } else { outcome };
             let mut part = match parts[..] {
                 [] => format!("{outcome} in {}", counted(count, &format!("other {noun}"))),
                 _ => format!("{outcome} in {count}"),
             };
-            if state == State::Unknown {
-                part += &format!(" ({})", self.advice());
+            if verdict == CombinedVerdict::Unknown {
+                part += &format!(" ({})", self.more_trials_advice());
             }
-            if state == State::NoDifferenceSeen {
-                part += &range(groups);
+            if verdict == CombinedVerdict::NoDifferenceSeen {
+                part += &main_intervals_text(groups);
             }
             parts.push(part);
         }
@@ -428,29 +455,39 @@ impl Comparison {
     /// Describes the only configuration that the sentence has not named.
     fn describe_only_other(&self, group: &ConfigurationRows<'_>) -> String {
         let row = group.rows[0];
-        let location = self.location(row);
-        let name = self.name(row).unwrap_or_else(|| row.workload.clone());
-        match group.state() {
-            State::NoDifferenceSeen if is_inconclusive([group].into_iter()) => {
-                format!("{name} is {INCONCLUSIVE}{}", range([group].into_iter()))
-            }
-            State::NoDifferenceSeen => {
+        let location = self.location_clause(row);
+        let name = self
+            .row_configuration_name(row)
+            .unwrap_or_else(|| row.workload.clone());
+        match group.combined_verdict() {
+            CombinedVerdict::NoDifferenceSeen if is_inconclusive([group].into_iter()) => {
                 format!(
-                    "no significant difference{location}{}",
-                    range([group].into_iter())
+                    "{name} is {INCONCLUSIVE}{}",
+                    main_intervals_text([group].into_iter())
                 )
             }
-            State::Failures => format!("{name} has too many failures on one side"),
-            State::Unknown => format!("{name} has too few trials ({})", self.advice()),
-            State::Faster => format!("{name} is faster, too"),
-            State::Slower => format!("{name} is slower, too"),
-            State::Both => format!("{name} has mixed results"),
+            CombinedVerdict::NoDifferenceSeen => {
+                format!(
+                    "no significant difference{location}{}",
+                    main_intervals_text([group].into_iter())
+                )
+            }
+            CombinedVerdict::Failures => format!("{name} has too many failures on one side"),
+            CombinedVerdict::Unknown => {
+                format!("{name} has too few trials ({})", self.more_trials_advice())
+            }
+            CombinedVerdict::Faster => format!("{name} is faster, too"),
+            CombinedVerdict::Slower => format!("{name} is slower, too"),
+            CombinedVerdict::Mixed => format!("{name} has mixed results"),
         }
     }
 
     /// Whether the rows have different systems, so that a workload alone does not identify them.
-    fn several_systems(&self) -> bool {
-        let mut systems = self.rows.iter().filter(|row| row.subject != Subject::Null);
+    fn has_several_systems(&self) -> bool {
+        let mut systems = self
+            .rows
+            .iter()
+            .filter(|row| row.pair_kind != PairKind::Null);
         let first = systems.next().map(|row| &row.system);
         systems.any(|row| Some(&row.system) != first)
     }
@@ -464,16 +501,16 @@ impl<'a> ConfigurationRows<'a> {
         rows.filter(|row| row.verdict() == Some(verdict))
             .max_by(|one, other| {
                 let total = one.is_total.cmp(&other.is_total);
-                total.then(weight_of(one).total_cmp(&weight_of(other)))
+                total.then(row_weight(one).total_cmp(&row_weight(other)))
             })
     }
 
     /// Returns the first row whose percentile is unknown on exactly one side because of failures,
     /// and that side's index.
-    fn failing(&self) -> Option<(&'a MetricRow, usize)> {
+    fn one_sided_failure(&self) -> Option<(&'a MetricRow, usize)> {
         for &row in &self.rows {
             let [a, b] = &row.sides;
-            match (a.beyond_timeout > 0, b.beyond_timeout > 0) {
+            match (a.trials_beyond_timeout > 0, b.trials_beyond_timeout > 0) {
                 (true, false) if b.count() > 0 => return Some((row, 0)),
                 (false, true) if a.count() > 0 => return Some((row, 1)),
                 _ => {}
@@ -482,17 +519,17 @@ impl<'a> ConfigurationRows<'a> {
         None
     }
 
-    fn state(&self) -> State {
+    fn combined_verdict(&self) -> CombinedVerdict {
         let any = |verdict| self.rows.iter().any(|row| row.verdict() == Some(verdict));
         match (any(Verdict::Faster), any(Verdict::Slower)) {
-            (true, true) => State::Both,
-            (true, false) => State::Faster,
-            (false, true) => State::Slower,
-            (false, false) if self.failing().is_some() => State::Failures,
+            (true, true) => CombinedVerdict::Mixed,
+            (true, false) => CombinedVerdict::Faster,
+            (false, true) => CombinedVerdict::Slower,
+            (false, false) if self.one_sided_failure().is_some() => CombinedVerdict::Failures,
             (false, false) if any(Verdict::NoDifferenceSeen) || any(Verdict::WithinNoise) => {
-                State::NoDifferenceSeen
+                CombinedVerdict::NoDifferenceSeen
             }
-            (false, false) => State::Unknown,
+            (false, false) => CombinedVerdict::Unknown,
         }
     }
 }
@@ -507,14 +544,14 @@ struct NeighbourStep<'a> {
 
 impl NeighbourStep<'_> {
     fn weight(&self) -> f64 {
-        weight(self.row.measure, self.ratio)
+        weight(self.row.statistic, self.ratio)
     }
 }
 
 /// Returns a row's first step. The sentence names only the two sides next to the step, so the ratio
 /// comes from these two alone.
 fn first_step(row: &TrendRow) -> Option<NeighbourStep<'_>> {
-    let after = row.steps.first()?.at;
+    let after = row.steps.first()?.next_side;
     let before = row.values[..after]
         .iter()
         .rposition(|side| side.estimate.is_some())?;
@@ -561,42 +598,42 @@ fn is_uncertain(row: &&MetricRow) -> bool {
     largest_factor(row) >= UNCERTAIN_FACTOR
 }
 
-/// Gives the range of the rows' intervals for each measure: ` (throughput −9 to +10 %)`.
-fn intervals(rows: &[&MetricRow]) -> String {
+/// Gives the range of the rows' intervals for each statistic: ` (throughput −9 to +10 %)`.
+fn intervals_text(rows: &[&MetricRow]) -> String {
     let parts: Vec<String> = ranges(rows.iter().copied())
         .into_iter()
-        .map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()))
+        .map(|(statistic, range)| format!("{} {}", statistic.noun(), range.as_changes()))
         .collect();
     text_if(!parts.is_empty(), format!(" ({})", parts.join(", ")))
 }
 
 /// Gives the intervals of configurations without a difference, unless [`uncertain_text`] does.
-fn range<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String {
+fn main_intervals_text<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String {
     let rows = main_rows(groups);
     if rows.iter().any(is_uncertain) {
         return String::new();
     }
-    intervals(&rows)
+    intervals_text(&rows)
 }
 
 /// Returns the main rows of the configurations without a difference: the uncertain ones, and the
 /// others.
-fn by_certainty<'a>(
+fn partition_uncertain<'a>(
     groups: &'a [ConfigurationRows<'a>],
 ) -> (Vec<&'a MetricRow>, Vec<&'a MetricRow>) {
     let groups = groups
         .iter()
-        .filter(|group| group.state() == State::NoDifferenceSeen);
+        .filter(|group| group.combined_verdict() == CombinedVerdict::NoDifferenceSeen);
     main_rows(groups).into_iter().partition(is_uncertain)
 }
 
 /// Counts the uncertain rows, and gives the intervals of the others.
 fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
-    let (uncertain, others) = by_certainty(groups);
+    let (uncertain, others) = partition_uncertain(groups);
     if uncertain.is_empty() {
         return String::new();
     }
-    let range = intervals(&others);
+    let range = intervals_text(&others);
     let others = text_if(
         !range.is_empty(),
         format!("; the other CIs are narrower{range}"),
@@ -605,36 +642,37 @@ fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
     format!(" In {rows}, the CI includes a {UNCERTAIN_FACTOR}× difference{others}.")
 }
 
-pub(super) fn weight_of(row: &MetricRow) -> f64 {
-    row.ratio().map_or(0.0, |ratio| weight(row.measure, ratio))
+pub(super) fn row_weight(row: &MetricRow) -> f64 {
+    row.ratio()
+        .map_or(0.0, |ratio| weight(row.statistic, ratio))
 }
 
-/// Returns how much a measure changed in either direction, weighted for choosing the row that the
+/// Returns how much a statistic changed in either direction, weighted for choosing the row that the
 /// sentence names.
-fn weight(measure: Statistic, ratio: Estimate) -> f64 {
+fn weight(statistic: Statistic, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
-    match measure {
-        Statistic::OkPerS | Statistic::Arrived => change * THROUGHPUT_WEIGHT,
+    match statistic {
+        Statistic::OkPerS | Statistic::DeliveryRatio => change * THROUGHPUT_WEIGHT,
         Statistic::P50 | Statistic::P99 => change,
     }
 }
 
 /// The change of one statistic of one operation, for a sentence.
 #[derive(Clone, Copy)]
-pub(super) struct Changed<'a> {
+pub(super) struct StatisticChange<'a> {
     op: &'a str,
     /// Whether the change covers all operations of its workload, as in [`MetricRow::is_total`].
     is_total: bool,
-    measure: Statistic,
+    statistic: Statistic,
     ratio: f64,
 }
 
-impl<'a> From<&'a MetricRow> for Changed<'a> {
+impl<'a> From<&'a MetricRow> for StatisticChange<'a> {
     fn from(row: &'a MetricRow) -> Self {
-        Changed {
+        StatisticChange {
             op: &row.op,
             is_total: row.is_total,
-            measure: row.measure,
+            statistic: row.statistic,
             ratio: row.ratio().map_or(1.0, |ratio| ratio.value),
         }
     }
@@ -643,26 +681,26 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
 /// Returns the predicate of the sentence, for example
 /// `has 10 % higher p50 send latency than before`. Without `names`, the part with `than` is left
 /// out.
-pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
+pub(super) fn predicate(change: StatisticChange<'_>, names: Option<&SideWording>) -> String {
     let than = match names {
         Some(names) if names.condition.is_empty() => format!(" than {}", names.other),
         Some(names) => format!(" {} than {}", names.condition, names.other),
         None => String::new(),
     };
-    let change = match changed.ratio {
-        TIMES.. => format!("{}× higher", times(changed.ratio)),
-        1.0.. => format!("{} % higher", percent_off(changed.ratio)),
-        _ => format!("{} % lower", percent_off(changed.ratio)),
+    let amount = match change.ratio {
+        TIMES.. => format!("{}× higher", times(change.ratio)),
+        1.0.. => format!("{} % higher", percent_off(change.ratio)),
+        _ => format!("{} % lower", percent_off(change.ratio)),
     };
-    format!("has {change} {}{than}", metric(changed))
+    format!("has {amount} {}{than}", metric_name(change))
 }
 
 /// Names what changed: `throughput`, `p99 send latency`.
-fn metric(changed: Changed<'_>) -> String {
-    let noun = changed.measure.noun();
-    match (changed.measure, changed.op) {
-        (Statistic::OkPerS, op) if !changed.is_total => format!("{op} {noun}"),
-        (Statistic::OkPerS | Statistic::Arrived, _) => noun.to_owned(),
+fn metric_name(change: StatisticChange<'_>) -> String {
+    let noun = change.statistic.noun();
+    match (change.statistic, change.op) {
+        (Statistic::OkPerS, op) if !change.is_total => format!("{op} {noun}"),
+        (Statistic::OkPerS | Statistic::DeliveryRatio, _) => noun.to_owned(),
         (_, SEEN) => format!("{noun} delivery latency"),
         (_, ELECTION) => format!("{noun} election time"),
         (_, FIRST_WRITE) => format!("{noun} time from leader kill to first write"),

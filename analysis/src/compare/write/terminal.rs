@@ -1,10 +1,10 @@
 //! Writes comparisons for terminals with 80 columns.
 
-use super::change::result;
-use super::lines::{Line, trials};
+use super::change::result_text;
+use super::lines::{TableLine, trials_text};
 use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
-use crate::compare::rows::{MetricRow, Sample};
+use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::trend_rows::step_towards;
 use crate::lists::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
@@ -20,7 +20,7 @@ const MAX_NAMES: usize = 4;
 const MAX_SIDES_SHOWN: usize = 12;
 
 /// The placeholder for the sides that do not fit into the terminal.
-const LEFT_OUT: &str = "…";
+const ELLIPSIS: &str = "…";
 
 impl Comparison {
     /// Returns the comparison for a terminal with 80 columns, without colours: the result in one
@@ -53,8 +53,8 @@ impl Comparison {
             text.push(String::new());
             text.extend(explanations.iter().flat_map(|line| wrap(line, "")));
         }
-        let left_out = self.left_out(MAX_NAMES);
-        for (sign, notes) in [(MARK, self.all_warnings()), ("-", left_out)] {
+        let exclusions = self.exclusions(MAX_NAMES);
+        for (sign, notes) in [(MARK, self.all_warnings()), ("-", exclusions)] {
             let wrapped = |note: &String| wrap(&format!("{sign} {note}"), "  ");
             text.extend(notes.iter().flat_map(wrapped));
         }
@@ -63,7 +63,7 @@ impl Comparison {
 
     /// Returns the table with the first side, and with as many of the latest sides as there is room
     /// for.
-    fn widest_table(&self, lines: &[Line<'_>]) -> Vec<String> {
+    fn widest_table(&self, lines: &[TableLine<'_>]) -> Vec<String> {
         let sides = self.all_letters().len();
         let mut first_recent = sides.saturating_sub(MAX_SIDES_SHOWN).max(1);
         loop {
@@ -82,7 +82,7 @@ impl Comparison {
 
     /// Returns the table with these sides, where `None` stands for omitted ones. Each configuration
     /// has a heading across all columns.
-    fn table_with(&self, lines: &[Line<'_>], shown: &[Option<usize>]) -> Vec<String> {
+    fn table_with(&self, lines: &[TableLine<'_>], shown: &[Option<usize>]) -> Vec<String> {
         let letters = self.all_letters();
         let text_column = Column::text("", "");
         let number_column = Column::number("", "", "");
@@ -93,7 +93,8 @@ impl Comparison {
         // The first row holds the headers.
         let [a, b] = self.letters;
         let mut headers = vec![Cell::text(""); 2];
-        let header = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));
+        let header =
+            |index: &Option<usize>| Cell::text(index.map_or(ELLIPSIS, |index| letters[index]));
         headers.extend(shown.iter().map(header));
         headers.push(Cell::Text(format!("{b} compared with {a}")));
         table.row(headers);
@@ -106,11 +107,11 @@ impl Comparison {
                 previous_op = line.op;
                 let mut cells = vec![
                     Cell::Text(format!("  {}", shortened(op, MAX_OP_CHARS))),
-                    Cell::text(line.measure.shown()),
+                    Cell::text(line.statistic.label_with_unit()),
                 ];
                 cells.extend(shown.iter().map(|side| match side {
                     Some(side) => line.value(*side),
-                    None => Cell::text(LEFT_OUT),
+                    None => Cell::text(ELLIPSIS),
                 }));
                 cells.push(Cell::Text(self.outcome(line)));
                 table.row(cells);
@@ -124,15 +125,15 @@ impl Comparison {
         let mut output = table.unwrapped_lines();
         // Replace the empty header line by the first row.
         output[0] = output.remove(2);
-        for (at, heading) in headings.into_iter().rev() {
-            output.splice(at..at, wrap(&heading, ""));
+        for (index, heading) in headings.into_iter().rev() {
+            output.splice(index..index, wrap(&heading, ""));
         }
         output
     }
 
     /// Whether two lines belong to the same configuration. Outside a trend, they must also belong
     /// to the same pair.
-    fn share_heading(&self, one: &Line<'_>, other: &Line<'_>) -> bool {
+    fn share_heading(&self, one: &TableLine<'_>, other: &TableLine<'_>) -> bool {
         if one.workload != other.workload || one.system != other.system {
             return false;
         }
@@ -141,7 +142,7 @@ impl Comparison {
 
     /// Returns the last cell of a line: `12 % slower (6 to 18 %) since C`, or
     /// `same within 2 %, step at B`.
-    fn outcome(&self, line: &Line<'_>) -> String {
+    fn outcome(&self, line: &TableLine<'_>) -> String {
         let Some(change) = line.change else {
             let ends = [line.values.first(), line.values.last()];
             let mut missing = Vec::new();
@@ -152,11 +153,11 @@ impl Comparison {
             }
             return format!("not in {}", missing.join(" and "));
         };
-        let text = result(change, self.letters);
+        let text = result_text(change, self.letters);
         let letters = self.all_letters();
         match (step_towards(line.steps, change), line.steps.first()) {
-            (Some(step), _) => format!("{text} since {}", letters[step.at]),
-            (None, Some(step)) => format!("{text}, step at {}", letters[step.at]),
+            (Some(step), _) => format!("{text} since {}", letters[step.next_side]),
+            (None, Some(step)) => format!("{text}, step at {}", letters[step.next_side]),
             (None, None) => text,
         }
     }
@@ -164,12 +165,12 @@ impl Comparison {
 
 /// Names the configuration of these lines, and its trials:
 /// `chat: telegraft ×3 (5 trials of 10 s each)`.
-fn heading(lines: &[Line<'_>]) -> String {
+fn heading(lines: &[TableLine<'_>]) -> String {
     let largest_sample = |side: usize| {
         let samples = lines.iter().map(|line| &line.values[side]);
         samples.max_by_key(|sample| sample.count())
     };
-    let mut sides: Vec<&Sample> = (0..lines[0].values.len())
+    let mut sides: Vec<&SideSample> = (0..lines[0].values.len())
         .filter_map(largest_sample)
         .collect();
     if sides.len() > 2 {
@@ -182,7 +183,10 @@ fn heading(lines: &[Line<'_>]) -> String {
                 .iter()
                 .all(|side| side.count() == difference.ratio.trials)
     });
-    let mut texts: Vec<String> = sides.iter().map(|side| trials(side, is_paired)).collect();
+    let mut texts: Vec<String> = sides
+        .iter()
+        .map(|side| trials_text(side, is_paired))
+        .collect();
     texts.dedup();
     let each = text_if(texts.len() == 1 && !is_paired, " each");
     let name = name(lines[0].workload, lines[0].system);

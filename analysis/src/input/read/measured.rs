@@ -13,7 +13,7 @@ use telegraft_formats::results::{
     SERVICE_SUFFIX,
 };
 
-use super::{Directory, MAX_UNRECORDED, SkippedRows, check_file, exists};
+use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
 use crate::input::cluster::{Cluster, RunRows};
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
@@ -25,7 +25,7 @@ const MAX_HLOG_BYTES: u64 = 64 << 20;
 
 /// The histograms of many runs in one log, which `scripts/commit-run` writes. Its tags are
 /// `RUN/TAG`.
-const PACKED: &str = "latency/totals.hlog";
+const PACKED_LOG: &str = "latency/totals.hlog";
 
 /// The most threads that decode histograms. Each has the latencies of one run in memory.
 const MAX_DECODERS: usize = 8;
@@ -34,8 +34,8 @@ const MAX_DECODERS: usize = 8;
 /// values.
 pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let Some(dir) = &directory.dir else { return };
-    let packed = read_packed(dir, &directory.by_id, &mut directory.problems);
-    let next = AtomicUsize::new(0);
+    let packed = read_packed(dir, &directory.run_index_by_id, &mut directory.problems);
+    let next_run = AtomicUsize::new(0);
     let decoders = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {
         let intervals = scope.spawn(|| {
@@ -56,7 +56,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         let decode = || {
             let mut decoded = Vec::new();
             loop {
-                let index = next.fetch_add(1, Ordering::Relaxed);
+                let index = next_run.fetch_add(1, Ordering::Relaxed);
                 let Some(run) = directory.runs.get(index) else {
                     return decoded;
                 };
@@ -67,13 +67,16 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(decode)).collect();
         // The map restores the order of the runs.
         let decoded: BTreeMap<usize, RunHistograms> =
-            threads.into_iter().flat_map(joined).collect();
-        (joined(intervals), joined(cluster), decoded)
+            threads.into_iter().flat_map(join_thread).collect();
+        (join_thread(intervals), join_thread(cluster), decoded)
     });
     for content in [intervals, cluster] {
         directory.problems.extend(content.problems);
-        for (id, first_mention) in content.unrecorded {
-            directory.unrecorded.entry(id).or_insert(first_mention);
+        for (id, first_mention) in content.runs_without_row {
+            directory
+                .runs_without_row
+                .entry(id)
+                .or_insert(first_mention);
         }
         for (index, cluster) in content.clusters {
             directory.runs[index].cluster = Some(cluster);
@@ -99,7 +102,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     }
 }
 
-fn joined<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+fn join_thread<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
     thread
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -120,9 +123,9 @@ struct SecondsReader<'a> {
     /// The index of the current run; none if its rows are left out.
     run: Option<usize>,
     /// The runs whose rows were read before.
-    done: HashSet<usize>,
+    visited_runs: HashSet<usize>,
     /// The seconds and operations of the current run. An operation is the index of its row.
-    seen: HashSet<(u32, usize)>,
+    seen_seconds: HashSet<(u32, usize)>,
     /// The current run's rows of `cluster.csv`.
     rows: RunRows,
     /// The current run's operations that have no row in `runs.csv`.
@@ -138,7 +141,7 @@ struct FileContent {
     /// By the index of the run.
     timelines: BTreeMap<usize, Timeline>,
     /// Runs without a row in `runs.csv`, each with its first line.
-    unrecorded: BTreeMap<String, String>,
+    runs_without_row: BTreeMap<String, String>,
     problems: Vec<Problem>,
 }
 
@@ -150,8 +153,8 @@ impl<'a> SecondsReader<'a> {
             skipped: SkippedRows::new(file),
             id: String::new(),
             run: None,
-            done: HashSet::new(),
-            seen: HashSet::new(),
+            visited_runs: HashSet::new(),
+            seen_seconds: HashSet::new(),
             rows: RunRows::default(),
             unknown_ops: BTreeSet::new(),
             content: FileContent::default(),
@@ -164,16 +167,16 @@ impl<'a> SecondsReader<'a> {
             self.end_run();
             self.id.clear();
             self.id.push_str(id);
-            self.run = self.directory.by_id.get(id).copied();
+            self.run = self.directory.run_index_by_id.get(id).copied();
             match self.run {
-                None if self.content.unrecorded.len() < MAX_UNRECORDED => {
+                None if self.content.runs_without_row.len() < MAX_WITHOUT_ROW => {
                     let first_mention = || format!("{}:{line}", self.skipped.file);
-                    let unrecorded = &mut self.content.unrecorded;
-                    unrecorded
+                    let runs_without_row = &mut self.content.runs_without_row;
+                    runs_without_row
                         .entry(id.to_owned())
                         .or_insert_with(first_mention);
                 }
-                Some(run) if !self.done.insert(run) => {
+                Some(run) if !self.visited_runs.insert(run) => {
                     self.run = None;
                     self.skipped.add(line, || {
                         format!("the rows of {id} are not contiguous: the later ones are skipped")
@@ -191,7 +194,7 @@ impl<'a> SecondsReader<'a> {
         };
         let rows = &self.directory.runs[index].rows;
         let Some(op) = rows.iter().position(|known| known.op == row.op) else {
-            if self.unknown_ops.len() < MAX_UNRECORDED && self.unknown_ops.insert(row.op.clone()) {
+            if self.unknown_ops.len() < MAX_WITHOUT_ROW && self.unknown_ops.insert(row.op.clone()) {
                 self.skipped.add(line, || {
                     let IntervalRow { op, run_id: id, .. } = row;
                     format!("{} has no row of {op} for {id}: skipped", RunRow::FILE)
@@ -199,7 +202,7 @@ impl<'a> SecondsReader<'a> {
             }
             return;
         };
-        if !self.seen.insert((row.second, op)) {
+        if !self.seen_seconds.insert((row.second, op)) {
             return self.skipped.add(line, || {
                 format!(
                     "second {} of {} of {} is duplicated: the first is used",
@@ -220,7 +223,7 @@ impl<'a> SecondsReader<'a> {
 
     /// Ends the current run after its last row.
     fn end_run(&mut self) {
-        self.seen.clear();
+        self.seen_seconds.clear();
         self.unknown_ops.clear();
         let Some(index) = self.run.take() else { return };
         if self.rows.is_empty() {
@@ -253,32 +256,32 @@ impl<'a> SecondsReader<'a> {
     }
 }
 
-/// Returns the histograms in [`PACKED`] by the index of their run. Skips runs that `runs.csv`
+/// Returns the histograms in [`PACKED_LOG`] by the index of their run. Skips runs that `runs.csv`
 /// lacks.
 fn read_packed(
     dir: &ResultDir,
-    by_id: &HashMap<String, usize>,
+    run_index_by_id: &HashMap<String, usize>,
     problems: &mut Vec<Problem>,
 ) -> HashMap<usize, RunHistograms> {
     let mut runs: HashMap<usize, RunHistograms> = HashMap::new();
     let keep = |interval: HlogInterval| {
         if let Some((id, tag)) = interval.tag.split_once('/')
-            && let Some(index) = by_id.get(id)
+            && let Some(index) = run_index_by_id.get(id)
         {
             let run = runs.entry(*index).or_default();
             run.start = Some(interval.start);
             run.add(tag, &interval);
         }
     };
-    if exists(dir.path(), PACKED) {
-        let log = check_file(dir.path(), PACKED, MAX_HLOG_BYTES)
-            .and_then(|()| Ok(Hlog::for_each(&dir.path().join(PACKED), keep)?));
+    if exists(dir.path(), PACKED_LOG) {
+        let log = check_file(dir.path(), PACKED_LOG, MAX_HLOG_BYTES)
+            .and_then(|()| Ok(Hlog::for_each(&dir.path().join(PACKED_LOG), keep)?));
         let log_problems = match log {
             Ok(log) => log.problems,
             Err(problem) => vec![problem],
         };
         for mut problem in log_problems {
-            PACKED.clone_into(&mut problem.file);
+            PACKED_LOG.clone_into(&mut problem.file);
             problems.push(problem);
         }
     }
@@ -310,7 +313,7 @@ impl RunHistograms {
             && !exists(dir.path(), &file)
         {
             let mut decoded = packed.clone();
-            decoded.check(PACKED, run);
+            decoded.drop_inconsistent(PACKED_LOG, run);
             for problem in &mut decoded.problems {
                 problem.reason = format!("for {run_id}, {}", problem.reason).into();
             }
@@ -331,13 +334,13 @@ impl RunHistograms {
         };
         decoded.problems = log.problems;
         decoded.start = log.start;
-        decoded.check(&file, run);
+        decoded.drop_inconsistent(&file, run);
         decoded
     }
 
     /// Removes histograms whose count differs from the run's rows, because their percentiles would
     /// be wrong.
-    fn check(&mut self, file: &str, run: &Run) {
+    fn drop_inconsistent(&mut self, file: &str, run: &Run) {
         let mut add_problem = |reason: String| {
             self.problems.push(Problem::of_file(file, reason));
         };

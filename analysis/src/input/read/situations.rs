@@ -11,7 +11,7 @@ use crate::input::locate::{SITUATIONS, exists, has_only_situations, subdirectori
 use crate::input::situations::Situation;
 
 #[derive(Default, Deserialize)]
-struct File {
+struct SituationsFile {
     system: String,
     interrupted: bool,
     situations: Vec<Situation>,
@@ -29,12 +29,14 @@ pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situati
     let top_file = exists(directory, SITUATIONS).then(|| SITUATIONS.to_owned());
     let mut situations = Vec::new();
     for name in top_file.into_iter().chain(nested_files) {
-        let read = json::<File>(directory, &name).map_err(|problem| problems.push(problem));
-        let why_incomplete = match &read {
-            Ok(file) => file.interrupted.then_some("the run was interrupted"),
-            Err(()) => Some("the file cannot be read"),
+        let (mut file, why_incomplete) = match json::<SituationsFile>(directory, &name) {
+            Ok(file) if file.interrupted => (file, Some("the run was interrupted")),
+            Ok(file) => (file, None),
+            Err(problem) => {
+                problems.push(problem);
+                (SituationsFile::default(), Some("the file cannot be read"))
+            }
         };
-        let mut file = read.unwrap_or_default();
         if let Some(reason) = why_incomplete {
             file.situations.push(Situation {
                 name: "the rest".to_owned(),

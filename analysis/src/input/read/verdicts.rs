@@ -25,7 +25,7 @@ const MAX_FILES: usize = 10_000;
 
 /// Returns the stress runs in `runs.csv`, and those that have a verdict but no row.
 pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
-    let names = names(directory, path);
+    let names = verdict_file_names(directory, path);
     let stress_runs = directory.runs.iter().filter(|run| run.is_stress());
     let mut ids = distinct(stress_runs.map(|run| run.config().run_id.clone()));
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
@@ -41,7 +41,7 @@ pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
         }
     }
     let results = ids.into_iter().map(|run_id| {
-        let verdict = verdict(path, &run_id);
+        let verdict = read_verdict(path, &run_id);
         let verdict = verdict
             .map_err(|problem| directory.problems.push(problem))
             .ok();
@@ -49,7 +49,7 @@ pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
             name: run_id.clone(),
             source: 0,
             verdict,
-            pictures: pictures(directory, path, &run_id, &names),
+            pictures: read_pictures(directory, path, &run_id, &names),
             run_id,
         }
     });
@@ -57,7 +57,7 @@ pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
 }
 
 /// Returns the names of the files in the directory, sorted.
-fn names(directory: &mut Directory, path: &Path) -> Vec<String> {
+fn verdict_file_names(directory: &mut Directory, path: &Path) -> Vec<String> {
     let entries = match fs::read_dir(path.join(VERDICTS)) {
         Ok(entries) => entries,
         Err(error) => {
@@ -77,7 +77,7 @@ fn names(directory: &mut Directory, path: &Path) -> Vec<String> {
     names
 }
 
-fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
+fn read_verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
     let file = format!("{VERDICTS}/{run_id}.json");
     let verdict: StressVerdict = json(directory, &file)?;
     if verdict.run_id == run_id {
@@ -90,7 +90,7 @@ fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
 
 /// Reads a JSON file, unless it has a later format version.
 pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, Problem> {
-    let text = text(directory, file, MAX_BYTES)?;
+    let text = read_text(directory, file, MAX_BYTES)?;
     let to_problem = |error: serde_json::Error| Problem {
         line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
         ..Problem::of_file(file, error.to_string())
@@ -112,7 +112,7 @@ pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<
 }
 
 /// Returns the readable pictures of a run's violations.
-fn pictures(
+fn read_pictures(
     directory: &mut Directory,
     path: &Path,
     run_id: &str,
@@ -128,7 +128,7 @@ fn pictures(
             continue;
         };
         let file = format!("{VERDICTS}/{name}");
-        let picture = text(path, &file, MAX_PICTURE_BYTES).and_then(|svg| {
+        let picture = read_text(path, &file, MAX_PICTURE_BYTES).and_then(|svg| {
             if number > 0 && svg.contains("<svg") {
                 Ok(svg)
             } else {
@@ -148,7 +148,7 @@ fn pictures(
     pictures
 }
 
-fn text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem> {
+fn read_text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem> {
     check_file(directory, file, max_bytes)?;
     fs::read_to_string(directory.join(file)).map_err(|error| match error.kind() {
         ErrorKind::NotFound | ErrorKind::NotADirectory => {

@@ -103,7 +103,7 @@ fn four_shards(failed: u64) -> Vec<Run> {
 
 /// Merges runs that began at the same time.
 fn merge_simultaneous(runs: &[Run], shards: Shards) -> Run {
-    let (window_s, skew) = window(runs);
+    let (window_s, skew) = measurement_window(runs);
     assert_eq!(skew, None);
     add_shards(runs, shards, window_s)
 }
@@ -245,7 +245,7 @@ fn a_row_that_one_shard_lacks_is_missing() {
 #[test]
 fn shards_are_aligned_by_the_clusters_clock() {
     let window_of = |starts_and_offsets: [(f64, Option<f64>); 2]| {
-        window(&starts_and_offsets.map(|(start_s, offset_s)| {
+        measurement_window(&starts_and_offsets.map(|(start_s, offset_s)| {
             let mut run = run("1/2", &[100], 0);
             run.start = Some(std::time::Duration::from_secs_f64(1000.0 + start_s));
             run.rows[0].clock_offset_ms = offset_s.map(|seconds| seconds * 1e3);

@@ -13,7 +13,7 @@ fn second(second: u32, ok: u64) -> OpSecond {
     OpSecond {
         second,
         ok,
-        answered: ok,
+        completed: ok,
         missed: 1,
         p99_us: Some(900),
         p50_us: Some(400),
@@ -85,7 +85,7 @@ fn tenths_are_kept_for_short_runs_and_added_if_all_shards_have_them() {
     );
     let older = Timeline::sum([&gap, &shard(2, None)]);
     assert_eq!(older.tenths(SEND, 2.0), None);
-    let long = shard(MAX_FINE_S + 1, Some(Tenths([1; 10])));
+    let long = shard(MAX_SECONDS_WITH_TENTHS + 1, Some(Tenths([1; 10])));
     assert_eq!(long.tenths(SEND, 61.0), None);
 }
 
@@ -132,27 +132,32 @@ fn replica(second: u32, replica: u64, role: &str) -> ClusterRow {
 /// One trial has intervals, and the other one has an event.
 #[test]
 fn a_directory_is_read_into_seconds_and_sums() {
-    let root = tempfile::tempdir().expect("there is room");
+    let root = tempfile::tempdir().expect("the temporary directory is writable");
     let path = root.path().join("results");
     let dir = ResultDir::create_at(&path).expect("it is empty");
     let first = [(**run("", &[1_000], 0).config()).clone()];
     let second_trial_id = |run_id: &str| run_id.replace("t1", "t2");
     let mut second_trial = first.clone();
     second_trial[0].run_id = second_trial_id(&first[0].run_id);
-    dir.append_run(&first).expect("there is room");
-    dir.append_run(&second_trial).expect("there is room");
+    dir.append_run(&first)
+        .expect("the temporary directory is writable");
+    dir.append_run(&second_trial)
+        .expect("the temporary directory is writable");
     let intervals = [interval(1, 8), interval(0, 9)];
-    dir.append_intervals(&intervals).expect("there is room");
+    dir.append_intervals(&intervals)
+        .expect("the temporary directory is writable");
     let cluster: Vec<ClusterRow> = (0..2)
         .flat_map(|at| [replica(at, 1, "follower"), replica(at, 2, "leader")])
         .collect();
-    dir.append_cluster(&cluster).expect("there is room");
+    dir.append_cluster(&cluster)
+        .expect("the temporary directory is writable");
     let cluster = cluster.into_iter().map(|row| ClusterRow {
         run_id: second_trial_id(&row.run_id),
         ..row
     });
     let cluster: Vec<ClusterRow> = cluster.collect();
-    dir.append_cluster(&cluster).expect("there is room");
+    dir.append_cluster(&cluster)
+        .expect("the temporary directory is writable");
 
     let stage = StageRow {
         schema_version: SCHEMA_VERSION,
@@ -166,7 +171,7 @@ fn a_directory_is_read_into_seconds_and_sums() {
         p99_us: None,
     };
     dir.append_stages(std::slice::from_ref(&stage))
-        .expect("there is room");
+        .expect("the temporary directory is writable");
     let event = EventRow {
         schema_version: SCHEMA_VERSION,
         run_id: second_trial[0].run_id.clone(),
@@ -176,7 +181,7 @@ fn a_directory_is_read_into_seconds_and_sums() {
         detail: "leader".to_owned(),
     };
     dir.append_events(std::slice::from_ref(&event))
-        .expect("there is room");
+        .expect("the temporary directory is writable");
 
     let data = Data::read(&[path]).expect("it is there");
     let [first_run, second_run] = data.runs.as_slice() else {
@@ -220,13 +225,13 @@ fn a_directory_is_read_into_seconds_and_sums() {
 }
 
 #[test]
-fn the_last_part_of_a_second_has_the_rate_of_its_length() {
+fn a_partial_second_is_divided_by_its_own_length() {
     let rates = [3.0, 2.5, 2.01].map(|duration_s| second(2, 200).ok_per_s(duration_s));
     assert_eq!(rates, [Some(200.0), Some(400.0), None]);
 }
 
 #[test]
-fn answers_after_the_measured_time_do_not_raise_its_last_rate() {
+fn late_responses_do_not_raise_the_rate_of_the_last_second() {
     let mut timeline = Timeline::default();
     timeline.add(&IntervalRow {
         ok_per_100ms: Some(Tenths([40, 40, 40, 40, 40, 0, 0, 0, 0, 0])),

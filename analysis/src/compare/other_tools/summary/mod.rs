@@ -8,9 +8,9 @@ mod printed;
 
 use printed::{ToolSummary, looks_like_result};
 
-use super::error::Unreadable;
+use super::error::ParseError;
 use super::line::Line;
-use super::run::{Content, MAX_RUNS, check_limit};
+use super::run::{MAX_RUNS, ParsedFile, check_limit};
 use super::warning::Gap;
 use crate::input::op::ALL;
 
@@ -28,7 +28,7 @@ const TITLES: [(&str, &str); 8] = [
 ];
 
 /// Returns the runs; there are none if the text has no summary.
-pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
+pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<ParsedFile, ParseError> {
     let mut summaries: Vec<ToolSummary> = Vec::new();
     let mut first_stray_line = None;
     for line in lines {
@@ -45,7 +45,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
         }
     }
 
-    let mut content = Content::default();
+    let mut content = ParsedFile::default();
     if let Some(line) = first_stray_line {
         content.warnings.push(Gap::StrayResult(line).into());
     }
@@ -75,5 +75,5 @@ fn summary_begun_by(line: &str, last: Option<&ToolSummary>) -> Option<&'static s
         "Error distribution:" => last.is_none_or(|last| last.errors > 0.0),
         _ => false,
     };
-    begins.then_some(ALL.as_str())
+    if begins { Some(ALL.as_str()) } else { None }
 }

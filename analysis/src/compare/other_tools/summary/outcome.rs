@@ -1,11 +1,12 @@
 //! Derives the throughput and the failure ratio from a summary's printed values.
 
 use super::printed::{Responses, ToolSummary, parse_time};
-use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::error::{ParseError, Reason};
 use crate::compare::other_tools::operation::{Operation, PrintedLatency, failure_ratio};
 use crate::compare::other_tools::run::ToolRun;
 use crate::compare::other_tools::tool::Tool;
 use crate::compare::other_tools::warning::{Gap, Warning, counts_agree};
+use crate::input::op::ALL;
 
 /// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
 const HEY_MAX_RESPONSES: f64 = 1_000_000.0;
@@ -18,16 +19,16 @@ const US_PER_S: f64 = 1e6;
 struct ToolOutcome {
     ok_per_s: Option<f64>,
     /// The fraction that failed.
-    failed: f64,
+    failure_ratio: f64,
     warning: Option<Warning>,
 }
 
 /// Returns a run with the summary's operation.
-pub(super) fn to_run(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
-    let (tool, total) = tool_and_time(&summary)?;
+pub(super) fn to_run(summary: ToolSummary) -> Result<ToolRun, ParseError> {
+    let (tool, total_time) = tool_and_time(&summary)?;
     let outcome = match (tool, summary.responses) {
-        (Tool::EtcdBenchmark, _) => etcd_outcome(&summary, total),
-        (_, Some(responses)) => http_outcome(&summary, tool, total, responses)?,
+        (Tool::EtcdBenchmark, _) => etcd_outcome(&summary, total_time),
+        (_, Some(responses)) => http_outcome(&summary, tool, total_time, responses)?,
         (_, None) => return Err(Reason::NoStatusCodes(tool).at(summary.line)),
     };
     let name = summary.name.to_owned();
@@ -49,9 +50,10 @@ pub(super) fn to_run(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
         text: summary.text,
         operations: vec![Operation {
             name,
+            is_total: summary.name == ALL.as_str(),
             ok_per_s: outcome.ok_per_s,
-            seconds: total.map(|total| total.us / US_PER_S),
-            failed: outcome.failed,
+            seconds: total_time.map(|total_time| total_time.us / US_PER_S),
+            failure_ratio: outcome.failure_ratio,
             mix_count: summary.title_count.unwrap_or(0.0),
             has_timed_failures: summary
                 .responses
@@ -67,16 +69,18 @@ pub(super) fn to_run(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
 ///
 /// `benchmark` ends that time with a full stop, omits it if every operation failed, and prints no
 /// status codes. Only oha uses other units than `secs`.
-fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>), Unreadable> {
-    let total = summary.total.as_ref();
+fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>), ParseError> {
+    let total_time = summary.total_time.as_ref();
     let tool = if summary.is_oha {
         Tool::Oha
-    } else if summary.responses.is_some() || total.is_some_and(|(text, _)| !text.ends_with('.')) {
+    } else if summary.responses.is_some()
+        || total_time.is_some_and(|(text, _)| !text.ends_with('.'))
+    {
         Tool::Hey
     } else {
         Tool::EtcdBenchmark
     };
-    let Some((text, line)) = total else {
+    let Some((text, line)) = total_time else {
         return Ok((tool, None));
     };
     match parse_time(text) {
@@ -87,18 +91,19 @@ fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>)
 
 /// Derives the outcome of etcd's `benchmark`. Its printed rate counts only successful operations.
 /// If there are none, it prints only the errors.
-fn etcd_outcome(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome {
+fn etcd_outcome(summary: &ToolSummary, total_time: Option<PrintedLatency>) -> ToolOutcome {
     let all_failed = !summary.has_heading && summary.errors > 0.0;
     let ok_per_s = match summary.requests_per_s {
         None if all_failed => Some(0.0),
         printed => printed,
     };
-    let succeeded = ok_per_s.unwrap_or(0.0) * total.map_or(0.0, |total| total.us / US_PER_S);
+    let succeeded =
+        ok_per_s.unwrap_or(0.0) * total_time.map_or(0.0, |total_time| total_time.us / US_PER_S);
     let listed = (succeeded + summary.errors).round();
     let stated = summary.title_count;
     ToolOutcome {
         ok_per_s,
-        failed: failure_ratio(summary.errors, succeeded),
+        failure_ratio: failure_ratio(summary.errors, succeeded),
         warning: stated.and_then(|stated| Warning::for_counts(stated, listed)),
     }
 }
@@ -108,27 +113,27 @@ fn etcd_outcome(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOut
 fn http_outcome(
     summary: &ToolSummary,
     tool: Tool,
-    total: Option<PrintedLatency>,
+    total_time: Option<PrintedLatency>,
     responses: Responses,
-) -> Result<ToolOutcome, Unreadable> {
+) -> Result<ToolOutcome, ParseError> {
     let listed = responses.succeeded + responses.failed;
     let unanswered = summary.errors + summary.abandoned;
     check_success_rate(summary, listed)?;
-    let (Some(rate), Some(total)) = (summary.requests_per_s, total) else {
-        let seconds = total.map(|total| total.us / US_PER_S);
+    let (Some(rate), Some(total_time)) = (summary.requests_per_s, total_time) else {
+        let seconds = total_time.map(|total_time| total_time.us / US_PER_S);
         return Ok(ToolOutcome {
             ok_per_s: seconds
                 .filter(|seconds| *seconds > 0.0)
                 .map(|seconds| responses.succeeded / seconds),
-            failed: failure_ratio(responses.failed + summary.errors, responses.succeeded),
+            failure_ratio: failure_ratio(responses.failed + summary.errors, responses.succeeded),
             warning: None,
         });
     };
-    let stated = rate * total.us / US_PER_S;
+    let stated = rate * total_time.us / US_PER_S;
     // The rounding of the printed time changes `stated` by at most this many requests.
-    let rounding = 1.0 + rate * total.step_us / US_PER_S;
-    let is_sample = tool == Tool::Hey && (listed - HEY_MAX_RESPONSES).abs() < 0.5;
-    let answered = if is_sample && stated - unanswered > listed + rounding {
+    let rounding_error = 1.0 + rate * total_time.step_us / US_PER_S;
+    let is_capped = tool == Tool::Hey && (listed - HEY_MAX_RESPONSES).abs() < 0.5;
+    let answered = if is_capped && stated - unanswered > listed + rounding_error {
         stated - unanswered
     } else {
         listed
@@ -140,21 +145,24 @@ fn http_outcome(
     } else {
         with_errors
     };
-    if !counts_agree(stated, requests) && (stated - requests).abs() > rounding {
+    if !counts_agree(stated, requests) && (stated - requests).abs() > rounding_error {
         let listed = listed + unanswered;
-        return Err(Reason::WrongCount { stated, listed }.at(summary.line));
+        return Err(Reason::CountMismatch { stated, listed }.at(summary.line));
     }
     let succeeded = answered * (1.0 - failure_ratio(responses.failed, responses.succeeded));
     Ok(ToolOutcome {
         ok_per_s: Some(rate * succeeded / requests.max(1.0)),
-        failed: failure_ratio(answered - succeeded + summary.errors, succeeded),
-        warning: (tool == Tool::Hey && answered > HEY_MAX_RESPONSES)
-            .then_some(Warning::FirstMillion(answered)),
+        failure_ratio: failure_ratio(answered - succeeded + summary.errors, succeeded),
+        warning: if tool == Tool::Hey && answered > HEY_MAX_RESPONSES {
+            Some(Warning::FirstMillion(answered))
+        } else {
+            None
+        },
     })
 }
 
 /// Checks that the listed errors explain oha's success rate.
-fn check_success_rate(summary: &ToolSummary, responses: f64) -> Result<(), Unreadable> {
+fn check_success_rate(summary: &ToolSummary, responses: f64) -> Result<(), ParseError> {
     let Some(stated) = summary.success_rate else {
         return Ok(());
     };
@@ -164,6 +172,6 @@ fn check_success_rate(summary: &ToolSummary, responses: f64) -> Result<(), Unrea
     if explains(summary.errors) || explains(summary.errors + summary.abandoned) {
         Ok(())
     } else {
-        Err(Reason::WrongSuccessRate.at(summary.line))
+        Err(Reason::SuccessRateMismatch.at(summary.line))
     }
 }

@@ -1,6 +1,6 @@
 //! Parses the lines of one summary into its printed values.
 
-use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::error::{ParseError, Reason};
 use crate::compare::other_tools::line::{Line, number};
 use crate::compare::other_tools::operation::PrintedLatency;
 
@@ -9,9 +9,9 @@ use crate::compare::other_tools::operation::PrintedLatency;
 const FIRST_FAILED_STATUS: f64 = 400.0;
 
 /// oha's error for the requests that it abandons when its time (`-z`) is over.
-const DEADLINE: &str = "aborted due to deadline";
+const DEADLINE_ERROR: &str = "aborted due to deadline";
 
-const RATE: &str = "Requests/sec:";
+const RATE_LABEL: &str = "Requests/sec:";
 
 /// The values from one summary that a load tool has printed.
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(super) struct ToolSummary {
     /// The number of operations that the title states.
     pub(super) title_count: Option<f64>,
     /// The time of the whole run as printed, and its line.
-    pub(super) total: Option<(String, u64)>,
+    pub(super) total_time: Option<(String, u64)>,
     pub(super) requests_per_s: Option<f64>,
     /// The fraction of oha's requests that got a response of any status.
     pub(super) success_rate: Option<f64>,
@@ -68,7 +68,7 @@ enum SummarySection {
 pub(super) fn looks_like_result(line: &str) -> bool {
     let is_percentile = line.contains("% in ") && line.trim_end_matches('.').ends_with(" secs");
     let is_count = line.contains(']') && line.ends_with(" responses");
-    line.contains(RATE) || is_percentile || is_count
+    line.contains(RATE_LABEL) || is_percentile || is_count
 }
 
 /// Parses a time with its unit, such as `0.0251 secs.`
@@ -95,18 +95,18 @@ impl ToolSummary {
     }
 
     /// Reads a line. Returns whether it belongs to this summary.
-    pub(super) fn read_line(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
-        let is_known = if let Some((count, rest)) = bracketed(line.text) {
+    pub(super) fn read_line(&mut self, line: &Line<'_>) -> Result<bool, ParseError> {
+        let is_recognised = if let Some((count, rest)) = bracketed(line.text) {
             self.read_count(count, rest, line)?
         } else if let Some((label, value)) = line.text.split_once(':') {
             self.read_labelled(label, value.trim(), line)?
         } else {
             self.read_percentile(line)?
         };
-        if is_known {
+        if is_recognised {
             self.text.extend(line.text.split_whitespace());
         }
-        Ok(is_known)
+        Ok(is_recognised)
     }
 
     fn read_labelled(
@@ -114,11 +114,11 @@ impl ToolSummary {
         label: &str,
         value: &str,
         line: &Line<'_>,
-    ) -> Result<bool, Unreadable> {
+    ) -> Result<bool, ParseError> {
         match label {
             "Summary" => self.has_heading = true,
             "Total" if self.section == SummarySection::Numbers => {
-                line.set(&mut self.total, (value.to_owned(), line.number))?;
+                line.set(&mut self.total_time, (value.to_owned(), line.number))?;
             }
             "Requests/sec" => line.set(&mut self.requests_per_s, line.value(value)?)?,
             "Total Read Ops" | "Total Write Ops" => self.title_count = Some(line.value(value)?),
@@ -154,14 +154,14 @@ impl ToolSummary {
         in_brackets: &str,
         rest: &str,
         line: &Line<'_>,
-    ) -> Result<bool, Unreadable> {
+    ) -> Result<bool, ParseError> {
         let in_brackets = number(in_brackets, line.number)?;
         match (self.section, &mut self.responses) {
             (SummarySection::Responses, Some(responses)) => {
                 let count = match rest.strip_suffix("responses") {
                     Some(count) => number(count, line.number)?,
                     None if line.has_line_break => return Ok(false),
-                    None => return Err(line.cut_off()),
+                    None => return Err(line.truncation_error()),
                 };
                 if in_brackets < FIRST_FAILED_STATUS {
                     responses.succeeded += count;
@@ -169,9 +169,11 @@ impl ToolSummary {
                     responses.failed += count;
                 }
             }
-            (SummarySection::Errors, _) if rest == DEADLINE => self.abandoned += in_brackets,
-            (SummarySection::Errors, _) if !line.has_line_break && DEADLINE.starts_with(rest) => {
-                return Err(line.cut_off());
+            (SummarySection::Errors, _) if rest == DEADLINE_ERROR => self.abandoned += in_brackets,
+            (SummarySection::Errors, _)
+                if !line.has_line_break && DEADLINE_ERROR.starts_with(rest) =>
+            {
+                return Err(line.truncation_error());
             }
             (SummarySection::Errors, _) => self.errors += in_brackets,
             _ => return Ok(false),
@@ -180,7 +182,7 @@ impl ToolSummary {
     }
 
     /// Reads a line such as `99% in 0.0251 secs`.
-    fn read_percentile(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
+    fn read_percentile(&mut self, line: &Line<'_>) -> Result<bool, ParseError> {
         let Some((percent, rest)) = line.text.split_once('%') else {
             return Ok(false);
         };
@@ -202,7 +204,7 @@ impl ToolSummary {
             99.0 => &mut self.p99,
             _ => return Ok(true),
         };
-        let unreadable = || Reason::NoLatency(latency.to_owned()).at(line.number);
+        let unreadable = || Reason::InvalidLatency(latency.to_owned()).at(line.number);
         line.set(slot, parse_time(latency).ok_or_else(unreadable)?)?;
         Ok(true)
     }
@@ -213,5 +215,8 @@ impl ToolSummary {
 fn bracketed(line: &str) -> Option<(&str, &str)> {
     let (inside, rest) = line.strip_prefix('[')?.split_once(']')?;
     let is_count = |c: char| c.is_ascii_digit() || c == ',';
-    (!inside.is_empty() && inside.chars().all(is_count)).then_some((inside, rest.trim()))
+    if inside.is_empty() || !inside.chars().all(is_count) {
+        return None;
+    }
+    Some((inside, rest.trim()))
 }

@@ -37,7 +37,7 @@ fn values(run: &ToolRun) -> Values {
             .value
             .known()
             .map(|value| (value * 1e6).round() / 1e6);
-        (reading.op, reading.measure, value)
+        (reading.op, reading.statistic, value)
     };
     readings.map(rounded).collect()
 }
@@ -55,14 +55,14 @@ fn warnings(text: &str) -> String {
 
 fn entry(
     op: &str,
-    measure: Statistic,
+    statistic: Statistic,
     value: impl Into<Option<f64>>,
 ) -> (String, Statistic, Option<f64>) {
-    (op.to_owned(), measure, value.into())
+    (op.to_owned(), statistic, value.into())
 }
 
 /// Returns the line and the reason of the error.
-fn refused(text: &str) -> (Option<u64>, String) {
+fn parse_error(text: &str) -> (Option<u64>, String) {
     let error = parse(text).unwrap_err();
     (error.line, error.to_string())
 }
@@ -79,18 +79,21 @@ fn cut_off_output_is_never_misread() {
                 continue;
             }
             let found = read_values(cut);
-            for (op, measure, value) in &found {
-                let is_same =
-                    |(other_op, other_measure, other_value): &(String, Statistic, Option<f64>)| {
-                        let is_close = match (*value, *other_value) {
-                            (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
-                            (value, other) => value == other,
-                        };
-                        op == other_op && measure == other_measure && is_close
+            for (op, statistic, value) in &found {
+                let is_same = |(other_op, other_statistic, other_value): &(
+                    String,
+                    Statistic,
+                    Option<f64>,
+                )| {
+                    let is_close = match (*value, *other_value) {
+                        (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
+                        (value, other) => value == other,
                     };
+                    op == other_op && statistic == other_statistic && is_close
+                };
                 assert!(
                     whole.iter().any(is_same),
-                    "{op} {measure:?} {value:?}: {cut}"
+                    "{op} {statistic:?} {value:?}: {cut}"
                 );
             }
             let lacks_p99 = |value| !found.contains(value) && value.1 == Statistic::P99;
@@ -128,7 +131,7 @@ fn rejects_malformed_numbers_with_their_line() {
             "no supported tool prints a total time such as \"10.0 sec\"",
         ),
     ] {
-        let (found, reason) = refused(text);
+        let (found, reason) = parse_error(text);
         assert_eq!(found, Some(line), "{text}: {reason}");
         assert!(reason.contains(message), "{text}: {reason}");
     }
@@ -157,7 +160,7 @@ fn unsupported_output_is_named() {
         ("{\"summary\": {\"successRate\": 1.0}}\n", "oha's JSON"),
         ("Hello", "it has no results in a known format"),
     ] {
-        let (line, message) = refused(text);
+        let (line, message) = parse_error(text);
         assert_eq!(line, None);
         assert!(message.contains(expected), "{message}");
         assert!(
@@ -174,7 +177,7 @@ fn unsupported_output_is_named() {
         found.contains("the output of wrk, which is left out"),
         "{found}"
     );
-    let (_, message) = refused(&format!("{}{wrk}", summary::HEY));
+    let (_, message) = parse_error(&format!("{}{wrk}", summary::HEY));
     assert!(message.contains("appears twice"), "{message}");
 }
 
@@ -192,7 +195,7 @@ fn a_file_has_the_runs_of_one_tool() {
             "of oha, but the results before it are from hey",
         ),
     ] {
-        let (_, message) = refused(&format!("{first}{second}"));
+        let (_, message) = parse_error(&format!("{first}{second}"));
         assert!(message.contains(expected), "{message}");
     }
 }
@@ -201,7 +204,7 @@ fn a_file_has_the_runs_of_one_tool() {
 fn the_number_of_runs_in_a_file_is_limited() {
     for text in [ycsb::YCSB, summary::HEY] {
         assert_eq!(trials(&text.repeat(1_000)).len(), 1_000);
-        let (_, message) = refused(&text.repeat(1_001));
+        let (_, message) = parse_error(&text.repeat(1_001));
         assert!(message.contains("at most 1000"), "{message}");
     }
 }

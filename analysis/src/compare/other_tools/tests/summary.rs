@@ -116,9 +116,9 @@ fn parses_hey() {
         assert_eq!(read(text), (Tool::Hey, expected.to_vec()));
         assert_eq!(warnings(text), "");
     }
-    let (_, message) = refused(&HEY[..HEY.find("Status").unwrap()]);
+    let (_, message) = parse_error(&HEY[..HEY.find("Status").unwrap()]);
     assert!(message.contains("hey has no status codes"), "{message}");
-    let (line, message) = refused(&HEY[..HEY.find("Error").unwrap()]);
+    let (line, message) = parse_error(&HEY[..HEY.find("Error").unwrap()]);
     assert_eq!(line, Some(2));
     assert!(
         message.contains("amount to 1,200 requests, but it lists 1,000"),
@@ -215,7 +215,7 @@ fn parses_oha() {
 #[test]
 fn errors_of_oha_are_failures() {
     let errors = OHA.replace("aborted due to deadline", "timeout");
-    assert!(refused(&errors).1.contains("success rate"));
+    assert!(parse_error(&errors).1.contains("success rate"));
     let found = read_values(&errors.replace("100.00%", "95.24%"));
     assert_eq!(found[0], entry("all", Statistic::OkPerS, 500.0));
     assert_eq!(found[2], entry("all", Statistic::P99, None));

@@ -82,13 +82,14 @@ fn ycsb_failures_do_not_count_as_successes() {
 fn parses_the_units_of_ycsb() {
     let text = "[READ], 95thPercentileLatency(ms), 4\n[READ], 99thPercentileLatency(ms), 7\n";
     assert_eq!(read_values(text), [entry("read", Statistic::P99, 7_000.0)]);
-    let step = |text: &str| parse(text).unwrap().runs[0].operations[0].readings(true)[0].step;
+    let resolution_us =
+        |text: &str| parse(text).unwrap().runs[0].operations[0].readings(true)[0].resolution_us;
     let in_us = "[READ], 99thPercentileLatency(us), 7000\n";
     let in_buckets = format!("[READ], LatencyVariance(us), 1.2E10\n{in_us}");
     for (text, expected) in [(text, 1_000.0), (&in_buckets, 1_000.0), (in_us, 1.0)] {
-        assert!((step(text) - expected).abs() < 1e-9, "{text}");
+        assert!((resolution_us(text) - expected).abs() < 1e-9, "{text}");
     }
-    let (line, message) = refused("[READ], 99thPercentileLatency(days), 7\n");
+    let (line, message) = parse_error("[READ], 99thPercentileLatency(days), 7\n");
     assert_eq!(line, Some(1));
     assert_eq!(message, "\"7 days\" is not a latency");
 }
@@ -140,7 +141,7 @@ fn request(name: &str, ok: u32, failed: u32, p99_us: u32) -> String {
 }
 
 #[test]
-fn runs_of_different_workloads_are_no_trials() {
+fn rejects_runs_of_different_workloads() {
     let run = |reads, other: &str| {
         overall(1000) + &request("READ", reads, 0, 90) + &request(other, 1000 - reads, 0, 90)
     };
@@ -149,7 +150,7 @@ fn runs_of_different_workloads_are_no_trials() {
     assert_eq!(trials(&text).len(), 2);
     assert!(warnings(&text).starts_with("its 2 runs are treated as trials"));
     for second in [run(950, "UPDATE"), run(500, "INSERT")] {
-        let (line, message) = refused(&(first.clone() + &second));
+        let (line, message) = parse_error(&(first.clone() + &second));
         assert_eq!(line, Some(9));
         assert!(
             message.contains("a different operation mix than the one in line 1"),
@@ -215,7 +216,7 @@ fn reads_with_wrong_values_have_failed() {
 }
 
 #[test]
-fn the_throughput_of_a_load_has_no_retries() {
+fn load_phase_throughput_excludes_retries() {
     let text = overall(1000) + &request("INSERT", 1000, 500, 90);
     assert_eq!(
         read_values(&text)[1],

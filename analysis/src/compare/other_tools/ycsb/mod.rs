@@ -7,16 +7,16 @@ mod section;
 
 use phase::YcsbPhase;
 
-use super::error::Unreadable;
+use super::error::ParseError;
 use super::line::Line;
-use super::run::{Content, MAX_RUNS, check_limit};
+use super::run::{MAX_RUNS, ParsedFile, check_limit};
 use super::warning::{Gap, Warning};
 
 /// Substrings that mark the lines of YCSB's output whose values are compared.
 const RESULT_MARKERS: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return="];
 
 /// Returns the runs; there are none if YCSB did not write the text.
-pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
+pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<ParsedFile, ParseError> {
     let mut phases: Vec<YcsbPhase<'_>> = Vec::new();
     let mut first_stray_line = None;
     for line in lines {
@@ -49,9 +49,9 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
 
 /// Turns each run phase into a trial, together with its load phase if every run has one. If there
 /// are no run phases, the load phases are the trials.
-fn trials(phases: Vec<YcsbPhase<'_>>) -> Content {
+fn trials(phases: Vec<YcsbPhase<'_>>) -> ParsedFile {
     let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(YcsbPhase::only_inserts);
-    let mut content = Content::default();
+    let mut content = ParsedFile::default();
     if loads.len() == runs.len() {
         for (load, run) in loads.iter().zip(&runs) {
             let mut trial = load.to_run("load ");

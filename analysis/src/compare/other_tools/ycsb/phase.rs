@@ -6,13 +6,13 @@
 //! | section | contents |
 //! |---|---|
 //! | `READ-FAILED`, `READ-NOT_FOUND` | the latencies of failed reads |
-//! | `Intended-READ` | the reads again, timed from when they were due |
+//! | `Intended-READ` | the reads again, timed from when they were scheduled |
 //! | `HdrREAD` with `BucketREAD` or `RawREAD` | the same reads in two measurement types |
 //! | `READ-MODIFY-WRITE` | pairs of a read and an update, whether or not these failed |
 //! | `VERIFY` | the client's check of each read's values |
 
 use super::section::YcsbSection;
-use crate::compare::other_tools::error::Unreadable;
+use crate::compare::other_tools::error::ParseError;
 use crate::compare::other_tools::line::Line;
 use crate::compare::other_tools::operation::{Operation, failure_ratio};
 use crate::compare::other_tools::run::{ToolRun, check_limit};
@@ -91,7 +91,7 @@ impl<'a> YcsbPhase<'a> {
         name: &'a str,
         value: &str,
         line: &Line<'_>,
-    ) -> Result<(), Unreadable> {
+    ) -> Result<(), ParseError> {
         self.text.extend([section, name, value]);
         match (section, name) {
             (OVERALL, "RunTime(ms)") => self.runtime_ms = Some(line.value(value)?),
@@ -122,11 +122,11 @@ impl<'a> YcsbPhase<'a> {
     }
 
     pub(super) fn has_results(&self) -> bool {
-        self.ops_per_s.is_some() || self.compared().next().is_some()
+        self.ops_per_s.is_some() || self.latency_sections().next().is_some()
     }
 
     pub(super) fn only_inserts(&self) -> bool {
-        let mut requests = self.requests().peekable();
+        let mut requests = self.request_sections().peekable();
         requests.peek().is_some() && requests.all(|section| section.name == "INSERT")
     }
 
@@ -135,7 +135,7 @@ impl<'a> YcsbPhase<'a> {
     }
 
     /// The sections whose latencies are compared.
-    fn compared(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
+    fn latency_sections(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
         self.sections.iter().filter(|section| {
             let name = without_intended(section.name);
             let is_failure_section = name.rsplit_once('-').is_some_and(|(op, status)| {
@@ -150,9 +150,9 @@ impl<'a> YcsbPhase<'a> {
 
     /// The sections that count requests to the database. YCSB gives each request a status, unless
     /// somebody has removed these lines.
-    fn requests(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
-        let has_statuses = self.compared().any(YcsbSection::has_statuses);
-        self.compared().filter(move |section| {
+    fn request_sections(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
+        let has_statuses = self.latency_sections().any(YcsbSection::has_statuses);
+        self.latency_sections().filter(move |section| {
             let repeats = section.name.starts_with(INTENDED) || section.name == READ_MODIFY_WRITE;
             section.has_statuses() || (!has_statuses && !repeats)
         })
@@ -178,13 +178,13 @@ impl<'a> YcsbPhase<'a> {
 
     /// Returns the counts of read-modify-writes. YCSB does not say which of them failed, so each
     /// failure of a part counts as one.
-    fn composites(&self) -> Counts {
+    fn read_modify_writes(&self) -> Counts {
         let all = self.counts(READ_MODIFY_WRITE).all;
-        let failed = all * self.composites_failed_share();
+        let failed = all * self.read_modify_write_failed_share();
         Counts { all, failed }
     }
 
-    fn composites_failed_share(&self) -> f64 {
+    fn read_modify_write_failed_share(&self) -> f64 {
         let parts = [READ, UPDATE].map(|part| self.counts(part).failed_share());
         (parts[0] + parts[1]).min(1.0)
     }
@@ -192,38 +192,44 @@ impl<'a> YcsbPhase<'a> {
     /// Returns the counts of the operations that the throughput covers: a read-modify-write is one.
     fn total(&self) -> Counts {
         let is_part = |name| [READ, UPDATE].contains(&name);
-        let is_request = self.requests().any(|other| other.name == READ_MODIFY_WRITE);
-        let composites = if is_request {
+        let is_request = self
+            .request_sections()
+            .any(|other| other.name == READ_MODIFY_WRITE);
+        let read_modify_writes = if is_request {
             Counts::default()
         } else {
-            self.composites()
+            self.read_modify_writes()
         };
-        self.requests().fold(composites, |total, section| {
-            let counts = self.counts(section.name);
-            let in_composites = if is_part(section.name) {
-                composites.all
-            } else {
-                0.0
-            };
-            let standalone = (counts.all - in_composites).max(0.0);
-            Counts {
-                all: total.all + standalone,
-                failed: total.failed + standalone * counts.failed_share(),
-            }
-        })
+        self.request_sections()
+            .fold(read_modify_writes, |total, section| {
+                let counts = self.counts(section.name);
+                let in_read_modify_writes = if is_part(section.name) {
+                    read_modify_writes.all
+                } else {
+                    0.0
+                };
+                let standalone = (counts.all - in_read_modify_writes).max(0.0);
+                Counts {
+                    all: total.all + standalone,
+                    failed: total.failed + standalone * counts.failed_share(),
+                }
+            })
     }
 
     /// Returns the phase's results, with `prefix` before the names of its operations.
     pub(super) fn to_run(&self, prefix: &str) -> ToolRun {
         let total = self.total();
         let seconds = self.runtime_ms.map(|ms| ms / 1_000.0);
-        let requests: Vec<&str> = self.requests().map(|section| section.name).collect();
+        let requests: Vec<&str> = self
+            .request_sections()
+            .map(|section| section.name)
+            .collect();
         let mut operations = Vec::new();
         let mut warnings = Vec::new();
-        for section in self.compared() {
-            let failed = match without_intended(section.name) {
+        for section in self.latency_sections() {
+            let failed_share = match without_intended(section.name) {
                 name if requests.contains(&name) => self.counts(name).failed_share(),
-                READ_MODIFY_WRITE => self.composites_failed_share(),
+                READ_MODIFY_WRITE => self.read_modify_write_failed_share(),
                 // For other sections without statuses, the requests behind them are unknown, so use
                 // the overall share.
                 _ => total.failed_share(),
@@ -245,9 +251,10 @@ impl<'a> YcsbPhase<'a> {
             };
             operations.push(Operation {
                 name,
+                is_total: false,
                 ok_per_s: None,
                 seconds,
-                failed,
+                failure_ratio: failed_share,
                 has_timed_failures: false,
                 mix_count,
                 p50,
@@ -265,9 +272,10 @@ impl<'a> YcsbPhase<'a> {
         warnings.extend(warning);
         operations.push(Operation {
             name,
+            is_total: true,
             ok_per_s,
             seconds,
-            failed: total.failed_share(),
+            failure_ratio: total.failed_share(),
             has_timed_failures: false,
             mix_count: 0.0,
             p50: None,

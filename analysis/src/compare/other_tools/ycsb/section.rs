@@ -1,6 +1,6 @@
 //! Collects the values of one section, such as `[READ]`, for every `measurementtype`.
 
-use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::error::{ParseError, Reason};
 use crate::compare::other_tools::line::{Line, number};
 use crate::compare::other_tools::operation::PrintedLatency;
 
@@ -18,7 +18,7 @@ pub(super) struct YcsbSection<'a> {
     /// The number of operations by status.
     statuses: Vec<(&'a str, f64)>,
     /// Whether latencies are rounded to milliseconds although they are printed in another unit.
-    in_ms: bool,
+    has_ms_buckets: bool,
     p50: Option<PrintedLatency>,
     p99: Option<PrintedLatency>,
 }
@@ -36,20 +36,20 @@ impl<'a> YcsbSection<'a> {
         name: &'a str,
         value: &str,
         line: &Line<'_>,
-    ) -> Result<(), Unreadable> {
+    ) -> Result<(), ParseError> {
         if matches!(name, "Operations" | "Total Operations") {
             line.set(&mut self.operations, line.value(value)?)?;
         } else if name == "LatencyVariance(us)" {
             // Only the histogram with buckets of one millisecond prints this line.
-            self.in_ms = true;
+            self.has_ms_buckets = true;
         } else if let Some(status) = name.strip_prefix("Return=") {
             if self.has_status(status) {
-                return Err(Reason::Repeated.at(line.number));
+                return Err(Reason::DuplicateMetric.at(line.number));
             }
             self.statuses.push((status, number(value, line.number)?));
             // Without a line break, the file may be cut off. It is complete if the counts add up.
             if !line.has_line_break && !self.counts_add_up() {
-                return Err(line.cut_off());
+                return Err(line.truncation_error());
             }
         } else if let Some((percent, unit)) = percentile(name) {
             let slot = match percent {
@@ -58,9 +58,9 @@ impl<'a> YcsbSection<'a> {
                 _ => return Ok(()),
             };
             if !line.has_line_break {
-                return Err(line.cut_off());
+                return Err(line.truncation_error());
             }
-            let unreadable = || Reason::NoLatency(format!("{value} {unit}")).at(line.number);
+            let unreadable = || Reason::InvalidLatency(format!("{value} {unit}")).at(line.number);
             line.set(
                 slot,
                 PrintedLatency::parse(value, unit).ok_or_else(unreadable)?,
@@ -98,7 +98,7 @@ impl<'a> YcsbSection<'a> {
 
     /// Returns the p50 and the p99.
     pub(super) fn percentiles(&self) -> [Option<PrintedLatency>; 2] {
-        let step_us = if self.in_ms { US_PER_MS } else { 0.0 };
+        let step_us = if self.has_ms_buckets { US_PER_MS } else { 0.0 };
         [self.p50, self.p99].map(|latency| latency.map(|latency| latency.in_steps_of(step_us)))
     }
 
@@ -106,7 +106,7 @@ impl<'a> YcsbSection<'a> {
     pub(super) fn p99_hint(&self) -> &'static str {
         match self.operations {
             Some(0.0) => "",
-            _ if self.in_ms => " (it is above the last bucket: raise histogram.buckets)",
+            _ if self.has_ms_buckets => " (it is above the last bucket: raise histogram.buckets)",
             _ => " (measurementtype=hdrhistogram prints it by default)",
         }
     }
