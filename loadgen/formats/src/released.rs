@@ -101,7 +101,7 @@ pub struct Loaded {
 pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
     let mut opened = open(name, overrides)?;
     let precision = opened.options.precision.take();
-    opened.suite.sweep.carried = opened.options;
+    opened.suite.sweep.job_options = opened.options;
     Ok(Loaded {
         suite: opened.suite,
         note: (!opened.notes.is_empty()).then(|| opened.notes.join("\n")),
@@ -113,7 +113,7 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
 /// Returns the text of a TOML file with everything needed to run the suite again. The run's `nonce`
 /// is included only for the record.
 pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
-    stored_text(suite, &suite.sweep.carried, nonce)
+    stored_text(suite, &suite.sweep.job_options, nonce)
 }
 
 /// A system under a workload. Each trial runs it once.

@@ -32,7 +32,7 @@ pub(crate) enum Cause {
     NoColumn(&'static str),
     /// None of the first lines has any column name.
     #[error("there is no column {0}: the first line must name the columns {1}")]
-    NoHead(&'static str, String),
+    NoHeader(&'static str, String),
     /// Two columns have the same name.
     #[error("there are two columns {0}")]
     TwoColumns(&'static str),

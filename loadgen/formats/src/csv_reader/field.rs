@@ -4,7 +4,7 @@ use serde::de::{DeserializeSeed, SeqAccess, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 
 use super::error::{Cause, CsvError, shown};
-use super::head::Head;
+use super::head::Header;
 use super::number::{self, DecimalMark};
 use super::records::Record;
 
@@ -12,15 +12,15 @@ use super::records::Record;
 #[derive(Clone, Copy)]
 pub(super) struct Fields<'de> {
     pub(super) record: Record<'de>,
-    pub(super) head: &'de Head,
+    pub(super) header: &'de Header,
 }
 
 impl<'de> Fields<'de> {
     /// Returns the field at a position in the file.
-    pub(super) fn text(self, at: usize) -> &'de str {
-        let text = self.record.field(at);
+    pub(super) fn text(self, index: usize) -> &'de str {
+        let text = self.record.field(index);
         match text.strip_prefix(' ') {
-            Some(rest) if at > 0 && self.head.has_space_after_separator => rest,
+            Some(rest) if index > 0 && self.header.has_space_after_separator => rest,
             _ => text,
         }
     }
@@ -55,12 +55,12 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         &mut self,
         seed: T,
     ) -> Result<Option<T::Value>, CsvError> {
-        let head = self.fields.head;
-        let Some((column, position)) = head.positions.get(self.column) else {
+        let header = self.fields.header;
+        let Some((column, position)) = header.positions.get(self.column) else {
             return Ok(None);
         };
         self.column += 1;
-        let text = position.map_or("", |at| self.fields.text(at));
+        let text = position.map_or("", |index| self.fields.text(index));
         if is_formula_error(text) {
             return Err(CsvError {
                 column: Some(*column),
@@ -70,7 +70,7 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         let value = seed.deserialize(Field {
             text,
             is_column_missing: position.is_none(),
-            decimal: head.decimal,
+            decimal: header.decimal,
         });
         value.map(Some).map_err(|error| CsvError {
             column: error.column.or(Some(column)),

@@ -17,7 +17,7 @@ const MAX_TITLE_LINES: usize = 10;
 pub(crate) type Score<'a> = dyn Fn(&[String]) -> (usize, usize) + 'a;
 
 /// The line with the column names, and the format of the rows below it.
-pub(super) struct Head {
+pub(super) struct Header {
     pub(super) line: u64,
     pub(super) separator: u8,
     pub(super) decimal: DecimalMark,
@@ -38,12 +38,12 @@ pub(crate) fn normal_name(name: &str) -> String {
     name.trim().to_lowercase().replace([' ', '-'], "_")
 }
 
-impl Head {
+impl Header {
     /// Finds the line with the highest `score` in `sample`, the start of a file.
     ///
     /// # Errors
     /// The file has no text.
-    pub(crate) fn find(sample: &[u8], score: &Score<'_>) -> Result<Head, Cause> {
+    pub(crate) fn find(sample: &[u8], score: &Score<'_>) -> Result<Header, Cause> {
         let candidates = SEPARATORS
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
@@ -68,11 +68,11 @@ impl Head {
         optional: &[&str],
     ) -> Result<(), Cause> {
         if count_known_names(&self.names, columns) == 0 {
-            return Err(Cause::NoHead(columns[0], columns.join(", ")));
+            return Err(Cause::NoHeader(columns[0], columns.join(", ")));
         }
         let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
         for column in columns {
-            let mut occurrences = (0..names.len()).filter(|at| names[*at] == *column);
+            let mut occurrences = (0..names.len()).filter(|index| names[*index] == *column);
             let position = occurrences.next();
             if position.is_none() && !optional.contains(column) {
                 return Err(Cause::NoColumn(column));
@@ -97,7 +97,7 @@ pub(super) fn count_known_names(names: &[String], known: &[&str]) -> usize {
 }
 
 /// Splits the first lines of a file at a separator.
-fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
+fn candidates(sample: &[u8], separator: u8) -> Vec<Header> {
     let mut records = Records::new(sample, separator);
     let mut found = Vec::new();
     // Reading from memory does not fail.
@@ -105,10 +105,10 @@ fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
         && found.len() <= MAX_TITLE_LINES
     {
         let record = records.record();
-        let fields: Vec<&str> = (0..record.len()).map(|at| record.field(at)).collect();
+        let fields: Vec<&str> = (0..record.len()).map(|index| record.field(index)).collect();
         let last = fields.iter().rposition(|name| !name.trim().is_empty());
         let named = &fields[..last.map_or(0, |last| last + 1)];
-        found.push(Head {
+        found.push(Header {
             line,
             separator,
             decimal: None,
@@ -125,7 +125,7 @@ fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
 
 /// What the fields of one column show about the decimal mark.
 #[derive(Clone, Default)]
-struct Evidence {
+struct DecimalMarkEvidence {
     has_point: bool,
     has_comma: bool,
     /// The number of fields that begin like a number, minus the number of fields with other text.
@@ -136,17 +136,17 @@ struct Evidence {
 /// it, the mark is the point in files with commas as separators, and otherwise unknown.
 ///
 /// Columns of text are ignored, because somebody may have sent the message `1,5`.
-fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
-    let mut records = Records::new(sample, head.separator);
-    let mut columns = vec![Evidence::default(); head.width];
+fn decimal_mark(sample: &[u8], header: &Header) -> DecimalMark {
+    let mut records = Records::new(sample, header.separator);
+    let mut columns = vec![DecimalMarkEvidence::default(); header.width];
     while let Ok(Some((line, _))) = records.next() {
-        if line <= head.line {
+        if line <= header.line {
             continue;
         }
         let record = records.record();
-        for (at, column) in columns.iter_mut().enumerate().take(record.len()) {
-            let field = record.field(at);
-            let mark = number::shown_mark(field);
+        for (index, column) in columns.iter_mut().enumerate().take(record.len()) {
+            let field = record.field(index);
+            let mark = number::revealed_mark(field);
             column.has_point |= mark == Some('.');
             column.has_comma |= mark == Some(',');
             column.numeric_balance += match field.trim_start().chars().next() {
@@ -162,6 +162,7 @@ fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
     match (has_point, has_comma) {
         (true, false) => Some('.'),
         (false, true) => Some(','),
-        _ => (head.separator == b',').then_some('.'),
+        _ if header.separator == b',' => Some('.'),
+        _ => None,
     }
 }

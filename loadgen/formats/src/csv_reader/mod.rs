@@ -29,7 +29,7 @@ pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, shown};
 use field::Fields;
 pub(crate) use field::is_formula_error;
 pub(crate) use head::normal_name;
-use head::{Head, Score};
+use head::{Header, Score};
 use records::Records;
 use serde::Deserialize;
 
@@ -73,7 +73,7 @@ impl From<io::Error> for Failure {
 /// A CSV file, read row by row in bounded memory.
 pub(crate) struct CsvFile<R> {
     records: Records<R>,
-    head: Head,
+    header: Header,
 }
 
 /// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file
@@ -87,8 +87,8 @@ pub(crate) fn open<R: Read>(
     optional: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut file = open_any(input, columns)?;
-    let located = file.head.locate_columns(columns, optional);
-    located.map_err(|cause| Failure::Line(file.head.line, cause.into()))?;
+    let located = file.header.locate_columns(columns, optional);
+    located.map_err(|cause| Failure::Line(file.header.line, cause.into()))?;
     Ok(file)
 }
 
@@ -112,30 +112,30 @@ pub(crate) fn open_by<R: Read>(
     let mut input = decoded(input);
     let mut sample = Vec::new();
     input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
-    let head = Head::find(&sample, score).map_err(|cause| Failure::Line(1, cause.into()))?;
+    let header = Header::find(&sample, score).map_err(|cause| Failure::Line(1, cause.into()))?;
     let text = io::Cursor::new(sample).chain(input);
-    let mut records = Records::new(text, head.separator);
+    let mut records = Records::new(text, header.separator);
     // Skip the line with the column names, and everything before it.
     while let Some((line, _)) = records.next()?
-        && line < head.line
+        && line < header.line
     {}
-    Ok(CsvFile { records, head })
+    Ok(CsvFile { records, header })
 }
 
 impl<R: Read> CsvFile<R> {
     /// Returns the number of the line with the column names, and the names.
     pub(crate) fn head(&self) -> (u64, &[String]) {
-        (self.head.line, &self.head.names)
+        (self.header.line, &self.header.names)
     }
 
     /// Returns the byte between fields.
     pub(crate) fn separator(&self) -> u8 {
-        self.head.separator
+        self.header.separator
     }
 
     /// Reads `10,29` as one field if the header has only one, and so shows no separator.
     pub(crate) fn keep_commas_in_single_column(&mut self) {
-        if self.head.width == 1 {
+        if self.header.width == 1 {
             self.records.set_separator(b';');
         }
     }
@@ -152,8 +152,8 @@ impl<R: Read> CsvFile<R> {
             }
             if !self.records.record().is_blank_from(0) {
                 let record = self.records.record();
-                let head = &self.head;
-                return Ok(Some((line, Ok(RawRow(Fields { record, head })))));
+                let header = &self.header;
+                return Ok(Some((line, Ok(RawRow(Fields { record, header })))));
             }
         }
         Ok(None)
@@ -180,15 +180,15 @@ impl<'r> RawRow<'r> {
     }
 
     /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
-    /// more blank fields than the head.
+    /// more blank fields than the header.
     pub(crate) fn check_width(&self) -> Result<(), Cause> {
-        let Fields { record, head } = self.0;
+        let Fields { record, header } = self.0;
         let found = record.len();
-        let named = head.names.len();
+        let named = header.names.len();
         if found < named && !record.has_line_break {
             return Err(Cause::HalfWritten);
         }
-        if found < named || !record.is_blank_from(head.width) {
+        if found < named || !record.is_blank_from(header.width) {
             return Err(Cause::Fields { found, named });
         }
         Ok(())
@@ -201,19 +201,22 @@ impl<'r> RawRow<'r> {
 
     /// Whether the file ends within or before a value that [`RawRow::read`] uses.
     pub(crate) fn may_be_cut_off(&self) -> bool {
-        let Fields { record, head } = self.0;
-        let mut positions = head.positions.iter().filter_map(|(_, position)| *position);
-        self.lacks_line_break() && positions.any(|at| at + 1 >= record.len())
+        let Fields { record, header } = self.0;
+        let mut positions = header
+            .positions
+            .iter()
+            .filter_map(|(_, position)| *position);
+        self.lacks_line_break() && positions.any(|index| index + 1 >= record.len())
     }
 
     /// Returns the field at a position in the file.
-    pub(crate) fn text(&self, at: usize) -> &'r str {
-        self.0.text(at)
+    pub(crate) fn text(&self, index: usize) -> &'r str {
+        self.0.text(index)
     }
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.
     pub(crate) fn column(&self, name: &str) -> &'r str {
-        let positions = &self.0.head.positions;
+        let positions = &self.0.header.positions;
         match positions.iter().find(|(column, _)| *column == name) {
             Some((_, Some(position))) => self.text(*position),
             _ => "",
@@ -222,12 +225,12 @@ impl<'r> RawRow<'r> {
 
     /// Parses a text from this row as a number that may have a fraction.
     pub(crate) fn real_in(&self, text: &str) -> Result<f64, Cause> {
-        number::real(text, self.0.head.decimal)
+        number::real(text, self.0.header.decimal)
     }
 
     /// Parses the field at a position as a whole number.
-    pub(crate) fn whole(&self, at: usize) -> Result<u64, Cause> {
-        number::whole(self.text(at), self.0.head.decimal)
+    pub(crate) fn whole(&self, index: usize) -> Result<u64, Cause> {
+        number::whole(self.text(index), self.0.header.decimal)
     }
 
     /// Whether the row has control characters other than tabs and line breaks. A crash can leave
@@ -241,7 +244,7 @@ impl<'r> RawRow<'r> {
 
     /// Returns the value of the first column, if it is a whole number.
     pub(crate) fn first_number(&self) -> Option<u64> {
-        let (_, position) = self.0.head.positions.first()?;
+        let (_, position) = self.0.header.positions.first()?;
         self.whole((*position)?).ok()
     }
 }

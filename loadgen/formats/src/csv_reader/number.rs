@@ -17,7 +17,7 @@ const SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
 
 /// Returns the decimal mark that a field reveals. `1,234` reveals none, because it may also
 /// mean 1234.
-pub(crate) fn shown_mark(field: &str) -> DecimalMark {
+pub(crate) fn revealed_mark(field: &str) -> DecimalMark {
     let field = field.trim();
     let (whole, fraction) = field.split_once(MARKS)?;
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -28,7 +28,7 @@ pub(crate) fn shown_mark(field: &str) -> DecimalMark {
     field.chars().find(|c| MARKS.contains(c))
 }
 
-/// Returns the only decimal mark with which a text is a number. Unlike [`shown_mark`], it trusts
+/// Returns the only decimal mark with which a text is a number. Unlike [`revealed_mark`], it trusts
 /// thousands separators too, so the text must be meant as a number: `10.100.200.250` needs a comma.
 pub(crate) fn required_mark(text: &str) -> DecimalMark {
     let last = text.bytes().rposition(|byte| matches!(byte, b'.' | b','))?;

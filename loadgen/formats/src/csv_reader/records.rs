@@ -39,7 +39,7 @@ pub(super) struct Records<R> {
     /// The bytes between two fields in `decoded`: 1 if it still has the separators, else 0.
     separator_bytes: usize,
     /// The number of fields.
-    count: usize,
+    field_count: usize,
     /// Whether a line break ends the current record.
     has_line_break: bool,
 }
@@ -69,7 +69,7 @@ impl<R: Read> Records<R> {
             decoded: String::new(),
             ends: vec![0; MAX_FIELDS],
             separator_bytes: 0,
-            count: 0,
+            field_count: 0,
             has_line_break: false,
         }
     }
@@ -99,23 +99,23 @@ impl<R: Read> Records<R> {
             return Ok(Some((line, Ok(()))));
         }
         let bytes = self.parse()?;
-        let read = self.check(bytes);
-        if read.is_ok() {
+        let checked = self.check(bytes);
+        if checked.is_ok() {
             self.decode();
             self.skip_record(bytes)?;
         } else {
-            self.count = 0;
+            self.field_count = 0;
             self.parser.reset();
             self.skip_line()?;
         }
-        Ok(Some((line, read)))
+        Ok(Some((line, checked)))
     }
 
     /// Returns the record that was read last. A bad one has no fields.
     pub(super) fn record(&self) -> Record<'_> {
         Record {
             text: &self.decoded,
-            ends: &self.ends[..self.count],
+            ends: &self.ends[..self.field_count],
             separator_bytes: self.separator_bytes,
             has_line_break: self.has_line_break,
         }
@@ -129,9 +129,9 @@ impl<R: Read> Records<R> {
         let ends = &mut self.ends[..MAX_FIELDS - 1];
         let separator = self.separator;
         let mut count = 0;
-        for (at, &byte) in rest.iter().enumerate() {
+        for (index, &byte) in rest.iter().enumerate() {
             if byte == separator {
-                *ends.get_mut(count)? = at;
+                *ends.get_mut(count)? = index;
                 count += 1;
             } else if byte > b'"' {
                 // Fast path: quotes and line breaks sort below nearly all other bytes.
@@ -139,14 +139,14 @@ impl<R: Read> Records<R> {
             } else if byte == b'"' {
                 return None;
             } else if matches!(byte, b'\n' | b'\r') {
-                *ends.get_mut(count)? = at;
-                str::from_utf8(&rest[..at])
+                *ends.get_mut(count)? = index;
+                str::from_utf8(&rest[..index])
                     .ok()?
                     .clone_into(&mut self.decoded);
-                self.count = count + 1;
+                self.field_count = count + 1;
                 self.separator_bytes = 1;
                 self.has_line_break = true;
-                return Some(at);
+                return Some(index);
             }
         }
         None
@@ -155,7 +155,7 @@ impl<R: Read> Records<R> {
     /// Decodes the current record. Each field has its own encoding, so that a damaged message does
     /// not change the name beside it.
     fn decode(&mut self) {
-        let ends = &mut self.ends[..self.count];
+        let ends = &mut self.ends[..self.field_count];
         let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
         self.decoded.clear();
         self.separator_bytes = 0;
@@ -177,8 +177,8 @@ impl<R: Read> Records<R> {
     fn parse(&mut self) -> io::Result<usize> {
         let mut read = 0;
         let mut written = 0;
-        self.count = 0;
-        while read <= MAX_RECORD_BYTES && self.count < MAX_FIELDS {
+        self.field_count = 0;
+        while read <= MAX_RECORD_BYTES && self.field_count < MAX_FIELDS {
             // Read more if necessary, because the parser takes an empty input for the end of the
             // file.
             self.peek(read)?;
@@ -190,11 +190,11 @@ impl<R: Read> Records<R> {
             let (result, more_read, more_written, more_ends) = self.parser.read_record(
                 input,
                 &mut self.fields[written..],
-                &mut self.ends[self.count..],
+                &mut self.ends[self.field_count..],
             );
             read += more_read;
             written += more_written;
-            self.count += more_ends;
+            self.field_count += more_ends;
             if matches!(result, ReadRecordResult::Record | ReadRecordResult::End) {
                 break;
             }
@@ -212,7 +212,7 @@ impl<R: Read> Records<R> {
         if bytes > MAX_RECORD_BYTES {
             return Err(Cause::TooLong(MAX_RECORD_BYTES));
         }
-        if self.count == MAX_FIELDS {
+        if self.field_count == MAX_FIELDS {
             return Err(Cause::TooManyFields(MAX_FIELDS));
         }
         Ok(())
@@ -333,18 +333,20 @@ impl<'r> Record<'r> {
     }
 
     /// Returns a field; an empty one if the record has fewer.
-    pub(super) fn field(&self, at: usize) -> &'r str {
-        let Some(end) = self.ends.get(at) else {
+    pub(super) fn field(&self, index: usize) -> &'r str {
+        let Some(end) = self.ends.get(index) else {
             return "";
         };
-        let start = at
-            .checked_sub(1)
-            .map_or(0, |before| self.ends[before] + self.separator_bytes);
+        let start = if index == 0 {
+            0
+        } else {
+            self.ends[index - 1] + self.separator_bytes
+        };
         &self.text[start..*end]
     }
 
     /// Whether the fields from `first` on are all blank.
     pub(super) fn is_blank_from(&self, first: usize) -> bool {
-        (first..self.len()).all(|at| self.field(at).trim().is_empty())
+        (first..self.len()).all(|index| self.field(index).trim().is_empty())
     }
 }

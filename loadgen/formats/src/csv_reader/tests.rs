@@ -360,7 +360,7 @@ fn a_line_that_is_too_long_does_not_affect_the_others() {
 }
 
 #[test]
-fn only_the_errors_of_formulas_are_refused_as_such() {
+fn formula_errors_are_refused_but_similar_texts_are_not() {
     let file = |note: &str| format!("name,count,share,note\nada,1,1,{note}\n");
     let errors = "#REF! #DIV/0! #NAME? #N/A #WERT! #NV #¡VALOR! #¿NOMBRE? #N/D #N/D! #ДЕЛ/0! #Н/Д #ΔΙΑΙΡ./0! \
                   #DĚLENÍ_NULOU! #HIÁNYZIK #AD?";
@@ -398,11 +398,11 @@ proptest! {
         in_utf16 in any::<bool>(),
     ) {
         let mut writer = csv::WriterBuilder::new().delimiter(separator).from_writer(Vec::new());
-        writer.write_record(COLUMNS).expect("a vector takes it");
+        writer.write_record(COLUMNS).expect("writing to memory succeeds");
         for (name, note) in &texts {
-            writer.write_record([name, "7", "0.5", note]).expect("a vector takes it");
+            writer.write_record([name, "7", "0.5", note]).expect("writing to memory succeeds");
         }
-        let mut bytes = writer.into_inner().expect("a vector takes it");
+        let mut bytes = writer.into_inner().expect("writing to memory succeeds");
         if in_utf16 {
             bytes = utf16(&String::from_utf8(bytes).expect("it is text"), u16::to_le_bytes);
         }
@@ -411,9 +411,8 @@ proptest! {
         prop_assert_eq!(found, expected);
     }
 
-    /// No bytes cause a panic.
     #[test]
-    fn any_bytes_are_read(
+    fn corrupted_files_cause_no_panic(
         changes in prop::collection::vec((any::<usize>(), any::<u8>()), 0..12),
         cut in any::<usize>(),
     ) {

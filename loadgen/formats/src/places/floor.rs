@@ -24,7 +24,7 @@ impl Places {
         if id == self.leader {
             return Duration::ZERO;
         }
-        delays.rtt + self.between(self.site(self.leader), id)
+        delays.rtt + self.rtt_to_replica(self.site(self.leader), id)
     }
 
     /// Returns the time until the leader knows that a replica has stored an entry.
@@ -53,9 +53,9 @@ impl Places {
     /// Returns the least possible latency of a send: to the client's replica, on to the leader, and
     /// to the disks of a majority. None if the clients spread over the replicas.
     pub fn send_floor(&self, targets: Targets, delays: Even) -> Option<Duration> {
-        let (entry, client_to_entry) = self.entry(targets)?;
+        let (contact, rtt_to_contact) = self.entry(targets)?;
         let commit = self.majority_time(|id| self.time_to_store(id, delays));
-        Some(delays.client_rtt + client_to_entry + self.rtt_to_leader(entry, delays) + commit)
+        Some(delays.client_rtt + rtt_to_contact + self.rtt_to_leader(contact, delays) + commit)
     }
 
     /// Returns the least possible latency of a read. A follower asks the leader for a read index,
@@ -67,15 +67,15 @@ impl Places {
         targets: Targets,
         delays: Even,
     ) -> Option<Duration> {
-        let (entry, client_to_entry) = self.entry(targets)?;
+        let (contact, rtt_to_contact) = self.entry(targets)?;
         let confirmation = match level {
             Consistency::Local => Duration::ZERO,
-            Consistency::Lease if entry == self.leader => Duration::ZERO,
+            Consistency::Lease if contact == self.leader => Duration::ZERO,
             _ => {
-                self.rtt_to_leader(entry, delays)
+                self.rtt_to_leader(contact, delays)
                     + self.majority_time(|id| self.rtt_to_leader(id, delays))
             }
         };
-        Some(delays.client_rtt + client_to_entry + confirmation)
+        Some(delays.client_rtt + rtt_to_contact + confirmation)
     }
 }

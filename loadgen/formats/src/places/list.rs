@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::matrix::{Cells, MatrixError, SEPARATORS, cells, is_word};
-use super::unit::{self, BareUnit};
+use super::unit::{self, DefaultUnit};
 use crate::csv_reader::shown;
 
 /// Possible headings of a list's second column. If sites are named by numbers, only this heading
@@ -22,8 +22,8 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     let is_number = |cell: &&str| cell.starts_with(char::is_numeric);
     let numeric_rows = || rows.iter().filter(|row| row.iter().skip(2).any(is_number));
     // In a list the second cell is a site's name, while in a matrix it is a round trip.
-    let has_names =
-        numeric_rows().filter(|row| is_word(row[1])).count() * 2 > numeric_rows().count();
+    let named_destinations = numeric_rows().filter(|row| is_word(row[1])).count();
+    let has_names = named_destinations * 2 > numeric_rows().count();
     let comment = labels.last().map(|line| cells(line, separator));
     let has_list_header = rows.iter().chain(&comment).any(|row| is_list_header(row));
     if !has_names && !has_list_header {
@@ -32,8 +32,8 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     // A line that names a site is a pair even if its round trip is damaged, so that it causes an
     // error.
     let sites: HashSet<&str> = numeric_rows().flat_map(|row| [row[0], row[1]]).collect();
-    let names_site = |row: &Vec<&str>| row.iter().take(2).any(|cell| sites.contains(cell));
-    let first_pair = rows.iter().position(names_site)?;
+    let mentions_site = |row: &Vec<&str>| row.iter().take(2).any(|cell| sites.contains(cell));
+    let first_pair = rows.iter().position(mentions_site)?;
     // The header is the last line above the pairs, and may be a comment.
     labels.extend(&lines[..first_pair]);
     let headings = labels
@@ -42,22 +42,23 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     let headings = headings.unwrap_or_default();
     let has_extra_columns = headings.len() == rows[first_pair].len()
         && headings.iter().skip(3).any(|heading| !heading.is_empty());
-    let column = if has_extra_columns {
+    let named_column = if has_extra_columns {
         round_trip_column(&headings)
     } else {
         None
     };
-    match column {
+    match named_column {
         // The units of other columns do not apply.
         Some(index) => *labels.last_mut()? = headings[index],
+        // These are the words of a caption, not headings.
         None if separator == ' ' && headings.len() > 3 => {}
         None => labels.extend(&headings),
     }
-    let rtt_column = column.unwrap_or(2);
+    let rtt_column = named_column.unwrap_or(2);
     let mut values = Vec::new();
     for (row, line) in rows.iter().zip(&lines).skip(first_pair) {
-        // Without a heading, a further number may be the fraction after a decimal comma.
-        let has_valid_width = match column {
+        // Without a heading, an extra number may be the fraction after a decimal comma.
+        let has_valid_width = match named_column {
             Some(_) => row.len() == headings.len(),
             None => row.len() > 2 && !row[3..].iter().any(is_number),
         };
@@ -126,8 +127,9 @@ fn is_rtt_word(word: &str) -> bool {
         .any(|known| known.eq_ignore_ascii_case(word))
 }
 
-/// Whether a further cell can be ignored: it names neither a one-way delay nor another unit than
+/// Whether an extra cell can be ignored: it names neither a one-way delay nor another unit than
 /// milliseconds.
 fn is_ignorable(cell: &str) -> bool {
-    matches!(unit::named_in([cell].into_iter()), BareUnit::Known("ms")) && !unit::is_one_way(cell)
+    matches!(unit::named_in([cell].into_iter()), DefaultUnit::Known("ms"))
+        && !unit::is_one_way(cell)
 }

@@ -12,7 +12,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use super::list;
-use super::unit::{self, BareUnit};
+use super::unit::{self, DefaultUnit};
 use crate::csv_reader::number::{self, DecimalMark};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::units::parse_duration;
@@ -93,15 +93,19 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
         return Err(MatrixError::OneWay(shown(label.trim())));
     }
     let unit = unit::named_in(labels.into_iter());
-    let shown_mark = decimal_mark(values.iter().map(|(_, text)| *text));
+    let revealed_mark = decimal_mark(values.iter().map(|(_, text)| *text));
     // A point is the decimal mark, unless other numbers use a decimal comma. But in a table with
     // semicolons whose unit is µs or ns, a spreadsheet may have written points as thousands
     // separators.
-    let may_group_thousands = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
+    let may_group_thousands = separator == ';' && matches!(unit, DefaultUnit::Known("us" | "ns"));
     let mut round_trips = Vec::new();
     for (sites, text) in values {
-        let default_mark = (!may_group_thousands && !text.contains(',')).then_some('.');
-        let rtt = parse_rtt(sites, text, &unit, shown_mark.or(default_mark))?;
+        let default_mark = if may_group_thousands || text.contains(',') {
+            None
+        } else {
+            Some('.')
+        };
+        let rtt = parse_rtt(sites, text, &unit, revealed_mark.or(default_mark))?;
         round_trips.push((sites, rtt));
     }
     Ok(round_trips)
@@ -123,13 +127,17 @@ fn read_grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
     let is_header = |index: &usize| {
         let matrix = lines.get(*index..).and_then(Matrix::split);
         matrix.is_some_and(|matrix| {
-            matrix.names_sites(&matrix.header) && !matrix.names_sites(&matrix.rows[0])
+            matrix.is_site_header(&matrix.header) && !matrix.is_site_header(&matrix.rows[0])
         })
     };
     let header_line = (0..=MAX_CAPTION_LINES).find(is_header).unwrap_or(0);
     let (caption, lines) = lines.split_at(header_line);
     let matrix = Matrix::split(lines).ok_or(MatrixError::NoSites)?;
-    if let Some(index) = matrix.rows.iter().position(|row| matrix.names_sites(row)) {
+    if let Some(index) = matrix
+        .rows
+        .iter()
+        .position(|row| matrix.is_site_header(row))
+    {
         return Err(MatrixError::SecondTable(shown(lines[index + 1].trim())));
     }
     matrix.check_rows()?;
@@ -170,7 +178,7 @@ impl<'a> Matrix<'a> {
         })
     }
 
-    fn names_sites(&self, cells: &[&str]) -> bool {
+    fn is_site_header(&self, cells: &[&str]) -> bool {
         let is_number = |cell: &&str| cell.parse::<f64>().is_ok();
         cells[1..].iter().any(|cell| self.names.contains(cell)) && !cells.iter().any(is_number)
     }
@@ -207,10 +215,11 @@ impl<'a> Matrix<'a> {
         let end_on_diagonal = diagonals.iter().all(|&(row, index)| row.len() == index + 1);
         // Rule out a missing corner cell or a split decimal comma, which would shift round trips
         // onto the diagonal.
-        let has_first_row =
+        let has_corner_and_first_row =
             self.header[0].is_empty() && diagonals.iter().any(|&(_, index)| index == 1);
         let has_zero_diagonal = || diagonals.iter().all(|&(row, index)| is_zero(row[index]));
-        let includes_diagonal = end_on_diagonal && (has_first_row || has_zero_diagonal());
+        let includes_diagonal =
+            end_on_diagonal && (has_corner_and_first_row || has_zero_diagonal());
         let is_triangle = end_before_diagonal || includes_diagonal;
         // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still
         // in their columns.
@@ -246,7 +255,7 @@ impl<'a> Matrix<'a> {
 
 /// Returns the decimal mark, if at least one cell reveals it and all such cells agree.
 fn decimal_mark<'a>(cells: impl Iterator<Item = &'a str>) -> DecimalMark {
-    let mut marks = cells.map(without_unit).filter_map(number::shown_mark);
+    let mut marks = cells.map(without_unit).filter_map(number::revealed_mark);
     let first = marks.next()?;
     marks.all(|mark| mark == first).then_some(first)
 }
@@ -292,26 +301,26 @@ fn without_unit(cell: &str) -> &str {
 fn parse_rtt(
     [from, to]: [&str; 2],
     text: &str,
-    bare_unit: &BareUnit,
+    default_unit: &DefaultUnit,
     mark: DecimalMark,
 ) -> Result<Duration, MatrixError> {
-    let no_time = || MatrixError::NoTime(shown(from), shown(to), shown(text));
+    let invalid_rtt = || MatrixError::NoTime(shown(from), shown(to), shown(text));
     let digits = without_unit(text);
     let number = match number::real(digits, mark) {
         Ok(number) if number.is_finite() && number >= 0.0 => number,
         Err(Cause::Ambiguous(text)) => {
             return Err(MatrixError::Ambiguous(shown(from), shown(to), text));
         }
-        _ => return Err(no_time()),
+        _ => return Err(invalid_rtt()),
     };
-    let unit = match (&text[digits.len()..], bare_unit) {
-        ("", BareUnit::Doubtful(words)) => {
+    let unit = match (&text[digits.len()..], default_unit) {
+        ("", DefaultUnit::Ambiguous(words)) => {
             return Err(MatrixError::Unit(words.clone(), shown(text)));
         }
-        ("", BareUnit::Known(unit)) => unit,
+        ("", DefaultUnit::Known(unit)) => unit,
         (cell_unit, _) => unit::symbol(cell_unit).unwrap_or(cell_unit),
     };
-    let unit = parse_duration(&format!("1{unit}")).map_err(|_| no_time())?;
+    let unit = parse_duration(&format!("1{unit}")).map_err(|_| invalid_rtt())?;
     let nanos = (number * unit.as_nanos() as f64).round();
     Ok(Duration::from_nanos(nanos as u64))
 }

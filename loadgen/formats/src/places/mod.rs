@@ -23,10 +23,9 @@ use crate::workload::Targets;
 use crate::workload::names::did_you_mean;
 use crate::workload::units::duration_text;
 
-/// Two round trips differ much if the longer one takes more than this many times as long, and
-/// [`NOTABLE_GAP`] more.
+/// The ratio that two RTTs must exceed for a warning.
 const NOTABLE_RATIO: f64 = 1.2;
-/// The difference that two round trips must exceed to differ much. Published tables are rounded to
+/// The difference that two RTTs must also exceed for a warning. Published tables are rounded to
 /// milliseconds.
 const NOTABLE_GAP: Duration = Duration::from_millis(2);
 
@@ -122,8 +121,8 @@ impl PlaceError {
 }
 
 /// Returns the text of a setting about sites; `None` if it is switched off.
-fn setting_text(added: &Added, setting: Setting) -> Option<&'static str> {
-    match added.value(setting) {
+fn setting_text(settings: &Added, setting: Setting) -> Option<&'static str> {
+    match settings.value(setting) {
         Some(Value::Word(word)) if word != NO_CONDITION => Some(word),
         _ => None,
     }
@@ -150,29 +149,28 @@ fn known_site(
 
 impl Places {
     /// Returns the first setting of [`Topic::Places`] whose value differs from its default.
-    pub fn first_setting(added: &Added) -> Option<Setting> {
+    pub fn first_setting(settings: &Added) -> Option<Setting> {
         Added::settings().find(|setting| {
-            let row = setting.definition();
-            row.topic == Topic::Places && added.value(*setting) != row.usual
+            setting.definition().topic == Topic::Places && !settings.is_default(*setting)
         })
     }
 
-    /// Returns the places for a cluster of `replicas`; none without replicas, or if all settings of
-    /// places are defaults.
-    pub fn of(added: &Added, replicas: usize) -> Result<Option<Places>, PlaceError> {
-        if replicas == 0 || Places::first_setting(added).is_none() {
+    /// Returns the placement and the slow disk for a cluster of `replicas`; none without replicas,
+    /// or if all settings of [`Topic::Places`] have their defaults.
+    pub fn of(settings: &Added, replicas: usize) -> Result<Option<Places>, PlaceError> {
+        if replicas == 0 || Places::first_setting(settings).is_none() {
             return Ok(None);
         }
         let round_trips =
-            RoundTrips::parse(setting_text(added, Setting::RoundTrips).unwrap_or(NO_CONDITION));
+            RoundTrips::parse(setting_text(settings, Setting::RoundTrips).unwrap_or(NO_CONDITION));
         let mut round_trips = round_trips.expect("the value was parsed");
         let known = &round_trips.sites;
-        let site_in = |setting| {
-            setting_text(added, setting)
+        let site_named_by = |setting| {
+            setting_text(settings, setting)
                 .map(|name| known_site(setting, name, known))
                 .transpose()
         };
-        let sites: Vec<&str> = match setting_text(added, Setting::Placement) {
+        let sites: Vec<&str> = match setting_text(settings, Setting::Placement) {
             Some(names) => {
                 let sites = names
                     .split('-')
@@ -185,12 +183,12 @@ impl Places {
         if sites.len() != replicas {
             return Err(PlaceError::Count(sites.join("-"), replicas));
         }
-        let leader_site = site_in(Setting::LeaderSite)?.unwrap_or(sites[0]);
+        let leader_site = site_named_by(Setting::LeaderSite)?.unwrap_or(sites[0]);
         let Some((leader, _)) = (1..).zip(&sites).find(|(_, site)| **site == leader_site) else {
             return Err(PlaceError::LeaderAlone(leader_site, sites.join("-")));
         };
-        let slow_replica = added.value(Setting::SlowReplica);
-        let slow_sync_time = added.value(Setting::SlowSyncTime);
+        let slow_replica = settings.value(Setting::SlowReplica);
+        let slow_sync_time = settings.value(Setting::SlowSyncTime);
         let slow_disk = match (slow_replica, slow_sync_time) {
             (Some(Value::Count(id)), Some(Value::Time(time))) if !time.is_zero() => {
                 if id > replicas {
@@ -200,7 +198,7 @@ impl Places {
             }
             _ => None,
         };
-        let clients = site_in(Setting::ClientSite)?;
+        let clients = site_named_by(Setting::ClientSite)?;
         let endpoints: Vec<&str> = sites.iter().copied().chain(clients).collect();
         let mut links = BTreeSet::new();
         for (index, &later) in endpoints.iter().enumerate() {
@@ -228,14 +226,15 @@ impl Places {
 
     /// Returns the text of the setting `round_trips`, reduced to the sites that the replicas and
     /// their clients use.
-    pub(crate) fn round_trips_in_use(added: &Added, replicas: usize) -> Option<String> {
-        let table = added.text(Setting::RoundTrips)?;
-        let places = Places::of(added, replicas).ok()??;
+    pub(crate) fn round_trips_in_use(settings: &Added, replicas: usize) -> Option<String> {
+        let table = settings.text(Setting::RoundTrips)?;
+        let places = Places::of(settings, replicas).ok()??;
         let used: BTreeSet<&str> = places.sites.into_iter().chain(places.clients).collect();
         // Without a placement, the table's order assigns the sites, so keep it. A lone site also
         // needs a pair that names it.
-        let is_placed = added.value(Setting::Placement) != Setting::Placement.definition().usual;
-        Some(sites::excerpt(table, &used, !is_placed || used.len() == 1))
+        let has_placement = !settings.is_default(Setting::Placement);
+        let keeps_order = !has_placement || used.len() == 1;
+        Some(sites::excerpt(table, &used, keeps_order))
     }
 
     /// Checks that the replicas can elect a leader within `timeout` when `rtt` is added to every
@@ -313,7 +312,7 @@ impl Places {
     fn links(&self) -> impl Iterator<Item = ((NodeId, NodeId), Duration)> {
         let all = self.ids().flat_map(|a| self.ids().map(move |b| (a, b)));
         let links = all.filter(|(a, b)| a != b);
-        links.map(|(a, b)| ((a, b), self.between(self.site(a), b)))
+        links.map(|(a, b)| ((a, b), self.rtt_to_replica(self.site(a), b)))
     }
 
     fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -327,7 +326,10 @@ impl Places {
 
     /// Returns the site of each replica; none if the run has no sites.
     pub fn sites(&self) -> Option<&[&'static str]> {
-        (!self.round_trips.sites.is_empty()).then_some(&self.sites[..])
+        if self.round_trips.sites.is_empty() {
+            return None;
+        }
+        Some(&self.sites[..])
     }
 
     /// Returns the replica that must lead.
@@ -353,7 +355,7 @@ impl Places {
         distinct.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
     }
 
-    fn between(&self, site: &str, id: NodeId) -> Duration {
+    fn rtt_to_replica(&self, site: &str, id: NodeId) -> Duration {
         let time = self.round_trips.between(site, self.site(id));
         time.expect("each pair in use has a round trip")
     }
@@ -363,7 +365,7 @@ impl Places {
     pub fn entry(&self, targets: Targets) -> Option<(NodeId, Duration)> {
         let client_rtt = |id| {
             self.clients
-                .map_or(Duration::ZERO, |site| self.between(site, id))
+                .map_or(Duration::ZERO, |site| self.rtt_to_replica(site, id))
         };
         let id = match (targets, self.clients) {
             (Targets::Leader, _) => self.leader,

@@ -10,12 +10,12 @@ const TIME_WORDS: [&str; 6] = ["rtt", "latenc", "ping", "time", "trip", "delay"]
 const ONE_WAY_WORDS: &str = "oneway 1way onedirection unidirection halfrtt halfround rtt/2";
 
 /// The unit of the numbers that are written without one.
-pub(super) enum BareUnit {
+pub(super) enum DefaultUnit {
     /// The unit's symbol.
     Known(&'static str),
     /// The unit is uncertain. The text lists the candidates for an error message, such as
     /// `s or us`.
-    Doubtful(String),
+    Ambiguous(String),
 }
 
 /// Returns the symbol of the unit that a word names without doubt. Several languages share the
@@ -46,7 +46,7 @@ pub(super) fn is_one_way(text: &str) -> bool {
 
 /// Returns the unit that these texts name. Without one, numbers count milliseconds, as in nearly
 /// all published tables.
-pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
+pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> DefaultUnit {
     let mut certain = BTreeSet::new();
     let mut possible = BTreeSet::new();
     for text in texts {
@@ -74,6 +74,7 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
                 .is_some_and(|next| next.parse::<u8>().is_ok())
                 && !text.contains(&format!("{word})"));
             let unit = match symbol(word) {
+                // The prefix may be a word of its own, as in `milli seconds`.
                 Some("s") => symbol(&format!("{before}{word}")).or(Some("s")),
                 other => other,
             };
@@ -102,8 +103,8 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
     }
     let candidates: Vec<&str> = certain.union(&possible).copied().collect();
     match certain.first() {
-        Some(unit) if certain.len() == 1 => BareUnit::Known(unit),
-        _ if candidates.is_empty() => BareUnit::Known("ms"),
-        _ => BareUnit::Doubtful(candidates.join(" or ")),
+        Some(unit) if certain.len() == 1 => DefaultUnit::Known(unit),
+        _ if candidates.is_empty() => DefaultUnit::Known("ms"),
+        _ => DefaultUnit::Ambiguous(candidates.join(" or ")),
     }
 }

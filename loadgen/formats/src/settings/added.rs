@@ -64,6 +64,11 @@ impl Added {
         }
     }
 
+    /// Whether a setting has its default value.
+    pub(crate) fn is_default(&self, setting: Setting) -> bool {
+        self.value(setting) == setting.definition().usual
+    }
+
     /// Returns the CPU limit per replica from `--cpus`; none without a limit.
     pub fn cpus(&self) -> Option<f64> {
         match self.value(Setting::Cpus)? {
@@ -124,7 +129,7 @@ impl Added {
     /// Returns the values that are not the defaults; none if all are.
     pub fn unusual(&self) -> Option<Added> {
         let mut non_default = self.0.clone();
-        non_default.retain(|setting, _| self.value(*setting) != setting.definition().usual);
+        non_default.retain(|setting, _| !self.is_default(*setting));
         (!non_default.is_empty()).then_some(Added(non_default))
     }
 }
@@ -141,12 +146,12 @@ impl Serialize for Added {
 
 impl<'de> Deserialize<'de> for Added {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut added = Added::default();
+        let mut values = Added::default();
         for (key, text) in BTreeMap::<String, String>::deserialize(deserializer)? {
             let setting = Added::settings().find(|setting| setting.key() == key);
             let unknown = || D::Error::custom(format!("unknown setting {key:?}"));
-            added.set(setting.ok_or_else(unknown)?, text);
+            values.set(setting.ok_or_else(unknown)?, text);
         }
-        Ok(added)
+        Ok(values)
     }
 }

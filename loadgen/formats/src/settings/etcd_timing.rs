@@ -1,4 +1,4 @@
-//! The election timeouts and heartbeats that etcd can have.
+//! Converts the election timeout and the heartbeat to etcd's flags, and checks etcd's limits.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -35,7 +35,7 @@ enum UnsupportedTiming {
     SlowHeartbeat(Duration, Duration),
     #[error(
         "etcd counts its election timeout in whole heartbeats, so with a heartbeat of {:?} it would have {:?} instead of {:?}",
-        .0.heartbeat, .0.real_timeout(), .0.timeout
+        .0.heartbeat, .0.effective_timeout(), .0.timeout
     )]
     Rounded(EtcdTiming),
 }
@@ -49,7 +49,7 @@ struct EtcdTiming {
 
 impl EtcdTiming {
     /// Returns the timeout rounded down to whole heartbeats, as etcd uses it.
-    fn real_timeout(self) -> Duration {
+    fn effective_timeout(self) -> Duration {
         self.timeout.saturating_sub(Duration::from_nanos_u128(
             self.timeout.as_nanos() % self.heartbeat.as_nanos(),
         ))
@@ -57,13 +57,13 @@ impl EtcdTiming {
 
     /// Returns the range of a replica's random timeout. etcd draws whole heartbeats, from the
     /// timeout to just below twice that.
-    fn real_range(self) -> RangeInclusive<Duration> {
-        self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
+    fn effective_range(self) -> RangeInclusive<Duration> {
+        self.effective_timeout()..=self.effective_timeout() * 2 - self.heartbeat
     }
 
-    /// Whether the real timeout is close to the given one.
+    /// Whether the effective timeout is close to the configured one.
     fn is_within_tolerance(self) -> bool {
-        self.real_timeout() + self.timeout / TOLERANCE_DIVISOR >= self.timeout
+        self.effective_timeout() + self.timeout / TOLERANCE_DIVISOR >= self.timeout
     }
 
     fn flags(self) -> [String; 2] {
@@ -74,32 +74,33 @@ impl EtcdTiming {
     }
 }
 
-/// Returns etcd's command-line flags for the election timeout and the heartbeat in `added`.
+/// Returns etcd's command-line flags for the election timeout and the heartbeat in `settings`.
 ///
 /// # Panics
-/// If etcd cannot have them. A suite has checked that.
-pub fn etcd_flags(added: &Added) -> Vec<String> {
-    let timing = timing(added).expect("the suite has checked it");
+/// If etcd does not support these values. Resolving a suite rejects them.
+pub fn etcd_flags(settings: &Added) -> Vec<String> {
+    let timing = timing(settings).expect("the suite has checked it");
     timing.into_iter().flat_map(EtcdTiming::flags).collect()
 }
 
 /// Returns the election timeout that etcd really has with these settings.
-pub(super) fn real_election_timeout(added: &Added) -> Option<RangeInclusive<Duration>> {
-    Some(timing(added).ok()?.unwrap_or(DEFAULT_TIMING).real_range())
+pub(super) fn effective_election_timeout(settings: &Added) -> Option<RangeInclusive<Duration>> {
+    let configured = timing(settings).ok()?;
+    Some(configured.unwrap_or(DEFAULT_TIMING).effective_range())
 }
 
 /// Says why etcd cannot have these settings, if it cannot.
-pub(super) fn refusal(added: &Added) -> Option<String> {
-    let why = timing(added).err()?;
+pub(super) fn refusal(settings: &Added) -> Option<String> {
+    let why = timing(settings).err()?;
     Some(format!("{why}: choose other values, or leave etcd out"))
 }
 
 /// Converts the run's election timeout and heartbeat to values for etcd; none if the run sets
 /// neither.
-fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnsupportedTiming> {
+fn timing(settings: &Added) -> Result<Option<EtcdTiming>, UnsupportedTiming> {
     let whole_millis =
         |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
-    let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
+    let (timeout, heartbeat) = match (settings.election_timeout(), settings.heartbeat()) {
         (None, None) => return Ok(None),
         (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
         (Some(range), _) if range.longest() != range.shortest() * 2 => {
@@ -107,7 +108,7 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnsupportedTiming> {
         }
         (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
         (Some(range), None) => {
-            let derived_heartbeat = added
+            let derived_heartbeat = settings
                 .timing()
                 .expect("a derived heartbeat fits")
                 .heartbeat();
@@ -128,7 +129,7 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnsupportedTiming> {
     // Shorten the heartbeat unless the user has chosen it. The loop ends, because 1 ms divides
     // every timeout.
     while !timing.is_within_tolerance() {
-        if added.heartbeat().is_some() {
+        if settings.heartbeat().is_some() {
             return Err(UnsupportedTiming::Rounded(timing));
         }
         timing.heartbeat -= Duration::from_millis(1);
@@ -142,16 +143,16 @@ mod tests {
     use crate::settings::Setting;
 
     #[test]
-    fn etcd_gets_the_timing_that_it_can_have() {
+    fn timing_becomes_etcd_flags_or_an_error() {
         let flags = |timeout: &str, heartbeat: &str| {
-            let mut added = Added::default();
-            added.set(Setting::ElectionTimeout, timeout.to_owned());
-            added.set(Setting::Heartbeat, heartbeat.to_owned());
-            match timing(&added) {
+            let mut settings = Added::default();
+            settings.set(Setting::ElectionTimeout, timeout.to_owned());
+            settings.set(Setting::Heartbeat, heartbeat.to_owned());
+            match timing(&settings) {
                 Ok(Some(timing)) => format!(
                     "{} {:?}",
                     timing.flags().join(" "),
-                    real_election_timeout(&added)
+                    effective_election_timeout(&settings)
                 ),
                 Ok(None) => String::new(),
                 Err(error) => error.to_string(),

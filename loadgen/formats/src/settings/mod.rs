@@ -46,7 +46,8 @@ pub struct Definition {
     pub kind: Kind,
     /// The default, or the value of the built-in closed loops. Reports name only other values.
     pub usual: Option<Value>,
-    /// Whether suites and `bench` take a list of values. Every added setting does.
+    /// Whether suites and `bench` take a list of values. This is true for every setting in
+    /// [`Added`].
     pub sweeps: bool,
     /// Whether the setting affects a system. If not, the system runs once instead of once for each
     /// value of a list.
@@ -71,7 +72,7 @@ pub struct Definition {
 pub enum Topic {
     /// What is measured.
     Subject,
-    /// How much a workload sends at once.
+    /// The number of clients, the message size and the share of reads.
     Volume,
     /// How often operations are scheduled, and how many.
     Arrival,
@@ -79,9 +80,9 @@ pub enum Topic {
     Requests,
     /// A slower network between clients and replicas.
     ClientNetwork,
-    /// How the replicas work.
+    /// The replicas' durability, mailbox and CPU limit.
     Replicas,
-    /// Further options of the replicas, which `cluster` and `stress` take too.
+    /// Tuning options of the replicas, which `cluster` and `stress` take too.
     Tuning,
     /// How the connections are protected.
     Security,
@@ -199,15 +200,15 @@ mod tests {
             assert_eq!(key.replace('_', "-"), setting.name());
             assert!(!row.about.is_empty(), "{setting:?}");
             if setting.is_added() {
-                let usual = row.usual.expect("earlier results have the default");
-                assert_eq!(row.kind.parse(&usual.to_string()).ok(), Some(usual));
+                let default = row.usual.expect("earlier results have the default");
+                assert_eq!(row.kind.parse(&default.to_string()).ok(), Some(default));
                 assert!(row.sweeps, "{setting:?}");
             }
         }
     }
 
     #[test]
-    fn words_and_defaults_are_those_of_their_types() {
+    fn keywords_and_defaults_match_their_enums() {
         fn check<T: VariantNames + Default + ToString>(setting: Setting) {
             let row = setting.definition();
             let words: Vec<&str> = row.kind.words().collect();

@@ -70,8 +70,7 @@ pub enum BadText {
 }
 
 impl Form {
-    /// Checks and normalizes a text, and interns it, because the values of settings need a
-    /// `&'static str`.
+    /// Checks and normalizes a text, and interns it until the process ends.
     pub fn parse(self, text: &str) -> Result<&'static str, BadText> {
         static INTERNED: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
         let mut interned = INTERNED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -90,6 +89,8 @@ impl Form {
             }
             Form::RoundTrips => RoundTrips::parse(text).map(|_| text.to_owned())?,
         };
+        // The public API forces this leak: this function returns `&'static str`, and `Value::Word`
+        // holds one. Interning limits it to one copy of each distinct text.
         let known = interned.get(text.as_str()).copied();
         let text = known.unwrap_or_else(|| &*text.leak());
         interned.insert(text);
@@ -121,7 +122,9 @@ pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> 
     let mut text = Form::RoundTrips.short(table);
     let mut unmentioned = used.clone();
     for ([one, other], time) in full_table.pairs {
-        let is_first_mention = unmentioned.remove(one) | unmentioned.remove(other);
+        let introduces_one = unmentioned.remove(one);
+        let introduces_other = unmentioned.remove(other);
+        let is_first_mention = introduces_one || introduces_other;
         if (is_first_mention && keeps_order) || (used.contains(one) && used.contains(other)) {
             text += &format!("-{one}-{other}-{}", duration_text(time));
         }
@@ -132,8 +135,13 @@ pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> 
 /// Splits an excerpt into its table's hash and its pairs. Each pair has three words, so the number
 /// of words tells an excerpt from a plain list whose first site is called `own`.
 fn split_excerpt(text: &str) -> Option<(&str, &str)> {
-    let parts = text.strip_prefix(USER_TABLE_PREFIX)?.split_once('-');
-    parts.filter(|(_, pairs)| pairs.split('-').count().is_multiple_of(3))
+    let (hash, pairs) = text.strip_prefix(USER_TABLE_PREFIX)?.split_once('-')?;
+    let has_whole_pairs = pairs.split('-').count().is_multiple_of(3);
+    if has_whole_pairs {
+        Some((hash, pairs))
+    } else {
+        None
+    }
 }
 
 /// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for
@@ -148,12 +156,15 @@ fn site_name(written: &str) -> Result<String, BadText> {
         _ => slug::slugify(c.to_string()),
     };
     let name: String = words.join("_").chars().map(to_ascii).collect();
-    if is_name(&name) {
+    if is_valid_name(&name) {
         return Ok(name);
     }
     // Use the region code only if the full name is invalid, so that other names keep their spelling
     // in suites and results.
-    region_code(written).map_or_else(|| Err(BadText::Name(written.to_owned())), site_name)
+    match region_code(written) {
+        Some(code) => site_name(code),
+        None => Err(BadText::Name(written.to_owned())),
+    }
 }
 
 /// Returns the code in a name like `Asia Pacific (Tokyo) ap-northeast-1`.
@@ -161,11 +172,11 @@ fn region_code(written: &str) -> Option<&str> {
     let (_, code) = written.rsplit_once(')')?;
     let code = code.trim();
     let is_one_word = !code.contains(char::is_whitespace);
-    (is_one_word && code.matches('-').count() > 1 && code.ends_with(char::is_numeric))
-        .then_some(code)
+    let is_code = is_one_word && code.matches('-').count() > 1 && code.ends_with(char::is_numeric);
+    if is_code { Some(code) } else { None }
 }
 
-fn is_name(name: &str) -> bool {
+fn is_valid_name(name: &str) -> bool {
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     is_plain && (1..=MAX_LETTERS).contains(&name.len())
 }
@@ -202,7 +213,7 @@ impl<'a> RoundTrips<'a> {
             let time = parse_duration(time).map_err(|_| not_pairs())?;
             table.pairs.push(([one, other], time));
             for site in [one, other] {
-                if !is_name(site) {
+                if !is_valid_name(site) {
                     return Err(BadText::Name(site.to_owned()));
                 }
                 if site == NO_CONDITION {

@@ -59,7 +59,7 @@ pub enum Setting {
     Tls,
     /// Whether the replicas are those of `bench --baseline-bin`, or this program's.
     Build,
-    /// Whether sends to NATS have ids, so that they can be repeated.
+    /// Whether sends to NATS have ids, so that they can be retried.
     Ids,
     /// The most messages that an actor takes at a wake-up.
     Batch,
@@ -96,12 +96,12 @@ pub enum Setting {
 }
 
 impl Setting {
-    /// Whether it says where replicas or clients are.
+    /// Whether the setting concerns sites, placement or the slow replica.
     pub fn is_place(self) -> bool {
         self.definition().topic == Topic::Places
     }
 
-    /// Returns its row.
+    /// Returns the setting's row of the table.
     #[doc(hidden)]
     pub fn definition(self) -> Definition {
         match self {
@@ -329,24 +329,24 @@ impl Setting {
             },
             Setting::RoundTrips => Definition {
                 about: "The sites, and the RTTs between them",
-                ..place_row("round_trips", "sites", Kind::Sites(Form::RoundTrips))
+                ..placement_row("round_trips", "sites", Kind::Sites(Form::RoundTrips))
             },
             Setting::Placement => Definition {
                 help: "Site of each replica, as virginia-ohio-tokyo [default: round-robin].\n\n\
                        Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 about: "The site of each replica",
-                ..place_row("placement", "placement", Kind::Sites(Form::Placement))
+                ..placement_row("placement", "placement", Kind::Sites(Form::Placement))
             },
             Setting::LeaderSite => Definition {
                 help: "Site of the leader [default: that of replica 1]",
                 about: "The site of the leader",
-                ..place_row("leader_site", "leader site", Kind::Sites(Form::Site))
+                ..placement_row("leader_site", "leader site", Kind::Sites(Form::Site))
             },
             Setting::ClientSite => Definition {
                 help: "Site of the clients [default: colocated with their replica].\n\n\
                        They send to the leader, or with another --targets to the nearest replica.",
                 about: "The site of the clients",
-                ..place_row("client_site", "client site", Kind::Sites(Form::Site))
+                ..placement_row("client_site", "client site", Kind::Sites(Form::Site))
             },
             Setting::SlowSyncTime => Definition {
                 help: "Minimum fsync latency of one slow replica, such as 50ms",
@@ -357,7 +357,7 @@ impl Setting {
                     "slow replica's sync (ms)",
                     "slow fsync ms",
                 ),
-                ..place_row(
+                ..placement_row(
                     "slow_sync_time",
                     "slow replica's sync",
                     Kind::Delay(MAX_DELAY),
@@ -367,7 +367,7 @@ impl Setting {
                 usual: Some(Value::Count(2)),
                 help: "Replica with the slow disk of --slow-sync-time [default: 2]",
                 about: "The replica with the slow disk",
-                ..place_row("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
+                ..placement_row("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
             },
             Setting::Cpus => Definition {
                 usual: Some(Value::Word(ALL_CPUS)),
@@ -503,7 +503,7 @@ const ID_MODES: Kind = Kind::Words(&[
 
 /// Returns the row of a setting for sites or a slow disk. It applies to all systems with replicas,
 /// so that a system without support for it causes an error instead of ignoring it.
-fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
+fn placement_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
         reaches: has_replicas,
@@ -513,7 +513,7 @@ fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     }
 }
 
-/// Returns a row that reaches every system, and has its key for all its names. The default is no
+/// Returns a row that applies to every system, and has its key for all its names. The default is no
 /// delay, or the first word.
 fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
     let value_name = match kind {

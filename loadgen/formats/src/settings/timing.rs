@@ -1,4 +1,4 @@
-//! What the election timeout, the heartbeat and the number of elections mean for a run.
+//! Reads a run's election settings, and checks them against its systems and simulated delays.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::workload::units::duration_text;
 /// The fewest replicas that can elect a leader while one is down.
 const MIN_VOTERS: usize = 3;
 /// The largest factor by which a long election timeout lengthens waits, so that no time overflows.
-const MAX_SLOWNESS: u32 = 1_000;
+const MAX_WAIT_FACTOR: u32 = 1_000;
 /// The longest RTT or fsync with any election timeout. A send may wait for several of them, and a
 /// request times out after 5 s.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
@@ -86,14 +86,14 @@ impl Added {
     /// Returns the election timeout that the system's replicas really have; none if it has no
     /// replicas, or if that is unknown.
     pub fn election_timeout_of(&self, system: System) -> Option<RangeInclusive<Duration>> {
-        let given = self
+        let configured = self
             .election_timeout()
             .map(|range| range.shortest()..=range.longest());
         match system.election_timer() {
-            ElectionTimer::Ticks => etcd_timing::real_election_timeout(self),
-            ElectionTimer::Range => given.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
-            ElectionTimer::Fixed(range) => given.or(Some(range)),
-            ElectionTimer::Unknown => given,
+            ElectionTimer::Ticks => etcd_timing::effective_election_timeout(self),
+            ElectionTimer::Range => configured.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
+            ElectionTimer::Fixed(range) => configured.or(Some(range)),
+            ElectionTimer::Unknown => configured,
         }
     }
 
@@ -134,10 +134,12 @@ impl Added {
     /// Returns this run's longest election timeout divided by the default one, rounded up. Waits
     /// that must outlast an election are multiplied by this factor.
     pub fn slowness(&self) -> u32 {
-        let given = self.election_timeout().unwrap_or_default();
+        let configured = self.election_timeout().unwrap_or_default();
         let default_ns = ElectionTimeout::default().longest().as_nanos();
-        let factor = given.longest().as_nanos().div_ceil(default_ns);
-        u32::try_from(factor).unwrap_or(u32::MAX).min(MAX_SLOWNESS)
+        let factor = configured.longest().as_nanos().div_ceil(default_ns);
+        u32::try_from(factor)
+            .unwrap_or(u32::MAX)
+            .min(MAX_WAIT_FACTOR)
     }
 
     /// Says why a cluster cannot have this timing or these elections, if it cannot.

@@ -20,8 +20,8 @@ pub(crate) const DEFAULT: &str = "default";
 
 /// The value of `--cpus` that lets the replicas use the whole machine.
 pub(crate) const ALL_CPUS: &str = "all";
-/// The bounds of `--cpus`. The limiter runs a replica for a millisecond after even its longest
-/// stop, so it cannot give much less.
+/// The bounds of `--cpus`. The limiter lets a replica run for a millisecond even after the longest
+/// pause, so it cannot enforce a much lower limit.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
 /// The unit that marks a count as a share.
@@ -138,7 +138,9 @@ impl Kind {
             Kind::Count(bounds, PERCENT) if *bounds == ANY_SHARE && text == DEFAULT => {
                 Ok(Value::Word(DEFAULT))
             }
-            Kind::Count(bounds, PERCENT) => share(text, *bounds.end()).map(Value::Rate),
+            Kind::Count(bounds, PERCENT) => {
+                parse_bounded_share(text, *bounds.end()).map(Value::Rate)
+            }
             Kind::Count(bounds, _) if bounds.contains(&0) => {
                 Ok(Value::Count(saturating_usize(parse_count(text)?)))
             }
@@ -148,7 +150,8 @@ impl Kind {
             Kind::Cpus if text == ALL_CPUS => Ok(Value::Word(ALL_CPUS)),
             Kind::Cpus => {
                 let cpus = text.parse().map_err(|_| Refusal::NoCpus(text.to_owned()))?;
-                within(cpus, &CPUS, f64::to_string).map(|()| Value::Cpus(cpus))
+                within(cpus, &CPUS, f64::to_string)?;
+                Ok(Value::Cpus(cpus))
             }
             Kind::Bandwidth => match parse_size(text)? {
                 ..MIN_BYTES_PER_S => Err(Refusal::TooNarrow),
@@ -191,6 +194,7 @@ impl Kind {
                     duration_text(*time)
                 })
             }
+            // The other kinds check their bounds while parsing.
             _ => self.parse(&value.to_string()).map(drop),
         }
     }
@@ -228,7 +232,7 @@ pub fn within<T: PartialOrd>(
 }
 
 /// Parses a percentage or a fraction, and returns the fraction.
-fn share(text: &str, max_percent: usize) -> Result<f64, Refusal> {
+fn parse_bounded_share(text: &str, max_percent: usize) -> Result<f64, Refusal> {
     match parse_share(text) {
         // `abs` turns -0 into 0.
         Some(share) if (0.0..=max_percent as f64 / 100.0).contains(&share) => Ok(share.abs()),

@@ -104,10 +104,10 @@ impl ConditionOverrides {
 /// Checks that the conditions suit the election timeout.
 pub(super) fn check(
     conditions: &Conditions,
-    added: &Added,
+    settings: &Added,
     systems: &[System],
 ) -> Result<(), SuiteError> {
-    let timeout = added.election_timeout().unwrap_or_default();
+    let timeout = settings.election_timeout().unwrap_or_default();
     check_delays(&conditions.cluster, timeout).map_err(|mut why| {
         why.systems = systems.to_vec();
         SuiteError::Override(why.to_string())
@@ -127,13 +127,13 @@ pub(super) fn read(
     unswept: &Overrides,
     mut inherited: Conditions,
 ) -> Result<Conditions, Invalid> {
-    if let Some(network) = table.read("network", network)? {
+    if let Some(network) = table.read("network", read_network)? {
         inherited.cluster.network = network;
     }
     Ok(unswept.conditions.applied_to(inherited))
 }
 
-fn network(item: &Item<'_>) -> Result<Network, Invalid> {
+fn read_network(item: &Item<'_>) -> Result<Network, Invalid> {
     if item.as_text().is_some() {
         let names = [Distance::VARIANTS, &[WORLD][..]].concat();
         let distance = item.name_among("distance", &names)?.parse::<Distance>();
@@ -146,7 +146,7 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
     let mut overrides = Overrides::default();
     for setting in NETWORK {
         if let Some(item) = table.get(setting.key()) {
-            overrides.set(setting, &[sweep::value(setting, &item)?]);
+            overrides.set(setting, &[sweep::read_value(setting, &item)?]);
         }
     }
     let conditions = overrides.conditions.applied_to(Conditions::default());

@@ -8,8 +8,9 @@ use crate::settings::{Added, Setting};
 use crate::workload::counted;
 
 /// The CPU time that a replica must get within the shortest election timeout, in seconds. The
-/// limiter sees a replica's CPU time only at the kernel's ticks, so it stops the replica for the
-/// length of some ticks divided by the CPU limit.
+/// limiter sees a replica's CPU time only at the kernel's ticks, so a replica may run for a few
+/// ticks before it is paused. The pause lasts about that CPU time divided by the limit, and must
+/// not trigger an election.
 const MIN_CPU_S_PER_TIMEOUT: f64 = 0.03;
 
 impl Suite {
@@ -27,8 +28,8 @@ impl Suite {
         let configurations = self.resolve()?;
         let machine_cpus = available_parallelism().map_or(1, NonZero::get);
         let first_refusal = configurations.iter().find_map(|configuration| {
-            let added = &configuration.added;
-            let cpus = added.cpus()?;
+            let settings = &configuration.added;
+            let cpus = settings.cpus()?;
             let why = if on_hosts {
                 "cannot be used with --hosts".to_owned()
             } else if !configuration.workload.faults.is_empty() {
@@ -37,7 +38,7 @@ impl Suite {
                     configuration.workload.name
                 )
             } else {
-                limit_refusal(cpus, added, configuration.replicas.max(1), machine_cpus)?
+                limit_refusal(cpus, settings, configuration.replicas.max(1), machine_cpus)?
             };
             Some(format!("cpus {cpus} {why}"))
         });
@@ -55,14 +56,19 @@ impl Suite {
 
 /// Returns why a limit of `cpus` per replica does not suit the elections or the machine; none if it
 /// does.
-fn limit_refusal(cpus: f64, added: &Added, replicas: usize, machine_cpus: usize) -> Option<String> {
-    let timeout = added.election_timeout().unwrap_or_default().shortest();
+fn limit_refusal(
+    cpus: f64,
+    settings: &Added,
+    replicas: usize,
+    machine_cpus: usize,
+) -> Option<String> {
+    let timeout = settings.election_timeout().unwrap_or_default().shortest();
     let min_timeout_ms = (MIN_CPU_S_PER_TIMEOUT / cpus * 1e3).round();
     // The generator needs about as much CPU time as the leader, and rarely more than one CPU.
     let total_cpus = machine_cpus as f64;
     let replica_count = replicas as f64;
     let max_limit = (total_cpus / (replica_count + 1.0)).max((total_cpus - 1.0) / replica_count);
-    if added.elections() > 0 {
+    if settings.elections() > 0 {
         Some("cannot be used with timed elections".to_owned())
     } else if (timeout.as_millis() as f64) < min_timeout_ms {
         Some(format!(
@@ -85,26 +91,26 @@ mod tests {
 
     #[test]
     fn the_cpu_limits_and_the_generator_must_fit_the_machine() {
-        let why = |cpus, replicas, machine_cpus| {
+        let refusal = |cpus, replicas, machine_cpus| {
             limit_refusal(cpus, &Added::default(), replicas, machine_cpus)
         };
         assert_eq!(
-            [why(0.1, 9, 1), why(0.05, 3, 1), why(2.0, 3, 7)],
+            [refusal(0.1, 9, 1), refusal(0.05, 3, 1), refusal(2.0, 3, 7)],
             [None, None, None]
         );
         assert_eq!(
-            why(0.125, 9, 1).unwrap(),
+            refusal(0.125, 9, 1).unwrap(),
             "is too high: the load generator leaves at most 0.1 for each of 9 replicas on this machine"
         );
     }
 
     #[test]
     fn a_low_cpu_limit_needs_a_long_election_timeout() {
-        let mut added = Added::default();
-        added.set(Setting::ElectionTimeout, "150ms-300ms".to_owned());
-        assert_eq!(limit_refusal(0.2, &added, 3, 2), None);
+        let mut settings = Added::default();
+        settings.set(Setting::ElectionTimeout, "150ms-300ms".to_owned());
+        assert_eq!(limit_refusal(0.2, &settings, 3, 2), None);
         assert!(
-            limit_refusal(0.1, &added, 3, 2)
+            limit_refusal(0.1, &settings, 3, 2)
                 .unwrap()
                 .contains("300ms or more")
         );

@@ -14,7 +14,7 @@ use crate::systems::{Promise, System};
 use crate::workload::bounds::MAX_RUNS;
 use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
 
-/// Further configurations of a suite, with settings of their own: an `[[also]]` table.
+/// Extra configurations of a suite, with settings of their own: an `[[also]]` table.
 ///
 /// A trial runs the configurations of the suite together with those of each part. Changes on the
 /// machine during the suite therefore affect all of them alike.
@@ -60,7 +60,7 @@ impl Part {
     /// The part has a rate, and one of the workloads cannot have one: it replays a recording, or
     /// only polls. [`load`](super::load()) refuses such parts.
     pub fn workloads_as_run(&self) -> Result<Vec<Workload>, SuiteError> {
-        let changes = Overrides {
+        let overrides = Overrides {
             consistency: self.consistency,
             targets: self.targets,
             clients: self.clients,
@@ -68,7 +68,7 @@ impl Part {
             ..Overrides::default()
         };
         let mut workloads = self.workloads.clone();
-        overrides::apply_to_workloads(&mut workloads, &changes)?;
+        overrides::apply_to_workloads(&mut workloads, &overrides)?;
         Ok(workloads)
     }
 }
@@ -80,17 +80,17 @@ pub fn configuration_name(
     workload: &str,
     part: Option<&str>,
 ) -> String {
-    let size = if system.promises().has(Promise::Stores) {
+    let replica_suffix = if system.promises().has(Promise::Stores) {
         format!("-{replicas}")
     } else {
         String::new()
     };
-    let part = part.map_or_else(String::new, |part| format!("-{part}"));
-    format!("{system}{size}-{workload}{part}")
+    let part_suffix = part.map_or_else(String::new, |part| format!("-{part}"));
+    format!("{system}{replica_suffix}-{workload}{part_suffix}")
 }
 
 impl Suite {
-    fn check_runs(&self, runs: u64) -> Result<(), SuiteError> {
+    fn check_run_count(&self, runs: u64) -> Result<(), SuiteError> {
         if runs > MAX_RUNS {
             return Err(SuiteError::Override(format!(
                 "suite {} has {runs} runs, and a result directory is meant for {MAX_RUNS} at most: run \
@@ -132,12 +132,11 @@ impl Suite {
         if let Some(short) = self.short {
             short.apply(&mut configurations);
         }
-        self.check_runs(
-            configurations
-                .iter()
-                .map(|configuration| u64::from(configuration.trials))
-                .sum(),
-        )?;
+        let runs: u64 = configurations
+            .iter()
+            .map(|configuration| u64::from(configuration.trials))
+            .sum();
+        self.check_run_count(runs)?;
         Ok(configurations)
     }
 
@@ -175,12 +174,12 @@ impl Part {
     ) -> Result<Vec<RunSettings>, SuiteError> {
         let workloads = self.workloads_as_run()?;
         let mut sweep = self.sweep.clone();
-        sweep.keep_clients(self.clients);
+        sweep.fix_connections(self.clients);
         if sweep.size() > 1 {
             // Check the number of runs first, because expanding long lists could exhaust the
             // memory.
             let runs_per_combination = (workloads.len() * self.replicas.len()) as u64;
-            suite.check_runs(sweep.size().saturating_mul(runs_per_combination))?;
+            suite.check_run_count(sweep.size().saturating_mul(runs_per_combination))?;
         }
         let mut configurations = Vec::new();
         for workload in &workloads {
@@ -193,13 +192,13 @@ impl Part {
                     return Err(SuiteError::Override(why));
                 }
                 // A system without replicas runs once.
-                let counts = if promises.has(Promise::Stores) {
+                let replica_counts = if promises.has(Promise::Stores) {
                     &self.replicas[..]
                 } else {
                     &[0]
                 };
                 let combinations = sweep.combinations(system);
-                for &replicas in counts {
+                for &replicas in replica_counts {
                     for combination in &combinations {
                         let configuration = self.configuration(
                             suite,
@@ -225,41 +224,44 @@ impl Part {
         workload: &Workload,
         system: System,
         replicas: usize,
-        Combination { changes, suffix }: &Combination,
+        Combination { overrides, suffix }: &Combination,
     ) -> Result<RunSettings, SuiteError> {
-        let conditions = changes.conditions.applied_to(self.conditions);
+        let conditions = overrides.conditions.applied_to(self.conditions);
         let can_simulate = system.promises().has(Promise::Conditions);
         if replicas > 0 && !can_simulate && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
                 "{system} cannot simulate a slow disk: leave out {system} or --sync-time"
             )));
         }
-        if let Some(max) = system.max_replicas().filter(|max| replicas > *max) {
+        if let Some(max) = system.max_replicas()
+            && replicas > max
+        {
             return Err(SuiteError::Override(format!(
                 "{system} allows {max} replicas at most: leave out {system} or the size of {replicas} replicas"
             )));
         }
-        let added = changes.sweep.added();
-        if let Some(why) = added.timing_refusal(system, replicas) {
+        let extra_settings = overrides.sweep.added();
+        if let Some(why) = extra_settings.timing_refusal(system, replicas) {
             return Err(SuiteError::Override(why));
         }
         if replicas > 0 {
-            conditions::check(&conditions, &added, &self.systems)?;
+            conditions::check(&conditions, &extra_settings, &self.systems)?;
         }
         let mut workload = workload.clone();
-        overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;
-        let durability = changes.durability.unwrap_or(self.durability);
-        let mailbox = changes.mailbox.unwrap_or(self.mailbox);
-        let file = system.file();
-        if let Some(why) = file.and_then(|file| file.refusal(durability, mailbox, &workload)) {
+        overrides::apply_to_workloads(std::slice::from_mut(&mut workload), overrides)?;
+        let durability = overrides.durability.unwrap_or(self.durability);
+        let mailbox = overrides.mailbox.unwrap_or(self.mailbox);
+        if let Some(file) = system.file()
+            && let Some(why) = file.refusal(durability, mailbox, &workload)
+        {
             return Err(SuiteError::Override(why));
         }
         if !system.promises().has(Promise::Socket) {
             // This system's driver has only one transport.
             workload.transport = Transport::default();
         }
-        let tls = changes.sweep.tls().unwrap_or_default();
-        added.apply_to(&mut workload, tls)?;
+        let tls = overrides.sweep.tls().unwrap_or_default();
+        extra_settings.apply_to(&mut workload, tls)?;
         let listens_at_followers = workload
             .listening
             .is_some_and(|listening| listening.on == ListenOn::Followers);
@@ -284,7 +286,7 @@ impl Part {
             mailbox,
             conditions,
             tls,
-            added,
+            added: extra_settings,
         })
     }
 }

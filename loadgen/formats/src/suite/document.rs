@@ -1,6 +1,6 @@
-//! A TOML file as tables and values that know their key and their place in the text.
+//! A TOML file as tables and values that know their key and their position in the text.
 //!
-//! `toml` parses the file and supplies the places. The values are read here rather than with
+//! `toml` parses the file and supplies the positions. The values are read here rather than with
 //! `serde`, so that an error can name the key with its tables, the line, what is allowed and the
 //! nearest known key. `serde` would report an error in `[arrival]` without its line, because
 //! `model` decides there what the other keys mean.
@@ -19,7 +19,7 @@ use crate::workload::units::{
     ValueError, duration_text, parse_count, parse_duration, parse_number, parse_share, parse_size,
 };
 
-/// An error at a place in the text.
+/// An error at a position in the text.
 #[derive(Debug)]
 pub(super) struct Invalid {
     /// The byte offset of the error in the text.
@@ -79,14 +79,16 @@ impl<'a> Table<'a> {
         let suggestion = did_you_mean(key, known.iter().copied());
         let full_stop = if suggestion.is_empty() { "." } else { "" };
         let known = known.join(", ");
-        let place = if self.path.is_empty() {
+        let location = if self.path.is_empty() {
             "here".to_owned()
         } else {
             format!("in [{}]", self.path)
         };
         Err(Invalid {
             offset,
-            message: format!("unknown key {key:?}{suggestion}{full_stop} Known {place}: {known}"),
+            message: format!(
+                "unknown key {key:?}{suggestion}{full_stop} Known {location}: {known}"
+            ),
         })
     }
 
@@ -114,12 +116,12 @@ impl<'a> Table<'a> {
     /// The key is missing. The message shows `example`.
     pub(super) fn required(&self, key: &str, example: &str) -> Result<Item<'a>, Invalid> {
         self.get(key).ok_or_else(|| {
-            let place = if self.path.is_empty() {
+            let location = if self.path.is_empty() {
                 String::new()
             } else {
                 format!(" in [{}]", self.path)
             };
-            self.invalid(format!("missing `{key}`{place}, such as {example}"))
+            self.invalid(format!("missing `{key}`{location}, such as {example}"))
         })
     }
 
@@ -182,14 +184,14 @@ impl<'a> Item<'a> {
     /// Returns the value as error messages show it: a long text is cut, a list or table only named.
     fn shown(&self) -> String {
         const MAX_LETTERS: usize = 40;
-        let cut = |text: &str| match text.char_indices().nth(MAX_LETTERS) {
+        let truncate = |text: &str| match text.char_indices().nth(MAX_LETTERS) {
             Some((end, _)) => format!("{}…", &text[..end]),
             None => text.to_owned(),
         };
         match self.value {
-            DeValue::String(text) => format!("{:?}", cut(text)),
-            DeValue::Integer(number) => cut(&number.to_string()),
-            DeValue::Float(number) => cut(number.as_str()),
+            DeValue::String(text) => format!("{:?}", truncate(text)),
+            DeValue::Integer(number) => truncate(&number.to_string()),
+            DeValue::Float(number) => truncate(number.as_str()),
             DeValue::Boolean(value) => value.to_string(),
             DeValue::Datetime(_) => "a date".to_owned(),
             DeValue::Array(list) if list.is_empty() => "an empty list".to_owned(),
@@ -371,13 +373,14 @@ impl<'a> Item<'a> {
         bounds: &RangeInclusive<T>,
         note: &str,
     ) -> Result<T, Invalid> {
-        number
-            .filter(|number| bounds.contains(number))
-            .ok_or_else(|| {
-                let min = bounds.start();
-                let max = bounds.end();
-                self.invalid_value(format!("it is out of bounds, {min} to {max}{note}"))
-            })
+        if let Some(number) = number
+            && bounds.contains(&number)
+        {
+            return Ok(number);
+        }
+        let min = bounds.start();
+        let max = bounds.end();
+        Err(self.invalid_value(format!("it is out of bounds, {min} to {max}{note}")))
     }
 
     /// Reads a duration within bounds.

@@ -26,7 +26,7 @@ impl Suite {
 
     /// Sets the number of trials, and caps the elections and the length of the stress run.
     pub fn shorten_to_draft(&mut self, trials: u32) {
-        // The description may name the time of the whole suite.
+        // The description may state how long the full suite takes.
         self.description.clear();
         self.set_trials(trials);
         let part_sweeps = self.also.iter_mut().map(|part| &mut part.sweep);

@@ -30,7 +30,7 @@ pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> Str
     out.arrival(workload, warmup, duration);
     out.operations(workload, duration);
     out.reads(workload);
-    out.limits(workload);
+    out.thresholds(workload);
     out.faults(&workload.faults, duration);
     out.0
 }
@@ -213,12 +213,12 @@ impl Explanation {
                     ]);
                 }
                 self.table(&rows);
-                let planned = stages.iter().filter_map(|stage| stage.length);
-                let planned: Duration = planned.sum();
-                if planned > duration {
+                let lengths = stages.iter().filter_map(|stage| stage.length);
+                let total_length: Duration = lengths.sum();
+                if total_length > duration {
                     self.line(format_args!(
                         "  The stages take {}: the run ends before the last one does.",
-                        duration_text(planned)
+                        duration_text(total_length)
                     ));
                 }
             }
@@ -325,11 +325,11 @@ impl Explanation {
         let Arrival::Closed { clients, think } = &workload.arrival else {
             return;
         };
-        let pause = think.mean();
-        if pause.is_zero() {
+        let mean_think_time = think.mean();
+        if mean_think_time.is_zero() {
             return self.line("  The rate is not limited.");
         }
-        let max_rate = *clients as f64 / pause.as_secs_f64();
+        let max_rate = *clients as f64 / mean_think_time.as_secs_f64();
         self.line(format_args!(
             "  Think time keeps throughput below {} ops/s, or {} operations in total.",
             number(max_rate),
@@ -368,7 +368,7 @@ impl Explanation {
         }
     }
 
-    fn limits(&mut self, workload: &Workload) {
+    fn thresholds(&mut self, workload: &Workload) {
         self.heading("Thresholds");
         match workload.max_errors {
             Some(share) => self.line(format_args!(
@@ -400,13 +400,13 @@ impl Explanation {
                 FaultTarget::Leader => "the leader",
                 FaultTarget::Follower => "a follower",
             };
-            let (action, recovery) = fault.action.explained();
-            let recovery_clause = match fault.lasts {
-                _ if recovery.is_empty() => String::new(),
-                Some(lasts) if fault.at + lasts < duration => {
+            let action = fault.action.effect_text();
+            let recovery_clause = match (fault.action.recovery_text(), fault.lasts) {
+                (None, _) => String::new(),
+                (Some(recovery), Some(lasts)) if fault.at + lasts < duration => {
                     format!("; it {recovery} {} later", duration_text(lasts))
                 }
-                _ => format!("; it {recovery} after the load ends"),
+                (Some(recovery), _) => format!("; it {recovery} after the load ends"),
             };
             let too_late_note = if fault.at < duration {
                 ""

@@ -17,7 +17,7 @@ const LAUNCHER_EXAMPLE: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
 const SSH: &str = "ssh -T -e none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=5 \
                    -o RemoteCommand=none -o PermitLocalCommand=no -o ClearAllForwardings=yes \
                    -o ControlMaster=no -- {host}";
-const DATA_DIR: &str = "/var/tmp";
+const DEFAULT_DATA_DIR: &str = "/var/tmp";
 /// The most hosts, for replicas and generators together.
 const MAX_HOSTS: usize = 100;
 /// The most words of a launcher.
@@ -74,8 +74,9 @@ impl HostList {
     ///
     /// # Errors
     /// The error, with its file and line.
-    pub fn load(given: &str, insecure: bool) -> Result<HostList, SuiteError> {
-        let quoted = shlex::try_quote(given).map_or_else(|_| given.into(), String::from);
+    pub fn load(names_or_path: &str, insecure: bool) -> Result<HostList, SuiteError> {
+        let quoted =
+            shlex::try_quote(names_or_path).map_or_else(|_| names_or_path.into(), String::from);
         let mut list = HostList {
             options: format!(
                 "--hosts {quoted}{}",
@@ -84,11 +85,14 @@ impl HostList {
             insecure,
             hosts: Vec::new(),
             launcher: SSH.split(' ').map(String::from).collect(),
-            data_dir: DATA_DIR.to_owned(),
+            data_dir: DEFAULT_DATA_DIR.to_owned(),
             base_port: None,
         };
-        let path = Path::new(given);
-        if given.contains('/') || given.to_ascii_lowercase().ends_with(".toml") || path.is_file() {
+        let path = Path::new(names_or_path);
+        if names_or_path.contains('/')
+            || names_or_path.to_ascii_lowercase().ends_with(".toml")
+            || path.is_file()
+        {
             let source = Source::read(path)?;
             if source.text.lines().any(is_toml) {
                 source.located(list.read(&Table::root(&source.parse()?)))?;
@@ -97,7 +101,7 @@ impl HostList {
             }
             return Ok(list);
         }
-        for name in given.split(',').map(str::trim) {
+        for name in names_or_path.split(',').map(str::trim) {
             list.add(Host::named(name))
                 .map_err(|why| SuiteError::Override(format!("--hosts: {why}")))?;
         }
@@ -116,8 +120,8 @@ impl HostList {
         for line in source.text.split_inclusive('\n') {
             let name = without_comment(line);
             if !name.is_empty() {
-                let added = self.add(Host::named(name));
-                added.map_err(|why| source.error_at(offset, why))?;
+                self.add(Host::named(name))
+                    .map_err(|why| source.error_at(offset, why))?;
             }
             offset += line.len();
         }
@@ -197,11 +201,10 @@ impl HostList {
 }
 
 fn ip_address(item: &Item<'_>) -> Result<IpAddr, Invalid> {
-    let ip = item.text("a string")?.parse().ok();
-    ip.filter(|ip: &IpAddr| !ip.is_unspecified())
-        .ok_or_else(|| {
-            item.invalid("public_address must be an IP address, such as \"203.0.113.7\"")
-        })
+    match item.text("a string")?.parse::<IpAddr>() {
+        Ok(ip) if !ip.is_unspecified() => Ok(ip),
+        _ => Err(item.invalid("public_address must be an IP address, such as \"203.0.113.7\"")),
+    }
 }
 
 fn without_comment(line: &str) -> &str {
@@ -310,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_in_a_file_are_named_with_their_line() {
+    fn errors_in_a_file_report_their_line() {
         let host_a = "[[host]]\nname = 'a'\n";
         let generator = "[[host]]\nname = 'g'\ngenerator = true\n";
         for (text, error) in [

@@ -15,7 +15,7 @@ use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
 pub struct JobOptions {
     /// Whether each run writes its operations to `samples/`.
     pub samples: bool,
-    /// The percentiles that the report shows instead of the usual ones.
+    /// The percentiles that the report shows instead of the default ones.
     pub percentiles: Vec<Percentile>,
     /// The target half-width of the confidence intervals, as a fraction. `bench` adds trials until
     /// they are this narrow.
@@ -32,14 +32,15 @@ pub struct JobOptions {
 
 impl JobOptions {
     pub(super) fn read(table: &Table<'_>) -> Result<JobOptions, Invalid> {
-        let time = |key| table.read(key, |item| item.duration(MIN_DURATION..=MAX_DURATION));
+        let read_duration =
+            |key| table.read(key, |item| item.duration(MIN_DURATION..=MAX_DURATION));
         Ok(JobOptions {
             percentiles: percentiles(table)?,
             samples: table.read("samples", |item| item.flag())? == Some(true),
             precision: table.read("precision", |item| item.share())?,
             draft: table.read("draft", |item| item.flag())? == Some(true),
-            preheat: time("preheat")?,
-            needed_warmup: time("needed_warmup")?,
+            preheat: read_duration("preheat")?,
+            needed_warmup: read_duration("needed_warmup")?,
         })
     }
 
@@ -49,13 +50,13 @@ impl JobOptions {
     }
 
     /// Replaces the options of a file by those of the command line.
-    pub fn apply(&mut self, given: &JobOptions) {
-        self.samples |= given.samples;
-        self.draft |= given.draft;
-        if !given.percentiles.is_empty() {
-            self.percentiles.clone_from(&given.percentiles);
+    pub fn apply(&mut self, overrides: &JobOptions) {
+        self.samples |= overrides.samples;
+        self.draft |= overrides.draft;
+        if !overrides.percentiles.is_empty() {
+            self.percentiles.clone_from(&overrides.percentiles);
         }
-        self.precision = given.precision.or(self.precision);
+        self.precision = overrides.precision.or(self.precision);
     }
 }
 
@@ -74,5 +75,8 @@ fn percentiles(table: &Table<'_>) -> Result<Vec<Percentile>, Invalid> {
 /// Returns the percentiles that the `suite.toml` of a result directory asks for.
 pub fn percentiles_of(suite: &str) -> Option<Vec<Percentile>> {
     let found = percentiles(&Table::root(&DeTable::parse(suite).ok()?));
-    found.ok().filter(|list| !list.is_empty())
+    match found {
+        Ok(list) if !list.is_empty() => Some(list),
+        _ => None,
+    }
 }

@@ -34,12 +34,12 @@ pub(super) fn systems(
         })
     };
     table.read("systems", |list| {
-        distinct(list, "[\"telegraft\", \"null\"]", system)
+        read_distinct(list, "[\"telegraft\", \"null\"]", system)
     })
 }
 
 pub(super) fn replicas(item: &Item<'_>) -> Result<Vec<usize>, Invalid> {
-    distinct(item, "[1, 3, 5]", |item| {
+    read_distinct(item, "[1, 3, 5]", |item| {
         item.count(REPLICAS, " replicas per cluster")
     })
 }
@@ -49,7 +49,7 @@ pub(super) fn trials(item: &Item<'_>) -> Result<u32, Invalid> {
 }
 
 /// Finds the workloads that a list in a file names. Also returns the byte offset of each name.
-pub(super) fn listed(
+pub(super) fn listed_workloads(
     source: &Source,
     list: &Item<'_>,
     inline: &[Workload],
@@ -64,8 +64,8 @@ pub(super) fn listed(
             SuiteError::NotFound { .. } => source.error_at(item.offset, error.to_string()),
             error => error,
         })?;
-        let added = push_unique(&mut workloads, workload);
-        added.map_err(|error| source.error_at(item.offset, error.to_string()))?;
+        push_unique(&mut workloads, workload)
+            .map_err(|error| source.error_at(item.offset, error.to_string()))?;
         offsets.push(item.offset);
     }
     Ok((workloads, offsets))
@@ -118,7 +118,7 @@ fn find_workload(
 }
 
 /// Reads a list without duplicates.
-pub(super) fn distinct<T: PartialEq>(
+pub(super) fn read_distinct<T: PartialEq>(
     item: &Item<'_>,
     example: &str,
     read: impl Fn(&Item<'_>) -> Result<T, Invalid>,

@@ -7,7 +7,9 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
 use super::document::{Invalid, Table};
-use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems, trials};
+use super::listed::{
+    INLINE, from_command_line, inline, listed_workloads, replicas, systems, trials,
+};
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
     Conditions, JobOptions, Overrides, Short, Stress, Suite, SuiteError, Sweep, conditions,
@@ -53,7 +55,7 @@ const FIELD_SETTINGS: [Setting; 4] = [
 const DEFAULT_WARMUP: Duration = Duration::from_secs(1);
 /// The default measured time of each run.
 const DEFAULT_DURATION: Duration = Duration::from_secs(10);
-/// The fewest replicas that keep working without one of them.
+/// The smallest cluster that tolerates the failure of one replica.
 const DEFAULT_REPLICAS: usize = 3;
 /// A cluster needs this many replicas to keep a majority while a fault stops one.
 const MIN_REPLICAS_WITH_FAULTS: usize = 3;
@@ -114,7 +116,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     }
     overrides::apply(&mut suite, overrides)?;
     if is_given(Setting::Reads) && is_workload(&table) {
-        // The description is that of the old mix.
+        // The description no longer matches the operation mix.
         suite.description.clear();
     }
     if may_adapt {
@@ -138,7 +140,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     if let Some(note) = left_out_note(&options, parts_left_out, drops_stress) {
         notes.insert(0, note);
     }
-    notes.extend(leave_out_unfit_parts(&mut suite, overrides));
+    notes.extend(leave_out_incompatible_parts(&mut suite, overrides));
     Ok(OpenedSuite {
         notes,
         suite,
@@ -166,7 +168,7 @@ fn left_out_note(options: &str, parts_left_out: usize, drops_stress: bool) -> Op
 
 /// Removes the parts that cannot run with these overrides, and returns notes. An error instead
 /// would break existing command lines whenever a built-in suite gains a part.
-fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
+fn leave_out_incompatible_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
     let mut notes = Vec::new();
     if overrides.has_own_program() {
         notes = own_program::leave_out_parts(suite);
@@ -204,7 +206,10 @@ impl Suite {
         }
         let parts = self.also.extract_if(.., |part| has_unwanted(&part.sweep));
         let names: Vec<String> = parts.map(|part| part.name).collect();
-        (!names.is_empty()).then(|| parts::left_out(&names, why))
+        if names.is_empty() {
+            return None;
+        }
+        Some(parts::left_out_note(&names, why))
     }
 }
 
@@ -226,7 +231,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
         return Err(SuiteError::Override(message.to_owned()));
     }
     let mut workload = match &overrides.trace {
-        Some(file) => overrides::trace(file)?,
+        Some(file) => overrides::replay_workload(file)?,
         None => only_workload(name)?,
     };
     overrides::apply_to_workloads(std::slice::from_mut(&mut workload), overrides)?;
@@ -239,7 +244,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
 /// # Errors
 /// As for [`load_workload`].
 pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
-    let mut suite = suite_of(load_workload(name, overrides)?);
+    let mut suite = single_workload_suite(load_workload(name, overrides)?);
     suite.warmup = overrides.warmup.unwrap_or(suite.warmup);
     suite.duration = overrides.duration.unwrap_or(suite.duration);
     suite.seed = overrides.seed.unwrap_or(suite.seed);
@@ -301,8 +306,10 @@ fn count_suite_keys(table: &Table<'_>) -> usize {
 fn count_workload_keys(table: &Table<'_>) -> usize {
     let is_workload_only = |key: &str| {
         let is_swept = table.get("workloads").is_some()
-            && sweep::with_keys(&FIELD_SETTINGS).any(|setting| setting.key() == key);
-        !is_swept && (key == "clients" || (read::KEYS.contains(&key) && !KEYS.contains(&key)))
+            && sweep::settings_with_keys(&FIELD_SETTINGS).any(|setting| setting.key() == key);
+        let is_workload_key = read::KEYS.contains(&key) && !KEYS.contains(&key);
+        // A workload's reader has a helpful error for a misplaced `clients`.
+        !is_swept && (is_workload_key || key == "clients")
     };
     table
         .keys()
@@ -358,7 +365,7 @@ fn workload_as_suite(
     }
     let faults_offset = table.get("faults").map_or(0, |item| item.offset);
     Ok(SuiteFile {
-        suite: suite_of(workload),
+        suite: single_workload_suite(workload),
         job_options: JobOptions::default(),
         offsets: Offsets {
             workloads: vec![faults_offset],
@@ -369,7 +376,7 @@ fn workload_as_suite(
 }
 
 /// Returns the suite of one workload, with the default settings.
-fn suite_of(workload: Workload) -> Suite {
+fn single_workload_suite(workload: Workload) -> Suite {
     Suite {
         name: workload.name.clone(),
         description: workload.description.clone(),
@@ -405,11 +412,11 @@ fn read_suite(
     if let Some(names) = &overrides.workloads {
         suite.workloads = from_command_line(names, &inline)?;
     } else {
-        (suite.workloads, offsets.workloads) = listed(source, &list, &inline)?;
+        (suite.workloads, offsets.workloads) = listed_workloads(source, &list, &inline)?;
     }
     let mut parts_left_out = 0;
     if overrides.reshaping_options().is_empty() {
-        (suite.also, offsets.parts) = parts::parts(source, table, &suite, &inline, overrides)?
+        (suite.also, offsets.parts) = parts::read(source, table, &suite, &inline, overrides)?
             .into_iter()
             .unzip();
     } else {
@@ -429,7 +436,7 @@ fn read_settings(
     table: &Table<'_>,
     overrides: &Overrides,
 ) -> Result<Suite, Invalid> {
-    let setting_keys = sweep::with_keys(&FIELD_SETTINGS).map(Setting::key);
+    let setting_keys = sweep::settings_with_keys(&FIELD_SETTINGS).map(Setting::key);
     let known: Vec<&str> = KEYS.into_iter().chain(setting_keys).chain(TABLES).collect();
     table.allow_only(&known)?;
     let name = match table.get("name") {

@@ -89,7 +89,7 @@ pub struct Overrides {
     pub clients: Option<usize>,
     /// Arrivals per second. Makes every workload an open loop with this rate. One that is open
     /// already keeps its spacing and connections. A closed loop gets as many connections as it had
-    /// clients, or as many as it needs if it had the usual 64 and `clients` is not given.
+    /// clients, or as many as it needs if it had the default 64 and `clients` is not given.
     pub rate: Option<f64>,
     /// The size of every message, in bytes.
     pub message_bytes: Option<usize>,
@@ -151,10 +151,10 @@ impl Overrides {
             ("--replay", self.trace.is_some()),
             ("--fault", !self.sweep.faults.is_empty()),
         ];
-        let mut given = Vec::new();
+        let mut given_options = Vec::new();
         for (option, is_given) in options {
             if is_given {
-                given.push(option.to_owned());
+                given_options.push(option.to_owned());
             }
         }
         for (setting, list) in self.sweep.lists() {
@@ -163,10 +163,10 @@ impl Overrides {
             let has_field = setting < Setting::Tls;
             let is_swept = list.len() > 1 || has_field;
             if has_option && (is_swept || setting == Setting::Operations) {
-                given.push(format!("--{}", setting.name()));
+                given_options.push(format!("--{}", setting.name()));
             }
         }
-        given
+        given_options
     }
 }
 
@@ -204,7 +204,7 @@ pub struct Suite {
     pub sweep: Sweep,
     /// The number and length of the trials for workloads that suit short runs, from `[short]`.
     pub short: Option<Short>,
-    /// Further runs with settings of their own, from `[[also]]`.
+    /// Extra runs with settings of their own, from `[[also]]`.
     pub also: Vec<Part>,
     /// A stress run after all others, from `[stress]`.
     pub stress: Option<Stress>,

@@ -31,9 +31,9 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     for sweep in suite.sweeps() {
         text += &format!("  It sweeps {sweep}.\n");
     }
-    let places = configurations.iter().filter_map(RunSettings::places);
+    let placements = configurations.iter().filter_map(RunSettings::places);
     let mut pairs = BTreeSet::new();
-    for placement in places {
+    for placement in placements {
         pairs.extend(placement.pairs());
     }
     if !pairs.is_empty() {

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
-use super::read::faults::check_together;
-use super::read::{MAX_ERRORS, RECORDED_BYTES};
+use super::read::faults::check_compatible;
+use super::read::{DEFAULT_MAX_ERRORS, DEFAULT_TRACE_BYTES};
 use super::{Overrides, Suite, SuiteError};
 use crate::settings::{self, Setting, Value};
 use crate::workload::bounds::{
@@ -50,7 +50,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
         0..=MAX_FAULTS,
         usize::to_string,
     )?;
-    check_together(faults).map_err(|why| SuiteError::Override(format!("--fault: {why}")))?;
+    check_compatible(faults).map_err(|why| SuiteError::Override(format!("--fault: {why}")))?;
     let systems = overrides.systems.as_ref();
     let names: Option<Vec<&str>> =
         systems.map(|systems| systems.iter().map(|system| system.name()).collect());
@@ -96,8 +96,11 @@ fn check_bounds<T: PartialOrd>(
     bounds: RangeInclusive<T>,
     text: impl Fn(&T) -> String,
 ) -> Result<(), SuiteError> {
-    let checked = value.map_or(Ok(()), |value| settings::within(value, &bounds, text));
-    checked.map_err(|why| SuiteError::Override(format!("{what}: {why}")))
+    let Some(value) = value else {
+        return Ok(());
+    };
+    settings::within(value, &bounds, text)
+        .map_err(|why| SuiteError::Override(format!("{what}: {why}")))
 }
 
 fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
@@ -116,7 +119,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     override_with(&mut suite.mailbox, &overrides.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
-    suite.sweep.keep_clients(overrides.clients);
+    suite.sweep.fix_connections(overrides.clients);
     // A duration or a warm-up from the user applies to all runs, so none gets short trials.
     if overrides.duration.is_some() || overrides.warmup.is_some() {
         suite.short = None;
@@ -125,7 +128,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         override_with(&mut short.trials, &overrides.trials);
     }
     if let Some(file) = &overrides.trace {
-        suite.workloads = vec![trace(file)?];
+        suite.workloads = vec![replay_workload(file)?];
     }
     let has_faults = suite
         .workloads
@@ -190,10 +193,10 @@ fn check_replay_options<'a>(
 ) -> Result<(), SuiteError> {
     let is_trace = |workload: &Workload| matches!(workload.arrival, Arrival::Trace { .. });
     let columns = overrides.columns.as_ref();
-    let only_order = columns.is_some_and(Columns::is_only_date_order);
+    let is_only_date_order = columns.is_some_and(Columns::is_only_date_order);
     let options = [
         ("--speed", overrides.speed.is_some()),
-        ("--date-order", only_order),
+        ("--date-order", is_only_date_order),
         ("--columns", columns.is_some()),
         ("--busiest", overrides.busiest.is_some()),
     ];
@@ -247,7 +250,9 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
 fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
     if workload.faults.is_empty() {
         // As in a file, the default limit of errors applies only without faults.
-        workload.max_errors.take_if(|limit| *limit == MAX_ERRORS);
+        if workload.max_errors == Some(DEFAULT_MAX_ERRORS) {
+            workload.max_errors = None;
+        }
     } else {
         workload.description.clear();
     }
@@ -257,12 +262,11 @@ fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
 /// Makes the workload an open loop with a constant rate.
 fn make_open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
+    let default_clients = Setting::Clients.definition().usual;
     let (connections, spacing) = match workload.arrival {
         // The default number of clients was not chosen by the user, so it does not limit the
         // connections.
-        Arrival::Closed { clients, .. }
-            if Setting::Clients.definition().usual == Some(Value::Count(clients)) =>
-        {
+        Arrival::Closed { clients, .. } if default_clients == Some(Value::Count(clients)) => {
             (AS_NEEDED, Spacing::default())
         }
         Arrival::Closed { clients, .. } => (clients, Spacing::default()),
@@ -295,7 +299,7 @@ fn make_open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> 
 }
 
 /// Returns a workload that replays a recording. It has the file's name.
-pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
+pub(super) fn replay_workload(file: &Path) -> Result<Workload, SuiteError> {
     let refused = |why: String| SuiteError::Override(format!("--replay {}: {why}", file.display()));
     let name = names::of_file(&file.file_stem().unwrap_or_default().to_string_lossy());
     check_plain("workload", &name).map_err(|error| refused(error.to_string()))?;
@@ -311,8 +315,8 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         consistency: Consistency::default(),
         targets: Targets::default(),
         transport: Transport::default(),
-        message_bytes: Sizes::Fixed(RECORDED_BYTES),
-        max_errors: Some(MAX_ERRORS),
+        message_bytes: Sizes::Fixed(DEFAULT_TRACE_BYTES),
+        max_errors: Some(DEFAULT_MAX_ERRORS),
         overload: false,
         population: super::read::population::PLACEHOLDER,
         arrival: Arrival::Trace {

@@ -18,8 +18,8 @@ const SCALED_RATE: f64 = 20.0;
 /// Rates up to this one are not lowered. The rates of the suite `original` were chosen for a
 /// student's program.
 const HIGHEST_KEPT_RATE: f64 = 130.0;
-/// The most clients in a sweep. At 50 operations per second, some hundred clients would reach their
-/// time limit.
+/// The most clients in a sweep. At 50 operations per second, the requests of a few hundred clients
+/// would time out.
 const MAX_CLIENTS: usize = 64;
 /// The longest round trip in a sweep. A vote must return within the 150 ms that the Raft paper
 /// suggests as a timeout.
@@ -34,14 +34,14 @@ const SHORTEST_WITH_FAULTS: Duration = Duration::from_secs(4);
 pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
     // The description may name the time that the suite takes with Telegraft.
     suite.description.clear();
-    // A program may need seconds to start, so many short trials would be mostly starts.
+    // A program may need seconds to start, so many short trials would be mostly start-up time.
     if let Some(short) = &mut suite.short {
         short.trials = suite.trials;
         short.duration = SHORT_TRIAL;
     }
     let why = "a low CPU limit can make your leader miss its heartbeats (try --cpus)";
     let cpu_note = suite.leave_out_parts(|setting| setting == Setting::Cpus, why);
-    let mut changes = BTreeSet::new();
+    let mut change_notes = BTreeSet::new();
     let mut has_elections = false;
     let main_part = (&mut suite.sweep, &mut suite.conditions);
     let parts = suite
@@ -49,8 +49,8 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
         .iter_mut()
         .map(|part| (&mut part.sweep, &mut part.conditions));
     for (sweep, conditions) in once(main_part).chain(parts) {
-        // A single fsync time is not the subject of its experiment, so drop it. An experiment on
-        // the disk sweeps it, and is left out later.
+        // A user's program cannot simulate a slow disk. Drop a fixed fsync time, which is not what
+        // the experiment varies. Parts that sweep the fsync time are left out later.
         conditions.cluster.sync_time = Duration::ZERO;
         // The first part with elections runs with the program's own timeout. Later parts keep their
         // timeouts, because without them they would only repeat the first.
@@ -59,14 +59,14 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
             sweep.retain(|setting, _| {
                 ![Setting::ElectionTimeout, Setting::Heartbeat].contains(&setting)
             });
-            changes.insert("Your program keeps its own election timeout.".to_owned());
+            change_notes.insert("Your program keeps its own election timeout.".to_owned());
         }
-        scale_down_sweep(sweep, &mut changes);
+        scale_down_sweep(sweep, &mut change_notes);
     }
     for part in &mut suite.also {
         // The part's number of connections was meant for its old rate.
         if let Some(rate) = &mut part.rate
-            && lower_rate(rate, &mut changes).is_some()
+            && lower_rate(rate, &mut change_notes).is_some()
         {
             part.clients = part.clients.min(Some(MAX_CLIENTS));
         }
@@ -75,14 +75,14 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
         workload.transport = Transport::Http;
         if let Arrival::Open { stages, .. } = &mut workload.arrival
             && let [stage] = &mut stages[..]
-            && let Some(rate_factor) = lower_rate(&mut stage.rate, &mut changes)
+            && let Some(rate_factor) = lower_rate(&mut stage.rate, &mut change_notes)
         {
             // The description and the SLOs are those of the old rate.
             workload.description.clear();
             workload.slo.clear();
             if let Some(polling) = &mut workload.polling {
-                polling.users =
-                    Some((polling.online(&workload.population) as f64 * rate_factor) as usize);
+                let online_users = polling.online(&workload.population) as f64;
+                polling.users = Some((online_users * rate_factor) as usize);
             }
         }
     }
@@ -90,22 +90,25 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
         suite.duration = suite.duration.max(SHORTEST_WITH_FAULTS);
     }
     let mut notes = Vec::new();
-    if !changes.is_empty() {
-        let changes = changes.into_iter().collect::<Vec<_>>().join("\n  ");
+    if !change_notes.is_empty() {
+        let change_notes = change_notes.into_iter().collect::<Vec<_>>().join("\n  ");
         notes.push(format!(
-            "The suite is scaled down for your program:\n  {changes}"
+            "The suite is scaled down for your program:\n  {change_notes}"
         ));
     }
     notes.extend(cpu_note);
-    (!notes.is_empty()).then(|| notes.join("\n"))
+    if notes.is_empty() {
+        return None;
+    }
+    Some(notes.join("\n"))
 }
 
 /// Lowers a high rate to [`SCALED_RATE`], and returns the new rate as a fraction of the old one.
-fn lower_rate(rate: &mut f64, changes: &mut BTreeSet<String>) -> Option<f64> {
+fn lower_rate(rate: &mut f64, change_notes: &mut BTreeSet<String>) -> Option<f64> {
     if *rate <= HIGHEST_KEPT_RATE {
         return None;
     }
-    changes.insert(format!(
+    change_notes.insert(format!(
         "Open loops send {SCALED_RATE} ops/s, unless you give --rate."
     ));
     let fraction = SCALED_RATE / *rate;
@@ -113,8 +116,8 @@ fn lower_rate(rate: &mut f64, changes: &mut BTreeSet<String>) -> Option<f64> {
     Some(fraction)
 }
 
-fn scale_down_sweep(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
-    let mut lowest_rate = None;
+fn scale_down_sweep(sweep: &mut Sweep, change_notes: &mut BTreeSet<String>) {
+    let mut first_rate = None;
     sweep.retain(|setting, value| {
         let note = match (setting, value) {
             (Setting::Clients, Value::Count(count)) if *count > MAX_CLIENTS => {
@@ -128,12 +131,12 @@ fn scale_down_sweep(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
             }
             (_, Value::Rate(rate)) => {
                 // Scale all rates by the factor that turns the first one into `SCALED_RATE`.
-                *rate = *rate * SCALED_RATE / *lowest_rate.get_or_insert(*rate);
+                *rate = *rate * SCALED_RATE / *first_rate.get_or_insert(*rate);
                 return true;
             }
             _ => return true,
         };
-        changes.insert(note);
+        change_notes.insert(note);
         false
     });
 }
@@ -159,8 +162,13 @@ pub(super) fn replace_inboxes(suite: &mut Suite) -> Option<String> {
             names.insert(workload.name.as_str());
         }
     }
+    if names.is_empty() {
+        return None;
+    }
     let names = names.into_iter().collect::<Vec<_>>().join(", ");
-    (!names.is_empty()).then(|| format!("{names} reads rooms instead of inboxes, because {why}"))
+    Some(format!(
+        "{names} reads rooms instead of inboxes, because {why}"
+    ))
 }
 
 /// Removes the parts that one of the suite's systems cannot run. Returns a note for each reason.
@@ -178,7 +186,7 @@ pub(super) fn leave_out_parts(suite: &mut Suite) -> Vec<String> {
     }
     left_out
         .iter()
-        .map(|(why, names)| super::parts::left_out(names, why))
+        .map(|(why, names)| super::parts::left_out_note(names, why))
         .collect()
 }
 
@@ -192,7 +200,8 @@ fn why_unsupported(suite: &Suite, part: &Part, system: System) -> Option<String>
         for (_, promise) in OPTIONAL_PARTS {
             let mut extended: SystemFile = file.clone();
             extended.has.push(promise);
-            // `System` needs a static reference. A command leaks a few dozen of these small copies.
+            // Planning needs a `System`, whose public API forces a static reference (see
+            // `load_system`). This leaks at most one small copy per promise and unsupported part.
             if can_run(suite, part, System::File(Box::leak(Box::new(extended)))) {
                 return Some(file.lacks(promise));
             }
@@ -204,8 +213,9 @@ fn why_unsupported(suite: &Suite, part: &Part, system: System) -> Option<String>
 }
 
 fn can_run(suite: &Suite, part: &Part, system: System) -> bool {
-    let mut alone = part.clone();
-    alone.systems = vec![system];
-    let planned = alone.configurations(suite, None);
+    let mut single_system_part = part.clone();
+    single_system_part.systems = vec![system];
+    let planned = single_system_part.configurations(suite, None);
+    // A built-in system just skips the workloads that it does not support.
     planned.is_ok_and(|configurations| !configurations.is_empty() || system.file().is_none())
 }

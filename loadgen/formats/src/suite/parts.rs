@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::design::Part;
 use super::document::{Invalid, Item, Table};
-use super::listed::{listed, replicas, systems, trials};
+use super::listed::{listed_workloads, replicas, systems, trials};
 use super::source::Source;
 use super::{Overrides, Suite, SuiteError, Sweep, conditions, places, sweep};
 use crate::settings::Setting;
@@ -48,7 +48,7 @@ pub(super) fn count(table: &Table<'_>) -> usize {
 }
 
 /// Returns the note that the parts with these names are left out.
-pub(super) fn left_out(names: &[String], why: &str) -> String {
+pub(super) fn left_out_note(names: &[String], why: &str) -> String {
     let names = names.join(", ");
     format!("these parts are left out, because {why}: {names}")
 }
@@ -57,11 +57,11 @@ pub(super) fn left_out(names: &[String], why: &str) -> String {
 ///
 /// With each part it returns a byte offset for each of its workloads: that of the workload's name
 /// in the part, or that of the part if it takes the suite's workloads.
-pub(super) fn parts(
+pub(super) fn read(
     source: &Source,
     table: &Table<'_>,
     suite: &Suite,
-    inline: &[Workload],
+    inline_workloads: &[Workload],
     overrides: &Overrides,
 ) -> Result<Vec<(Part, Vec<usize>)>, SuiteError> {
     let Some(item) = table.get(KEY) else {
@@ -71,10 +71,10 @@ pub(super) fn parts(
     let mut reader = PartReader {
         source,
         suite,
-        inline,
+        inline_workloads,
         overrides,
         workloads: suite.workloads.clone(),
-        configurations: configurations
+        configuration_names: configurations
             .map(|configuration| configuration.name)
             .collect(),
         parts: Vec::new(),
@@ -88,12 +88,12 @@ pub(super) fn parts(
 struct PartReader<'a> {
     source: &'a Source,
     suite: &'a Suite,
-    inline: &'a [Workload],
+    inline_workloads: &'a [Workload],
     overrides: &'a Overrides,
     /// The workloads of the suite and of the parts so far. Different ones have different names.
     workloads: Vec<Workload>,
     /// The names of all configurations so far.
-    configurations: BTreeSet<String>,
+    configuration_names: BTreeSet<String>,
     parts: Vec<(Part, Vec<usize>)>,
 }
 
@@ -101,11 +101,11 @@ impl PartReader<'_> {
     fn read_part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
         let source = self.source;
         let table = source.located(item.table(&format!("tables, such as {EXAMPLE}")))?;
-        let mut part = source.located(self.settings(&table))?;
+        let mut part = source.located(self.read_settings(&table))?;
         source.located(places::check(&table, &part.sweep, &part.replicas))?;
         let offsets = match table.get("workloads") {
             Some(item) => {
-                let (workloads, offsets) = listed(source, &item, self.inline)?;
+                let (workloads, offsets) = listed_workloads(source, &item, self.inline_workloads)?;
                 part.workloads = workloads;
                 offsets
             }
@@ -128,7 +128,7 @@ impl PartReader<'_> {
             .configurations(self.suite, Some(&part.name))
             .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
         for configuration in configurations {
-            if self.configurations.contains(&configuration.name) {
+            if self.configuration_names.contains(&configuration.name) {
                 let message = format!(
                     "with the name {:?}, two runs would be called {}: choose another one",
                     part.name,
@@ -136,7 +136,7 @@ impl PartReader<'_> {
                 );
                 return Err(source.error_at(offset_of("name"), message));
             }
-            self.configurations.insert(configuration.name);
+            self.configuration_names.insert(configuration.name);
         }
         self.workloads.extend(part.workloads.iter().cloned());
         self.parts.push((part, offsets));
@@ -144,8 +144,8 @@ impl PartReader<'_> {
     }
 
     /// Reads all of a part except its `workloads`, which are the suite's at first.
-    fn settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
-        let setting_keys = sweep::with_keys(&FIELD_SETTINGS).map(Setting::key);
+    fn read_settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
+        let setting_keys = sweep::settings_with_keys(&FIELD_SETTINGS).map(Setting::key);
         table.allow_only(&KEYS.into_iter().chain(setting_keys).collect::<Vec<_>>())?;
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("a string, such as \"fifo\"")?;

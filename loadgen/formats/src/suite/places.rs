@@ -20,20 +20,20 @@ pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid>
     parsed.map_err(|why| item.invalid(why.to_string()))
 }
 
-/// Checks that the places of a suite or a part fit together. An error points at the setting, if the
-/// table has it.
+/// Checks that the sites, the placement and the slow replica of a suite or a part fit together. An
+/// error points at the setting, if the table has it.
 pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Result<(), Invalid> {
-    let sweep = sweep.about(Topic::Places);
+    let sweep = sweep.only_topic(Topic::Places);
     if sweep.size() > MAX_RUNS {
         // Skip the check: a suite with this many combinations is refused later, when its runs are
         // counted.
         return Ok(());
     }
     for combination in sweep.combinations(System::Telegraft) {
-        let added = combination.changes.sweep.added();
+        let settings = combination.overrides.sweep.added();
         if let Some(error) = replicas
             .iter()
-            .find_map(|count| Places::of(&added, *count).err())
+            .find_map(|count| Places::of(&settings, *count).err())
         {
             let item = table.get(error.setting().key());
             return Err(Invalid {
@@ -48,37 +48,40 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
 /// Returns why the slow replica would be no slower than the others. A report would then claim that
 /// a slow disk costs nothing.
 fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
-    let added = &configuration.added;
-    match added.value(Setting::SlowSyncTime) {
+    let settings = &configuration.added;
+    match settings.value(Setting::SlowSyncTime) {
         Some(Value::Time(slow)) if !slow.is_zero() => {
             if configuration.durability == Durability::None {
                 return Some(
                     "slow_sync_time has no effect with durability none: leave one of them out",
                 );
             }
-            (slow < configuration.conditions.cluster.sync_time)
-                .then_some("slow_sync_time must not be below sync_time")
+            if slow < configuration.conditions.cluster.sync_time {
+                return Some("slow_sync_time must not be below sync_time");
+            }
         }
         _ => {
-            let has_slow_time = added.text(Setting::SlowSyncTime).is_some();
-            let is_chosen =
-                added.value(Setting::SlowReplica) != Setting::SlowReplica.definition().usual;
-            (is_chosen && !has_slow_time).then_some(
-                "slow_replica only chooses the replica: say how slow it is with slow_sync_time",
-            )
+            let has_slow_time = settings.text(Setting::SlowSyncTime).is_some();
+            if !settings.is_default(Setting::SlowReplica) && !has_slow_time {
+                return Some(
+                    "slow_replica only chooses the replica: say how slow it is with slow_sync_time",
+                );
+            }
         }
     }
+    None
 }
 
 /// Checks that a configuration's system, workload and timeouts allow its sites and its slow disk.
 pub(super) fn check_configuration(configuration: &RunSettings) -> Result<(), SuiteError> {
-    let added = &configuration.added;
-    let Some(key) = Places::first_setting(added).map(|setting| setting.key()) else {
+    let settings = &configuration.added;
+    let Some(key) = Places::first_setting(settings).map(|setting| setting.key()) else {
         return Ok(());
     };
     let system = configuration.system;
     let workload = &configuration.workload.name;
-    let why = if !system.promises().has(Promise::Conditions) {
+    let can_simulate_delays = system.promises().has(Promise::Conditions);
+    let why = if !can_simulate_delays {
         format!(
             "{system} cannot have {key}, because only Telegraft's replicas delay single links and disks: leave {system} out"
         )
@@ -90,8 +93,8 @@ pub(super) fn check_configuration(configuration: &RunSettings) -> Result<(), Sui
         why.to_owned()
     } else {
         let rtt = configuration.conditions.cluster.network.round_trip;
-        let timeout = added.election_timeout().unwrap_or_default();
-        let checked = match Places::of(added, configuration.replicas) {
+        let timeout = settings.election_timeout().unwrap_or_default();
+        let checked = match Places::of(settings, configuration.replicas) {
             Ok(Some(places)) => places.check_with(rtt, timeout),
             Ok(None) => Ok(()),
             Err(error) => Err(error),

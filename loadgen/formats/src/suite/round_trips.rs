@@ -62,7 +62,8 @@ fn read_nested_tables<'a>(table: &Table<'a>) -> Result<Vec<Cell<'a>>, Invalid> {
             let time = match item.as_text() {
                 Some(text) => parse_rtt(text).map_err(|why| item.invalid_value(why))?,
                 None => {
-                    Duration::from_micros((item.number(0.0..=MAX_MS, " ms")? * 1e3).round() as u64)
+                    let millis = item.number(0.0..=MAX_MS, " ms")?;
+                    Duration::from_micros((millis * 1e3).round() as u64)
                 }
             };
             cells.push(Cell {

@@ -88,7 +88,7 @@ impl RunSettings {
 /// of trial 1, then those of trial 2, and so on.
 ///
 /// The configurations of one workload are compared, so they run next to each other. Every second
-/// trial runs them backwards, which cancels a steady change of the machine's speed. Each pair of
+/// trial runs them backwards, which cancels a linear drift in the machine's speed. Each pair of
 /// trials starts one configuration later, so that no configuration always runs right after another
 /// workload.
 #[doc(hidden)]
@@ -119,7 +119,8 @@ pub fn interleave<T>(
         for group in &groups {
             let mut order = group.clone();
             order.retain(|configuration| trial <= trials(*configuration));
-            let rotation = (trial as usize - 1) / 2 % order.len().max(1);
+            let trial_pair = (trial as usize - 1) / 2;
+            let rotation = trial_pair % order.len().max(1);
             order.rotate_left(rotation);
             if trial.is_multiple_of(2) {
                 order.reverse();

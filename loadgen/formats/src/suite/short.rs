@@ -21,9 +21,9 @@ pub(super) const KEY: &str = "short";
 const MIN_WAVES: u32 = 40;
 /// The most clients of a trial shorter than a second. With more, the warm-up ends before all have
 /// connected.
-const MAX_CLIENTS: usize = 256;
+const MAX_CLIENTS_BELOW_A_SECOND: usize = 256;
 /// The most clients of a short trial that lasts a second or longer.
-const MAX_CLIENTS_IN_A_SECOND: usize = 1024;
+const MAX_CLIENTS: usize = 1024;
 /// The most writes before the load. With more, a trial would be mostly set-up.
 const MAX_SET_UP_WRITES: usize = 10_000;
 
@@ -55,11 +55,11 @@ impl Short {
     /// Gives short trials to a workload only if all its configurations suit them. A workload's
     /// configurations are compared, so their runs must have the same length.
     pub(super) fn apply(self, configurations: &mut [RunSettings]) {
-        let has_places =
+        let has_placement =
             |configuration: &RunSettings| Places::first_setting(&configuration.added).is_some();
         let unsuited = configurations
             .iter()
-            .filter(|configuration| has_places(configuration) || !self.suits(configuration));
+            .filter(|configuration| has_placement(configuration) || !self.suits(configuration));
         let mut long_workloads: Vec<String> = unsuited
             .map(|configuration| configuration.workload.name.clone())
             .collect();
@@ -77,10 +77,10 @@ impl Short {
         let workload = &configuration.workload;
         let conditions = configuration.conditions;
         let max_clients = match self.duration.as_secs() {
-            0 => MAX_CLIENTS,
-            _ => MAX_CLIENTS_IN_A_SECOND,
+            0 => MAX_CLIENTS_BELOW_A_SECOND,
+            _ => MAX_CLIENTS,
         };
-        let never_pauses = matches!(
+        let is_busy_closed_loop = matches!(
             workload.arrival,
             Arrival::Closed { clients, think: Think::None } if clients <= max_clients
         );
@@ -92,7 +92,7 @@ impl Short {
         let population = &workload.population;
         let set_up_writes =
             population.users * population.rooms_per_user + population.rooms * population.prefill;
-        never_pauses
+        is_busy_closed_loop
             && workload.faults.is_empty()
             // A lost message can stall all clients until the next heartbeat.
             && configuration.added.loss().is_none()

@@ -60,7 +60,9 @@ impl Source {
         } else {
             directory.map(|directory| directory.join(format!("{name}.toml")))
         };
-        if let Some(path) = path.filter(|path| path.exists()) {
+        if let Some(path) = path
+            && path.exists()
+        {
             return Source::read(&path);
         }
         let built_in = built_in.iter().copied().flatten();

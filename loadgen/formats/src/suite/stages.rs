@@ -16,10 +16,11 @@ pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Dura
     };
     let total_length: Duration = stages.iter().filter_map(|stage| stage.length).sum();
     match stages.as_slice() {
-        [.., before, last] if last.length.is_none() => {
-            (duration <= total_length).then(|| total_length + before.length.unwrap_or_default())
+        [.., before, last] if last.length.is_none() && duration <= total_length => {
+            Some(total_length + before.length.unwrap_or_default())
         }
-        _ => (duration < total_length).then_some(total_length),
+        _ if duration < total_length => Some(total_length),
+        _ => None,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::document::{Invalid, Item};
-use super::listed::distinct;
+use super::listed::read_distinct;
 use crate::results::stress::FaultKind;
 use crate::workload::bounds::{MAX_DURATION, MIN_DURATION, REPLICAS};
 
@@ -36,7 +36,7 @@ impl Stress {
             replicas: replicas.unwrap_or(5),
             duration: duration.unwrap_or(Duration::from_secs(60)),
             faults: table.read("faults", |list| {
-                distinct(list, "[\"kill\", \"partition\"]", |item| item.name("fault"))
+                read_distinct(list, "[\"kill\", \"partition\"]", |item| item.name("fault"))
             })?,
         })
     }

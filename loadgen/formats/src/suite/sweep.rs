@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::document::{Invalid, Item, Table};
 use super::fields::Assignment;
-use super::listed::distinct;
+use super::listed::read_distinct;
 use super::{JobOptions, Overrides, places};
 use crate::settings::sites::WORLD;
 use crate::settings::{Added, CPUS, Kind, PERCENT, Setting, Topic, Value};
@@ -20,7 +20,7 @@ pub struct Sweep {
     lists: BTreeMap<Setting, Vec<Value>>,
     /// Carries the job's options from `load` to `resolved_text` in `released.rs`, because `Suite`
     /// cannot gain a field.
-    pub(crate) carried: JobOptions,
+    pub(crate) job_options: JobOptions,
     /// The faults of [`Overrides::set_faults`], because that type cannot gain a field.
     pub(super) faults: Vec<Fault>,
 }
@@ -28,7 +28,7 @@ pub struct Sweep {
 /// One point of a sweep: it has one value of each swept setting.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Combination {
-    pub(super) changes: Overrides,
+    pub(super) overrides: Overrides,
     /// The end of the configuration's name, as `-clients-8-rtt-1ms`. Lists of one value add nothing
     /// to it.
     pub(super) suffix: String,
@@ -63,7 +63,7 @@ impl Sweep {
     }
 
     /// Returns the lists of one topic.
-    pub(super) fn about(&self, topic: Topic) -> Sweep {
+    pub(super) fn only_topic(&self, topic: Topic) -> Sweep {
         let mut lists = self.lists.clone();
         lists.retain(|setting, _| setting.definition().topic == topic);
         Sweep {
@@ -89,7 +89,7 @@ impl Sweep {
             for partial in &combinations {
                 for &value in list {
                     let mut combination = partial.clone();
-                    combination.changes.set(setting, &[value]);
+                    combination.overrides.set(setting, &[value]);
                     if list.len() > 1 {
                         let value = setting.definition().kind.short(value);
                         combination.suffix += &format!("-{}-{value}", setting.name());
@@ -104,8 +104,8 @@ impl Sweep {
 
     /// Describes the lists of several values: `clients over 1, 8, 64`.
     pub(super) fn descriptions(&self) -> impl Iterator<Item = String> {
-        let several = self.lists().filter(|(_, list)| list.len() > 1);
-        several.map(|(setting, list)| {
+        let swept = self.lists().filter(|(_, list)| list.len() > 1);
+        swept.map(|(setting, list)| {
             let kind = setting.definition().kind;
             let values: Vec<String> = list.iter().map(|value| kind.short(*value)).collect();
             let name = setting.key().replace('_', " ");
@@ -115,7 +115,7 @@ impl Sweep {
 
     /// If the rate is swept and the clients are not, fixes the number of connections to `clients`
     /// at every rate.
-    pub(super) fn keep_clients(&mut self, clients: Option<usize>) {
+    pub(super) fn fix_connections(&mut self, clients: Option<usize>) {
         if self.has(Setting::Rate) && !self.has(Setting::Clients) {
             self.add(clients.map(Assignment::Clients));
         }
@@ -156,14 +156,15 @@ impl Sweep {
                     .insert(Setting::RoundTrips, vec![Value::Word(WORLD)]);
             }
         }
-        for setting in with_keys(field_settings) {
+        for setting in settings_with_keys(field_settings) {
             let Some(item) = table.get(setting.key()) else {
                 continue;
             };
-            let read = |item: &Item<'_>| value(setting, item);
+            let read = |item: &Item<'_>| read_value(setting, item);
             sweep.lists.remove(&setting);
-            if setting.definition().sweeps && item.list(usize::MAX, "").is_ok() {
-                sweep.extend(setting, &distinct(&item, "", read)?);
+            let is_list = item.list(usize::MAX, "").is_ok();
+            if setting.definition().sweeps && is_list {
+                sweep.extend(setting, &read_distinct(&item, "", read)?);
             } else if field_settings.contains(&setting) {
                 unswept.set(setting, &[read(&item)?]);
             } else {
@@ -183,10 +184,13 @@ impl Sweep {
 
     /// Returns the first value for TLS.
     pub fn tls(&self) -> Option<Tls> {
-        self.lists.get(&Setting::Tls)?[0].to_string().parse().ok()
+        match self.lists.get(&Setting::Tls)?[0] {
+            Value::Word(word) => word.parse().ok(),
+            _ => None,
+        }
     }
 
-    /// Returns the first value of each added setting.
+    /// Returns the first value of each setting that [`Added`] stores.
     pub fn added(&self) -> Added {
         let mut added = Added::default();
         for (setting, list) in self.lists().filter(|(setting, _)| setting.is_added()) {
@@ -198,7 +202,7 @@ impl Sweep {
     /// Returns the replicas' tuning options for the suite's stress run: only those with a single
     /// value.
     pub fn for_stress(&self) -> Added {
-        let mut single = self.about(Topic::Tuning);
+        let mut single = self.only_topic(Topic::Tuning);
         single.lists.retain(|_, list| list.len() == 1);
         single.added()
     }
@@ -214,13 +218,13 @@ impl Sweep {
 
 /// Returns the settings that can be keys of a suite or a part: those that can be swept, and those
 /// in `field_settings`.
-pub(super) fn with_keys(field_settings: &[Setting]) -> impl Iterator<Item = Setting> {
+pub(super) fn settings_with_keys(field_settings: &[Setting]) -> impl Iterator<Item = Setting> {
     Setting::further()
         .filter(|setting| setting.definition().sweeps || field_settings.contains(setting))
 }
 
 /// Reads one value of a setting.
-pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
+pub(super) fn read_value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
     Ok(match setting.definition().kind {
         kind @ Kind::Count(_, PERCENT) => {
             let parsed = match item.as_text() {

@@ -50,6 +50,8 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
         })
     };
     let file = source.located(read())?;
+    // The public API forces this leak: `System` is `Copy`, and `System::name` returns
+    // `&'static str`. So a `System` cannot own its file.
     Ok(System::File(Box::leak(Box::new(file))))
 }
 
@@ -70,7 +72,7 @@ fn read_files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
     if item.is_empty_list() {
         return Ok(Vec::new());
     }
-    let path = |item: &Item<'_>| {
+    let read_path = |item: &Item<'_>| {
         let text = item.text("a path in quotes")?;
         let mut parts = Path::new(text).components();
         let is_inside = parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
@@ -82,7 +84,7 @@ fn read_files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
         Ok(text.to_owned())
     };
     let items = item.list(MAX_WORDS, r#"["lib", "config.json"]"#)?;
-    items.iter().map(path).collect()
+    items.iter().map(read_path).collect()
 }
 
 fn read_name(item: &Item<'_>) -> Result<String, Invalid> {
@@ -103,8 +105,8 @@ fn read_name(item: &Item<'_>) -> Result<String, Invalid> {
 fn read_command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
     let words = item.list(MAX_WORDS, COMMAND_EXAMPLE)?;
     let known = [&SystemFile::IN_COMMAND[..], &SystemFile::ADDRESS_PARTS].concat();
-    let word = |word: &Item<'_>| read_template(word, &known);
-    let words: Vec<String> = words.iter().map(word).collect::<Result<_, _>>()?;
+    let read_word = |word: &Item<'_>| read_template(word, &known);
+    let words: Vec<String> = words.iter().map(read_word).collect::<Result<_, _>>()?;
     let program = &words[0];
     let is_found = program.contains('/') || in_path(program).is_some();
     if !is_found && directory.join(program).is_file() {
@@ -117,8 +119,8 @@ fn read_command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invali
             "there is no program {program:?}. No shell splits the command, so write each argument as a separate string, as in {COMMAND_EXAMPLE}"
         )));
     }
-    let listens = |word: &String| placeholders(word).any(|name| name == "listen");
-    if !words.iter().any(listens) {
+    let has_listen_placeholder = |word: &String| placeholders(word).any(|name| name == "listen");
+    if !words.iter().any(has_listen_placeholder) {
         let why = "the command has no {listen}, so the program cannot know the HOST:PORT to serve HTTP on";
         return Err(item.invalid(why));
     }

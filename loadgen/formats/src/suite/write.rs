@@ -38,7 +38,9 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     if options.samples {
         out.key("samples", true);
     }
-    out.optional("draft", options.draft.then_some(true));
+    if options.draft {
+        out.key("draft", true);
+    }
     out.optional("preheat", options.preheat.map(quoted_duration));
     out.optional("needed_warmup", options.needed_warmup.map(quoted_duration));
     // A TOML integer has 63 bits. Larger seeds are written as text.
@@ -95,13 +97,12 @@ fn quoted_duration(duration: Duration) -> String {
     quoted(duration_text(duration))
 }
 
-/// Returns a size in bytes as a number, or as text with a unit if that is shorter.
+/// Returns a size in bytes as a number, or as a string with a unit if it is a whole number of KiB.
 fn size(bytes: usize) -> String {
-    let text = size_text(bytes as u64);
-    if text.bytes().all(|byte| byte.is_ascii_digit()) {
-        text
+    if bytes > 0 && bytes.is_multiple_of(1024) {
+        quoted(size_text(bytes as u64))
     } else {
-        quoted(text)
+        bytes.to_string()
     }
 }
 
@@ -310,7 +311,7 @@ impl TomlText {
         }
     }
 
-    /// Writes further keys of a trace's `[arrival]`.
+    /// Writes the column names, the date order and the window into a trace's `[arrival]`.
     fn selection(&mut self, selection: &Selection) {
         for (meaning, name) in &selection.columns.names {
             self.key(&format!("columns.{meaning}"), quoted(name));

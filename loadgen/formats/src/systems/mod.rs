@@ -32,9 +32,9 @@ pub enum System {
     Etcd,
     /// A cluster of NATS with JetStream.
     Nats,
-    /// Any other system, because this enum cannot grow. That is the user's own program, or a later
-    /// row of `table.rs`, whose file has only a name. ⚠ No name parses to a file with a command, so
-    /// a suite or a result directory cannot start a program.
+    /// A user's own program. This enum cannot grow, so a new built-in system in `table.rs` uses
+    /// this variant too, with a file that has only a name. ⚠ No name parses to a file with a
+    /// command, so a suite or a result directory cannot start a program.
     #[doc(hidden)]
     File(&'static SystemFile),
 }

@@ -77,7 +77,10 @@ impl Promises {
     pub fn missing_for(self, workload: &Workload) -> Option<Promise> {
         let is_send_or_read = |kind: &Kind| matches!(kind, Kind::Send | Kind::Read);
         let is_replay = matches!(workload.arrival, Arrival::Trace { .. });
-        let mut faults = workload.faults.iter();
+        let changes_members = workload
+            .faults
+            .iter()
+            .any(|fault| fault.action.changes_members());
         let needs = [
             (Promise::Subscriptions, workload.measures_seen()),
             (
@@ -89,10 +92,7 @@ impl Promises {
                 is_replay || workload.kinds().contains(&Kind::Inbox),
             ),
             (Promise::Stores, !workload.faults.is_empty()),
-            (
-                Promise::Members,
-                faults.any(|fault| fault.action.changes_members()),
-            ),
+            (Promise::Members, changes_members),
         ];
         for (promise, is_needed) in needs {
             if is_needed && !self.has(promise) {
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_have_promises_as_words() {
+    fn promises_are_serialized_as_words() {
         let promises = Promises::of(&[Promise::FreshReads, Promise::Stores]);
         assert_eq!(promises.to_string(), "stores fresh-reads");
         let read: Promises = serde_json::from_str("\"fresh-reads later stores\"").unwrap();

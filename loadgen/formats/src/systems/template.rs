@@ -15,7 +15,7 @@ pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
 /// Replaces the placeholders in `text`. Braces in the values stay text.
 ///
 /// # Panics
-/// If `values` lacks one.
+/// If `values` lacks one of the placeholders.
 pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
     let mut filled = OsString::new();
     while let Some((before, name, rest)) = split_at_placeholder(text) {
@@ -35,7 +35,11 @@ fn split_at_placeholder(text: &str) -> Option<(&str, &str, &str)> {
         let (name, rest) = text[open + 1..].split_once('}')?;
         let is_letter = |c: char| c.is_ascii_alphabetic() || matches!(c, '_' | '-');
         let is_name = !name.is_empty() && name.chars().all(is_letter);
-        (is_name && !text[..open].ends_with('$')).then(|| (&text[..open], name, rest))
+        let before = &text[..open];
+        if !is_name || before.ends_with('$') {
+            return None;
+        }
+        Some((before, name, rest))
     })
 }
 

@@ -17,8 +17,8 @@ pub const MIN_BODY_BYTES: usize = 32;
 /// The size of a message in bytes. A message must hold its id, and must fit with its JSON into a
 /// request of at most 64 KiB.
 pub const MESSAGE_BYTES: RangeInclusive<usize> = MIN_BODY_BYTES..=60 << 10;
-/// The bandwidth of a connection, in bytes per second. No machine's own network carries more than
-/// the highest one.
+/// The bandwidth of a connection, in bytes per second. The upper bound is more than a loopback
+/// connection carries.
 pub const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
 /// Users, or rooms. Each costs a write before the load begins.
 pub const POPULATION: RangeInclusive<usize> = 1..=100_000;
@@ -50,7 +50,7 @@ pub const BUSIEST: RangeInclusive<Duration> = MIN_DURATION..=Duration::from_secs
 pub const MAX_SEQUENCE: usize = 1_000;
 /// The most faults in one run. Each needs some time to show an effect.
 pub const MAX_FAULTS: usize = 100;
-/// The longest run. It keeps a few rows in memory for each second until its end.
+/// The longest duration of a run. A run keeps a few rows in memory for each second until its end.
 pub const MAX_DURATION: Duration = Duration::from_secs(3600);
 /// The shortest duration: timers are not more precise than this.
 pub const MIN_DURATION: Duration = Duration::from_millis(1);

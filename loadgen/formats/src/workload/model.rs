@@ -147,8 +147,10 @@ impl Workload {
     pub fn unpolled(&self) -> Duration {
         /// How long a message may take until a poll can find it.
         const UNTIL_READABLE: Duration = Duration::from_millis(500);
-        let polling = self.polling.filter(|polling| polling.seen);
-        polling.map_or(Duration::ZERO, |polling| polling.every + UNTIL_READABLE)
+        match self.polling {
+            Some(polling) if polling.seen => polling.every + UNTIL_READABLE,
+            _ => Duration::ZERO,
+        }
     }
 
     /// Returns an error message if a run of this length is too short to measure `seen`.
@@ -347,7 +349,8 @@ pub enum Arrival {
     /// A closed loop: each client begins its next operation after the response to the previous one
     /// and its think time.
     Closed {
-        /// The number of clients. Each has one operation open at a time, on its own connection.
+        /// The number of clients. Each has one operation in flight at a time, on its own
+        /// connection.
         clients: usize,
         /// The time between a response and the next operation.
         think: Think,
@@ -369,7 +372,7 @@ pub enum Arrival {
         file: PathBuf,
         /// The speed relative to the recording: 2 is twice as fast.
         speed: f64,
-        /// The largest number of open operations, as in [`Arrival::Open`]; 0 for as many as the run
+        /// The most operations in flight, as in [`Arrival::Open`]; 0 for as many as the run
         /// needs.
         connections: usize,
     },
@@ -438,7 +441,7 @@ pub enum Think {
 }
 
 impl Think {
-    /// Returns the mean pause.
+    /// Returns the mean think time.
     #[doc(hidden)]
     pub fn mean(self) -> Duration {
         match self {
@@ -701,7 +704,7 @@ pub enum FaultAction {
     Pause,
     /// SIGTERM; once the replica has ended, it is started again at once.
     Restart,
-    /// A new replica joins the cluster. No other one is hit.
+    /// A new replica joins the cluster. No existing replica is affected.
     Add,
     /// SIGKILL; a new replica takes its place.
     Replace,
@@ -730,16 +733,25 @@ impl FaultAction {
         }
     }
 
-    /// Says what happens to the replica, and how that ends. The second text is empty if the fault
-    /// does not last.
-    pub fn explained(self) -> (&'static str, &'static str) {
+    /// Says what happens to the replica.
+    pub fn effect_text(self) -> &'static str {
         match self {
-            FaultAction::Kill => ("is killed (SIGKILL)", "is restarted"),
-            FaultAction::Pause => ("is paused (SIGSTOP)", "resumes"),
-            FaultAction::Restart => ("is stopped (SIGTERM) and restarted immediately", ""),
-            FaultAction::Partition => ("is partitioned from its peers", "reconnects"),
-            FaultAction::Add => ("joins the cluster", ""),
-            FaultAction::Replace => ("is killed (SIGKILL) and replaced by a new replica", ""),
+            FaultAction::Kill => "is killed (SIGKILL)",
+            FaultAction::Pause => "is paused (SIGSTOP)",
+            FaultAction::Restart => "is stopped (SIGTERM) and restarted immediately",
+            FaultAction::Partition => "is partitioned from its peers",
+            FaultAction::Add => "joins the cluster",
+            FaultAction::Replace => "is killed (SIGKILL) and replaced by a new replica",
+        }
+    }
+
+    /// Says how the replica recovers; none if the fault has no duration.
+    pub fn recovery_text(self) -> Option<&'static str> {
+        match self {
+            FaultAction::Kill => Some("is restarted"),
+            FaultAction::Pause => Some("resumes"),
+            FaultAction::Partition => Some("reconnects"),
+            FaultAction::Restart | FaultAction::Add | FaultAction::Replace => None,
         }
     }
 }

@@ -12,7 +12,7 @@ const DEFAULT_READ: Read = Read {
 
 /// Why a workload cannot have a share of reads.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FixedMix {
+pub(crate) enum ReadShareError {
     #[error("a recording has its own operations")]
     Recording,
     #[error("it has no weighted operation mix")]
@@ -24,18 +24,20 @@ pub(crate) enum FixedMix {
 impl Workload {
     /// Scales the weights so that `share` of the drawn operations are reads. The proportions among
     /// the reads stay, and so do those among the writes.
-    pub(crate) fn set_reads(&mut self, share: f64) -> Result<(), FixedMix> {
+    pub(crate) fn set_reads(&mut self, share: f64) -> Result<(), ReadShareError> {
         if matches!(self.arrival, Arrival::Trace { .. }) {
-            return Err(FixedMix::Recording);
+            return Err(ReadShareError::Recording);
         } else if !self.operations.sequence.is_empty() || self.operations == Operations::default() {
-            return Err(FixedMix::NoWeights);
+            return Err(ReadShareError::NoWeights);
         } else if share >= 1.0 && (self.measures_seen() || !self.faults.is_empty()) {
-            return Err(FixedMix::NeedsWrites);
+            return Err(ReadShareError::NeedsWrites);
         }
         let mut old = self.operations.clone();
-        if total_weight(&old, false) == 0 {
+        let read_weight = total_weight(&old, false);
+        let write_weight = total_weight(&old, true);
+        if read_weight == 0 {
             old.read = Some(DEFAULT_READ);
-        } else if total_weight(&old, true) == 0 {
+        } else if write_weight == 0 {
             old.send = Some(Weight { weight: 1 });
         }
         let scaled = |kind| scaled_weight(&old, kind, share);
@@ -71,7 +73,11 @@ fn scaled_weight(operations: &Operations, kind: Kind, read_share: f64) -> Option
     let group_weight = f64::from(total_weight(operations, kind.is_write()));
     let share_in_group = f64::from(weight_of(operations, kind)?) / group_weight;
     let weight = (group_share * share_in_group * f64::from(MAX_WEIGHT)).round() as u32;
-    (group_share > 0.0).then_some(weight.max(1))
+    if group_share > 0.0 {
+        Some(weight.max(1))
+    } else {
+        None
+    }
 }
 
 /// Returns the sum of the weights of the writes, or of the reads.

@@ -24,7 +24,7 @@ pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
 }
 
 /// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces.
-/// Other control characters, which could command a terminal, become U+FFFD.
+/// Other control characters, which a terminal could interpret, become U+FFFD.
 pub fn printable(text: &str) -> String {
     let letters = text.chars().map(|letter| match letter {
         '\t' | '\n' | '\r' => ' ',
@@ -38,8 +38,8 @@ pub fn printable(text: &str) -> String {
 pub fn excerpt(body: &[u8]) -> String {
     const MAX_BYTES: usize = 400;
     let text = String::from_utf8_lossy(&body[..body.len().min(MAX_BYTES)]);
-    let more = if body.len() > MAX_BYTES { "…" } else { "" };
-    printable(text.trim()) + more
+    let ellipsis = if body.len() > MAX_BYTES { "…" } else { "" };
+    printable(text.trim()) + ellipsis
 }
 
 /// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
@@ -88,9 +88,9 @@ pub fn look_alike(line: &str) -> Option<String> {
 }
 
 /// Returns a count with its noun in the singular or plural: `1 room`, `3 rooms`.
-pub fn counted(count: usize, what: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {what}{plural}")
+    format!("{count} {noun}{plural}")
 }
 
 /// Rounds `value` to `decimals` places, and drops the zeros at the end of its fraction.
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_looks_like_toml_is_named() {
+    fn lookalike_characters_are_explained() {
         let message_for = |line| look_alike(line).unwrap_or_default();
         assert_eq!(
             message_for("name = “x”"),

@@ -15,13 +15,13 @@ pub(super) fn faults(item: &Item<'_>) -> Result<Vec<Fault>, Invalid> {
     let items = item.list(MAX_FAULTS, EXAMPLE)?;
     let faults: Result<Vec<Fault>, Invalid> = items.iter().map(fault).collect();
     let mut faults = faults?;
-    check_together(&faults).map_err(|why| item.invalid(why))?;
+    check_compatible(&faults).map_err(|why| item.invalid(why))?;
     faults.sort_by_key(|fault| fault.at);
     Ok(faults)
 }
 
 /// Checks that one run can have all these faults.
-pub(in crate::suite) fn check_together(faults: &[Fault]) -> Result<(), &'static str> {
+pub(in crate::suite) fn check_compatible(faults: &[Fault]) -> Result<(), &'static str> {
     let changes_members = faults.iter().any(|fault| fault.action.changes_members());
     let has_partition = faults
         .iter()

@@ -33,11 +33,11 @@ pub(super) const KEYS: [&str; 14] = [
 ];
 
 /// The default of `max_errors` for a workload without faults.
-pub(super) const MAX_ERRORS: f64 = 0.01;
+pub(super) const DEFAULT_MAX_ERRORS: f64 = 0.01;
 
 /// The default of `message_bytes` for a trace: the size of messages that the recording has no size
 /// for.
-pub(super) const RECORDED_BYTES: usize = DEFAULT_SEND_BYTES as usize;
+pub(super) const DEFAULT_TRACE_BYTES: usize = DEFAULT_SEND_BYTES as usize;
 
 /// Reads a workload. Relative paths in it start from `directory`.
 pub(super) fn workload(
@@ -73,7 +73,11 @@ pub(super) fn workload(
     let targets = table.read("targets", |item| item.name("targets"))?;
     let overload = table.read("overload", Item::flag)?.unwrap_or(false);
     let expects_errors = overload || !faults.is_empty();
-    let default_max_errors = (!expects_errors).then_some(MAX_ERRORS);
+    let default_max_errors = if expects_errors {
+        None
+    } else {
+        Some(DEFAULT_MAX_ERRORS)
+    };
     let mut workload = Workload {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
@@ -161,7 +165,7 @@ const SIZE_NOTE: &str = " bytes: a message must hold its id, and fit the server'
 fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid> {
     match table.get("message_bytes") {
         Some(item) => message_sizes(&item),
-        None if matches!(arrival, Arrival::Trace { .. }) => Ok(Sizes::Fixed(RECORDED_BYTES)),
+        None if matches!(arrival, Arrival::Trace { .. }) => Ok(Sizes::Fixed(DEFAULT_TRACE_BYTES)),
         None => Err(table.invalid("missing `message_bytes`, such as message_bytes = 128")),
     }
 }

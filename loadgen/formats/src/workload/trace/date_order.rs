@@ -80,7 +80,7 @@ impl Orders {
     /// Returns the orders that both sets have; none if there is no such order.
     fn intersection(self, other: Orders) -> Option<Orders> {
         let bits = self.0 & other.0;
-        (bits != 0).then_some(Orders(bits))
+        if bits == 0 { None } else { Some(Orders(bits)) }
     }
 
     /// Lists the options for these orders, for a message.
@@ -136,7 +136,7 @@ fn date(numbers: [i16; 3], order: DateOrder) -> Option<Date> {
 
 /// The order in which the dates of a file were read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Settled {
+pub(super) struct ChosenOrder {
     pub(super) order: DateOrder,
     /// Whether all dates would also be valid with the year first, and would then give different
     /// times.
@@ -152,14 +152,14 @@ struct FirstDate {
 
 /// Narrows down the order of day, month and year as the dates of a file are read.
 pub(super) struct OrderSearch {
-    given: Option<DateOrder>,
+    requested: Option<DateOrder>,
     /// The date orders that fit the dates of all operations so far.
-    fitting: Orders,
+    candidates: Orders,
     /// The last line that has ruled out an order.
     deciding_line: u64,
     /// The date orders that fit the dates of all skipped rows; none if those dates contradict each
     /// other.
-    hinted: Option<Orders>,
+    skipped_row_orders: Option<Orders>,
     first: Option<FirstDate>,
     /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
@@ -168,12 +168,14 @@ pub(super) struct OrderSearch {
 }
 
 impl OrderSearch {
-    pub(super) fn new(given: Option<DateOrder>) -> Self {
+    pub(super) fn new(requested: Option<DateOrder>) -> Self {
         OrderSearch {
-            given,
-            fitting: Orders::filter(|order| given.is_none_or(|given| given == order)),
+            requested,
+            candidates: Orders::filter(|order| {
+                requested.is_none_or(|requested| requested == order)
+            }),
             deciding_line: 0,
-            hinted: Some(Orders::filter(|_| true)),
+            skipped_row_orders: Some(Orders::filter(|_| true)),
             first: None,
             provisional: Vec::new(),
             seen_values: [0; 3],
@@ -188,13 +190,13 @@ impl OrderSearch {
         line: u64,
         text: &str,
     ) -> Result<(), TimeError> {
-        let fitting = self.fitting.intersection(date.orders);
-        let fitting = fitting.ok_or_else(|| match self.given {
-            Some(given) => TimeError::NotInOrder(shown(text), given),
+        let candidates = self.candidates.intersection(date.orders);
+        let candidates = candidates.ok_or_else(|| match self.requested {
+            Some(requested) => TimeError::NotInOrder(shown(text), requested),
             None => TimeError::OtherOrder(shown(text), self.deciding_line),
         })?;
-        if fitting != self.fitting {
-            self.fitting = fitting;
+        if candidates != self.candidates {
+            self.candidates = candidates;
             self.deciding_line = line;
         }
         let first = self.first.get_or_insert_with(|| FirstDate {
@@ -202,13 +204,13 @@ impl OrderSearch {
             text: shown(text),
             date,
         });
-        if self.given.is_none()
+        if self.requested.is_none()
             && first.date.begins_with_full_year() != date.begins_with_full_year()
         {
             return Err(TimeError::OtherOrder(shown(text), first.line));
         }
         // The provisional reading is final if its order is the only one that still fits.
-        let is_final = date.orders.iter().take(1).eq(fitting.iter());
+        let is_final = date.orders.iter().take(1).eq(candidates.iter());
         if !is_final {
             let step = u32::try_from(step).expect("the steps are bounded");
             self.provisional.push((step, date));
@@ -221,11 +223,11 @@ impl OrderSearch {
 
     /// Records the date of a skipped row. It can help to settle the order, but never causes an
     /// error.
-    pub(super) fn hint(&mut self, date: WrittenDate) {
+    pub(super) fn add_skipped(&mut self, date: WrittenDate) {
         if !date.begins_with_full_year() {
-            self.hinted = self
-                .hinted
-                .and_then(|hinted| hinted.intersection(date.orders));
+            self.skipped_row_orders = self
+                .skipped_row_orders
+                .and_then(|orders| orders.intersection(date.orders));
         }
     }
 
@@ -234,35 +236,38 @@ impl OrderSearch {
     ///
     /// # Errors
     /// Several orders remain, and they give different dates. The error comes with its line.
-    pub(super) fn settle(self, steps: &mut [Step]) -> Result<Option<Settled>, (u64, TimeError)> {
+    pub(super) fn choose_order(
+        self,
+        steps: &mut [Step],
+    ) -> Result<Option<ChosenOrder>, (u64, TimeError)> {
         let Some(FirstDate { line, text, .. }) = self.first else {
             return Ok(None);
         };
-        let hinted = self
-            .hinted
-            .and_then(|hinted| hinted.intersection(self.fitting));
-        let fitting = hinted.unwrap_or(self.fitting);
+        let skipped_row_orders = self
+            .skipped_row_orders
+            .and_then(|orders| orders.intersection(self.candidates));
+        let candidates = skipped_row_orders.unwrap_or(self.candidates);
         // Nearly every date like 28.01.24 could also begin with its year. But the day changes more
         // often than the year, and if nothing changes, both readings give the same replay.
-        let counts = self.seen_values.map(u128::count_ones);
-        let is_one_day = counts == [1; 3];
-        let year_seems_last = counts[0] > counts[2];
+        let distinct_values = self.seen_values.map(u128::count_ones);
+        let is_one_day = distinct_values == [1; 3];
+        let year_seems_last = distinct_values[0] > distinct_values[2];
         let excludes_year_first = is_one_day || year_seems_last;
         let likely = Orders::filter(|order| !(excludes_year_first && order == DateOrder::Ymd));
-        let remaining = fitting.intersection(likely).unwrap_or(fitting);
+        let remaining = candidates.intersection(likely).unwrap_or(candidates);
         let order = remaining.iter().next().expect("an order fits");
         for (step, date) in self.provisional {
             let day = date.read(order);
             if remaining.iter().any(|other| date.read(other) != day) {
-                return Err((line, TimeError::AmbiguousDate(text, fitting)));
+                return Err((line, TimeError::AmbiguousDate(text, candidates)));
             }
             let shift = day.duration_since(date.provisional()).as_nanos();
             let due_ns = &mut steps[step as usize].due_ns;
             *due_ns = u64::try_from(i128::from(*due_ns) + shift).expect("dates begin with 1980");
         }
-        Ok(Some(Settled {
+        Ok(Some(ChosenOrder {
             order,
-            year_may_be_first: remaining != fitting && !is_one_day,
+            year_may_be_first: remaining != candidates && !is_one_day,
         }))
     }
 }

@@ -11,7 +11,7 @@ use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
 /// The column names that are recognized without `--columns`, for each meaning.
-const USUAL_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
+const DEFAULT_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
     (Meaning::Offset, &["offset"]),
     (Meaning::Time, &["timestamp", "time", "date", "sent", "ts"]),
     (Meaning::Date, &["date"]),
@@ -73,18 +73,19 @@ fn list_names<'a>(names: impl Iterator<Item = &'a String>) -> String {
     let first: Vec<String> = first.map(|name| printable(&shown(name))).collect();
     let mut text = first.join(", ");
     if names.len() > MAX_LISTED {
-        write!(text, " and {} more", names.len() - MAX_LISTED).expect("a string takes it");
+        write!(text, " and {} more", names.len() - MAX_LISTED)
+            .expect("writing to a string cannot fail");
     }
     text
 }
 
 /// Returns the names by which the line with the column names is recognized.
 pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
-    let usual = USUAL_NAMES
+    let default_names = DEFAULT_NAMES
         .iter()
         .flat_map(|(_, names)| names.iter().copied());
     let chosen = chosen.names.values().map(String::as_str);
-    let names = usual.chain(chosen).filter(|name| !name.is_empty());
+    let names = default_names.chain(chosen).filter(|name| !name.is_empty());
     let mut names: Vec<String> = names.map(normal_name).collect();
     names.sort();
     names.dedup();
@@ -92,8 +93,8 @@ pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
 }
 
 impl Layout {
-    /// Gives meanings to the columns with these `names`. The `chosen` names win over the usual
-    /// ones.
+    /// Gives meanings to the columns with these `names`. The `chosen` names take precedence over
+    /// the default ones.
     ///
     /// # Errors
     /// There is no column for the time or the user, a chosen one is missing, or a meaning has two
@@ -113,12 +114,12 @@ impl Layout {
             ..Layout::default()
         };
         let mut problems = Vec::new();
-        for (meaning, usual) in USUAL_NAMES {
+        for (meaning, default_names) in DEFAULT_NAMES {
             if !search.is_chosen(meaning) && search.is_superseded(meaning, &layout) {
                 continue;
             }
             let required = matches!(meaning, Meaning::Time | Meaning::User);
-            match search.position(meaning, usual) {
+            match search.position(meaning, default_names) {
                 Ok(None) if required && !search.is_superseded(meaning, &layout) => {
                     problems.push(ColumnProblem::Missing(meaning));
                 }
@@ -138,11 +139,11 @@ impl Layout {
     /// Returns the name of a column that looks like a time, if `offset` is used in its place.
     pub(super) fn superseded_time(&self) -> Option<&str> {
         self.position(Meaning::Offset)?;
-        let (_, usual) = USUAL_NAMES
+        let (_, default_names) = DEFAULT_NAMES
             .iter()
             .find(|(meaning, _)| *meaning == Meaning::Time)?;
         let mut names = self.names.iter().map(String::as_str);
-        names.find(|name| usual.contains(&normal_name(name).as_str()))
+        names.find(|name| default_names.contains(&normal_name(name).as_str()))
     }
 
     /// The number of columns, up to the last one that has a name.
@@ -175,17 +176,21 @@ impl Layout {
 
     /// Lists the columns that are read, in the form of `--columns`.
     pub(super) fn used(&self) -> String {
-        let pairs = USUAL_NAMES.iter().filter_map(|(meaning, _)| {
+        let pairs = DEFAULT_NAMES.iter().filter_map(|(meaning, _)| {
             let name = &self.names[self.position(*meaning)?];
             Some(format!("{meaning}={}", printable(&shown(name))))
         });
         pairs.collect::<Vec<_>>().join(", ")
     }
 
-    /// Lists the columns that are not read.
-    pub(super) fn ignored(&self) -> String {
+    /// Lists the named columns that are not read; none if all are read.
+    pub(super) fn ignored(&self) -> Option<String> {
         let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
-        list_names(unused.map(|index| &self.names[index]))
+        let names: Vec<&String> = unused.map(|index| &self.names[index]).collect();
+        if names.iter().all(|name| name.is_empty()) {
+            return None;
+        }
+        Some(list_names(names.into_iter()))
     }
 }
 
@@ -207,7 +212,7 @@ impl ColumnSearch<'_> {
     }
 
     /// Whether another column makes the one with this meaning unnecessary. `layout` has the
-    /// meanings that come before it in [`USUAL_NAMES`].
+    /// meanings that come before it in [`DEFAULT_NAMES`].
     fn is_superseded(&self, meaning: Meaning, layout: &Layout) -> bool {
         let time = layout.position(Meaning::Time);
         match meaning {
@@ -221,7 +226,11 @@ impl ColumnSearch<'_> {
     }
 
     /// Returns the position of the only column that can have a meaning.
-    fn position(&self, meaning: Meaning, usual: &[&str]) -> Result<Option<usize>, ColumnProblem> {
+    fn position(
+        &self,
+        meaning: Meaning,
+        default_names: &[&str],
+    ) -> Result<Option<usize>, ColumnProblem> {
         let mut found: Vec<usize> = (0..self.names.len()).collect();
         match self.chosen.names.get(&meaning) {
             Some(name) if name.is_empty() => return Ok(None),
@@ -232,9 +241,9 @@ impl ColumnSearch<'_> {
                     return Err(ColumnProblem::Unknown(meaning, name.clone()));
                 }
             }
-            None => {
-                found.retain(|index| self.is_candidate(&self.normal_names[*index], meaning, usual))
-            }
+            None => found.retain(|index| {
+                self.is_candidate(&self.normal_names[*index], meaning, default_names)
+            }),
         }
         let name = |index: usize| shown(&self.names[index]);
         match found[..] {
@@ -250,10 +259,10 @@ impl ColumnSearch<'_> {
         }
     }
 
-    fn is_candidate(&self, name: &str, meaning: Meaning, usual: &[&str]) -> bool {
+    fn is_candidate(&self, name: &str, meaning: Meaning, default_names: &[&str]) -> bool {
         let mut chosen_names = self.chosen.names.values();
         let is_taken = chosen_names.any(|chosen| normal_name(chosen) == name);
-        if is_taken || !usual.contains(&name) {
+        if is_taken || !default_names.contains(&name) {
             return false;
         }
         match meaning {

@@ -52,9 +52,15 @@ pub(super) fn parse(text: &str) -> Option<LocalTime> {
         .replace(DIRECTION_MARKS, "")
         .replace('−', "-")
         .to_lowercase();
-    let mut scanner = Scanner(normalized.trim().trim_matches(['[', ']']));
+    let mut scanner = Scanner {
+        rest: normalized.trim().trim_matches(['[', ']']),
+    };
     scanner.skip_weekday();
-    parse_date_time_zone(scanner.0).or_else(|| parse_date_time_zone(&with_year_in_date(scanner.0)?))
+    if let Some(parsed) = parse_date_time_zone(scanner.rest) {
+        return Some(parsed);
+    }
+    let reordered = with_year_in_date(scanner.rest)?;
+    parse_date_time_zone(&reordered)
 }
 
 /// Moves a year from behind the time of day to its date. `date`, Git and Twitter write
@@ -70,9 +76,9 @@ fn with_year_in_date(text: &str) -> Option<String> {
 
 /// Reads a date, a time of day and a zone, in this order.
 fn parse_date_time_zone(text: &str) -> Option<LocalTime> {
-    let mut scanner = Scanner(text);
+    let mut scanner = Scanner { rest: text };
     let date = scanner.date()?;
-    let (time, zone) = match scanner.0 {
+    let (time, zone) = match scanner.rest {
         "" => (None, None),
         _ => (Some(scanner.time()?), scanner.zone()?),
     };
@@ -84,7 +90,7 @@ pub(super) fn is_time_of_day(text: &str) -> bool {
     let text = text.trim_start_matches(DIRECTION_MARKS);
     match text.find(':') {
         Some(colon) => colon < 3,
-        None => Scanner(text).clock().is_some(),
+        None => Scanner { rest: text }.clock().is_some(),
     }
 }
 
@@ -101,43 +107,45 @@ fn is_name_of_offset(text: &str, offset: &str) -> bool {
 
 /// One of the three parts of a date.
 #[derive(Clone, Copy)]
-enum Part {
+enum DatePart {
     Number { value: i16, digits: usize },
     MonthName(i16),
 }
 
-impl Part {
+impl DatePart {
     fn value(self) -> i16 {
-        let (Part::Number { value, .. } | Part::MonthName(value)) = self;
+        let (DatePart::Number { value, .. } | DatePart::MonthName(value)) = self;
         value
     }
 }
 
 /// Whether the parts have the lengths of a year, a month and a day.
-fn is_year_month_day(parts: [Part; 3]) -> bool {
+fn is_year_month_day(parts: [DatePart; 3]) -> bool {
     matches!(
         parts,
         [
-            Part::Number { digits: 2, .. }
-                | Part::Number {
+            DatePart::Number { digits: 2, .. }
+                | DatePart::Number {
                     digits: 4,
                     value: 100..
                 },
-            Part::Number { digits: 1 | 2, .. } | Part::MonthName(_),
-            Part::Number { digits: 1 | 2, .. },
+            DatePart::Number { digits: 1 | 2, .. } | DatePart::MonthName(_),
+            DatePart::Number { digits: 1 | 2, .. },
         ]
     )
 }
 
 /// The text that is not read yet, in lower case.
-struct Scanner<'a>(&'a str);
+struct Scanner<'a> {
+    rest: &'a str,
+}
 
 impl<'a> Scanner<'a> {
     /// Skips spaces of any width, and then `word`. If `word` does not follow, skips nothing and
     /// returns false.
     fn skip(&mut self, word: &str) -> bool {
-        let after = self.0.trim_start().strip_prefix(word);
-        self.0 = after.unwrap_or(self.0);
+        let after = self.rest.trim_start().strip_prefix(word);
+        self.rest = after.unwrap_or(self.rest);
         after.is_some()
     }
 
@@ -147,9 +155,9 @@ impl<'a> Scanner<'a> {
 
     /// Skips spaces, and takes the characters of one kind.
     fn take(&mut self, is_of_kind: fn(&u8) -> bool) -> &'a str {
-        let text = self.0.trim_start();
+        let text = self.rest.trim_start();
         let (taken, after) = text.split_at(text.bytes().take_while(is_of_kind).count());
-        self.0 = after;
+        self.rest = after;
         taken
     }
 
@@ -158,7 +166,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn skip_weekday(&mut self) {
-        let mut after = Scanner(self.0);
+        let mut after = Scanner { rest: self.rest };
         let word = after.take(u8::is_ascii_alphabetic);
         if word.len() >= 3 && WEEKDAYS.iter().any(|name| name.starts_with(word)) {
             after.skip(".");
@@ -179,25 +187,25 @@ impl<'a> Scanner<'a> {
         };
         let parts = [first, next(usize::MAX)?, next(max_digits)?];
         // In `3/25 12.10.45`, the year is missing, and the third part was the hour.
-        if self.skip(".") && self.0.starts_with(|next: char| next.is_ascii_digit()) {
+        if self.skip(".") && self.rest.starts_with(|next: char| next.is_ascii_digit()) {
             return None;
         }
         let orders = Orders::filter(|order| is_year_month_day(order.year_month_day(parts)));
-        WrittenDate::new(parts.map(Part::value), orders)
+        WrittenDate::new(parts.map(DatePart::value), orders)
     }
 
-    fn part(&mut self, max_digits: usize) -> Option<Part> {
+    fn part(&mut self, max_digits: usize) -> Option<DatePart> {
         let word = self.take(u8::is_ascii_alphabetic);
         if word.is_empty() {
-            let text = self.0;
+            let text = self.rest;
             let digits = self.digits().len().min(max_digits);
-            self.0 = &text[digits..];
+            self.rest = &text[digits..];
             let value = text[..digits].parse().ok()?;
-            return Some(Part::Number { value, digits });
+            return Some(DatePart::Number { value, digits });
         }
         let mut months = (1..).zip(MONTHS);
         let month = months.find(|(_, name)| word.len() >= 3 && name.starts_with(word));
-        month.map(|(number, _)| Part::MonthName(number))
+        month.map(|(number, _)| DatePart::MonthName(number))
     }
 
     fn time(&mut self) -> Option<Time> {
@@ -226,12 +234,14 @@ impl<'a> Scanner<'a> {
     /// Reads hours and minutes, and perhaps seconds with a fraction.
     fn clock(&mut self) -> Option<Time> {
         let hour = self.digits().parse().ok()?;
-        let mark = [":", "."].into_iter().find(|mark| self.skip(mark))?;
-        let minute = self.minutes_or_seconds(mark)?;
+        let separator = [":", "."]
+            .into_iter()
+            .find(|separator| self.skip(separator))?;
+        let minute = self.minutes_or_seconds(separator)?;
         let mut second = 0;
         let mut nanosecond = 0;
-        if self.skip(mark) {
-            second = self.minutes_or_seconds(mark)?;
+        if self.skip(separator) {
+            second = self.minutes_or_seconds(separator)?;
             if self.skip_one_of(&[".", ","]) {
                 let fraction = self.digits();
                 if !(1..=9).contains(&fraction.len()) {
@@ -246,24 +256,28 @@ impl<'a> Scanner<'a> {
 
     /// Reads minutes or seconds. After a point they need two digits: a spreadsheet saves 18.30 as
     /// 18.3.
-    fn minutes_or_seconds(&mut self, mark: &str) -> Option<i8> {
+    fn minutes_or_seconds(&mut self, separator: &str) -> Option<i8> {
         let digits = self.digits();
-        let has_all_digits = digits.len() == 2 || (digits.len() == 1 && mark == ":");
+        let has_all_digits = digits.len() == 2 || (digits.len() == 1 && separator == ":");
         let value: i8 = digits.parse().ok()?;
-        (has_all_digits && value <= 60).then_some(value)
+        if !has_all_digits || value > 60 {
+            return None;
+        }
+        Some(value)
     }
 
     /// Parses the remaining text as a zone. Returns `Some(None)` if there is no zone, and `None`
     /// for an invalid one.
     fn zone(mut self) -> Option<Option<Offset>> {
         let names_utc = self.skip_one_of(&["utc", "gmt", "z"]);
-        let text = self.0.trim();
+        let text = self.rest.trim();
         let without_name = match text.split_once(char::is_whitespace) {
             Some((offset, name)) if is_name_of_offset(name.trim_start(), offset) => offset,
             _ => text,
         };
         match without_name {
-            "" => Some(names_utc.then_some(Offset::UTC)),
+            "" if names_utc => Some(Some(Offset::UTC)),
+            "" => Some(None),
             hours if names_utc && hours.len() <= 3 && hours.starts_with(['+', '-']) => {
                 Offset::from_hours(hours.parse().ok()?).ok().map(Some)
             }

@@ -24,14 +24,14 @@ const READ_STEPS: usize = 4_096;
 /// The size of the write buffer, in bytes.
 const WRITE_BYTES: usize = 1 << 18;
 
-/// Writes the steps of all parts to `file`. `path` is for error messages. `user` and `room` return
-/// names.
+/// Writes the steps of all parts to `file`. `path` is for error messages. `user_name` and
+/// `room_name` look up the names for a step's numbers.
 pub(super) fn write<'n>(
     spools: Vec<Spool>,
     file: &File,
     path: &Path,
-    user: &dyn Fn(u32) -> Cow<'n, str>,
-    room: &dyn Fn(u32) -> Cow<'n, str>,
+    user_name: &dyn Fn(u32) -> Cow<'n, str>,
+    room_name: &dyn Fn(u32) -> Cow<'n, str>,
 ) -> Result<(), RecordError> {
     let mut merger = Merger::sort(spools, RUN_STEPS, READ_STEPS)?;
     let mut lines = LineWriter {
@@ -39,11 +39,11 @@ pub(super) fn write<'n>(
             .buffer_capacity(WRITE_BYTES)
             .from_writer(file),
         text: String::new(),
-        user,
-        room,
+        user_name,
+        room_name,
     };
-    let failed = |error: csv::Error| RecordError::io("write", path)(error.into());
-    lines.csv.write_record(COLUMNS).map_err(failed)?;
+    let write_error = |error: csv::Error| RecordError::io("write", path)(error.into());
+    lines.csv.write_record(COLUMNS).map_err(write_error)?;
     // The steps of one microsecond. There are few, unless a recording with a coarse clock is
     // replayed.
     let mut simultaneous: Vec<Step> = Vec::new();
@@ -52,11 +52,11 @@ pub(super) fn write<'n>(
             .first()
             .is_some_and(|first| micros(first) != micros(&step))
         {
-            lines.write(&mut simultaneous).map_err(failed)?;
+            lines.write(&mut simultaneous).map_err(write_error)?;
         }
         simultaneous.push(step);
     }
-    lines.write(&mut simultaneous).map_err(failed)?;
+    lines.write(&mut simultaneous).map_err(write_error)?;
     lines.csv.flush().map_err(RecordError::io("write", path))
 }
 
@@ -69,15 +69,15 @@ struct LineWriter<'a, 'n> {
     csv: csv::Writer<&'a File>,
     /// A buffer for fields, to avoid an allocation for each.
     text: String,
-    user: &'a dyn Fn(u32) -> Cow<'n, str>,
-    room: &'a dyn Fn(u32) -> Cow<'n, str>,
+    user_name: &'a dyn Fn(u32) -> Cow<'n, str>,
+    room_name: &'a dyn Fn(u32) -> Cow<'n, str>,
 }
 
 impl<'n> LineWriter<'_, 'n> {
     fn room(&self, step: &Step) -> Cow<'n, str> {
         match step.room {
             NO_ROOM => Cow::Borrowed(""),
-            room => (self.room)(room),
+            room => (self.room_name)(room),
         }
     }
 
@@ -87,16 +87,17 @@ impl<'n> LineWriter<'_, 'n> {
             // The order depends only on the contents of the lines, not on the threads that did the
             // steps.
             simultaneous.sort_by_cached_key(|step| {
-                let user = (self.user)(step.user);
+                let user_name = (self.user_name)(step.user);
                 let room = self.room(step);
-                (user, columns::operation_name(step), room, step.size)
+                (user_name, columns::operation_name(step), room, step.size)
             });
         }
         for step in simultaneous.drain(..) {
             self.text.clear();
             columns::write_offset(&mut self.text, step.due_ns);
             self.csv.write_field(&self.text)?;
-            self.csv.write_field((self.user)(step.user).as_bytes())?;
+            self.csv
+                .write_field((self.user_name)(step.user).as_bytes())?;
             self.csv.write_field(columns::operation_name(&step))?;
             self.csv.write_field(self.room(&step).as_bytes())?;
             self.text.clear();

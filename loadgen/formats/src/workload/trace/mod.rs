@@ -77,7 +77,7 @@ pub struct Trace {
     /// The names of the rooms, in the order of their first lines. Rooms that appear only in
     /// `create-room` lines are not included.
     pub rooms: Vec<String>,
-    /// The number of sends that were raised to
+    /// The number of sends that were padded to
     /// [`MIN_BODY_BYTES`](crate::workload::bounds::MIN_BODY_BYTES), because a message must hold its
     /// id.
     pub raised: u64,
@@ -86,7 +86,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Reads a whole recording, or an export whose columns have usual names.
+    /// Reads a whole recording, or an export whose columns have default names.
     ///
     /// # Errors
     /// The file cannot be read, a line is wrong, or there are no lines or too many.

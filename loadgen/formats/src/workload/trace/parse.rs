@@ -51,7 +51,7 @@ pub(super) fn parse(
             }
         })?;
     let mut rows = ParsedRows {
-        understood: Understood::new(layout, send_bytes),
+        interpretation: Understood::new(layout, send_bytes),
         clock: None,
         ticks: None,
         has_nanoseconds: false,
@@ -62,8 +62,8 @@ pub(super) fn parse(
     };
     while let Some((line, row)) = reader.next().map_err(ParseError::Io)? {
         let row = row.map_err(|error| error.cause.into());
-        let added = row.and_then(|row| rows.add(&row, line, max_lines));
-        added.map_err(|error| ParseError::Line(line, error))?;
+        row.and_then(|row| rows.add(&row, line, max_lines))
+            .map_err(|error| ParseError::Line(line, error))?;
     }
     drop(reader);
     rows.finish(selection, input.hash.digest(), header_line)
@@ -71,7 +71,7 @@ pub(super) fn parse(
 
 /// The parser's state: the steps and names from the rows read so far.
 struct ParsedRows {
-    understood: Understood,
+    interpretation: Understood,
     /// The kind of time in the first row (offset, UTC or local). All other rows must have the same
     /// kind.
     clock: Option<Clock>,
@@ -96,17 +96,17 @@ struct PossibleTicks {
 impl ParsedRows {
     fn add(&mut self, row: &RawRow<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
         row.check_width()?;
-        let understood = &mut self.understood;
-        let layout = &understood.layout;
-        understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
+        let interpretation = &mut self.interpretation;
+        let layout = &interpretation.layout;
+        interpretation.may_be_cut_off = layout.is_recording && row.lacks_line_break();
         let values = RowValues { row, layout };
         if !layout.is_recording && values.has_swallowed_rows() {
-            understood.swallowed_rows_line.get_or_insert(line);
+            interpretation.swallowed_rows_line.get_or_insert(line);
         }
         let Some(user) = values.name(Meaning::User) else {
-            understood.without_user.add(line);
+            interpretation.without_user.add(line);
             if let Some(date) = values.date() {
-                self.dates.hint(date);
+                self.dates.add_skipped(date);
             }
             return Ok(());
         };
@@ -134,7 +134,7 @@ impl ParsedRows {
             (_, Some(room)) => self.rooms.number(room),
             (_, None) if layout.is_recording => Err(FieldError::NoRoom),
             (_, None) => {
-                understood.without_room.add(line);
+                interpretation.without_room.add(line);
                 self.rooms.number(UNNAMED_ROOM)
             }
         };
@@ -143,7 +143,7 @@ impl ParsedRows {
             kind,
             user,
             room: room.map_err(layout.error_in(Meaning::Room))?,
-            size: values.size(kind, understood.send_bytes)?,
+            size: values.size(kind, interpretation.send_bytes)?,
             latest,
         });
         Ok(())
@@ -156,15 +156,15 @@ impl ParsedRows {
         hash: u64,
         header_line: u64,
     ) -> Result<(Trace, Understood), ParseError> {
-        let mut understood = self.understood;
+        let mut interpretation = self.interpretation;
         let Some(clock) = self.clock else {
-            let error = match understood.without_user.count {
+            let error = match interpretation.without_user.count {
                 0 => LineError::NoLines,
                 _ => LineError::NoUsers,
             };
             return Err(ParseError::Line(header_line, error));
         };
-        let layout = &understood.layout;
+        let layout = &interpretation.layout;
         let ambiguous = |(line, error): (u64, TimeError)| {
             let (meaning, _) = layout.time();
             ParseError::Line(line, layout.error_in(meaning)(error.into()))
@@ -174,7 +174,10 @@ impl ParsedRows {
         {
             return Err(ambiguous((line, TimeError::Ticks(text))));
         }
-        understood.dates = self.dates.settle(&mut self.steps).map_err(ambiguous)?;
+        interpretation.dates = self
+            .dates
+            .choose_order(&mut self.steps)
+            .map_err(ambiguous)?;
         let mut trace = Trace {
             steps: self.steps,
             users: self.users.names,
@@ -185,10 +188,10 @@ impl ParsedRows {
         if !trace.steps.is_sorted_by_key(|step| step.due_ns) {
             trace.steps.sort_by_key(|step| step.due_ns);
         }
-        understood.note_whole_file(&trace, clock);
+        interpretation.record_whole_file(&trace, clock);
         if let Some(length) = selection.busiest {
             busiest::keep(&mut trace, length);
-            understood.note_busiest_window(&trace, length);
+            interpretation.record_busiest_window(&trace, length);
         }
         // Offsets count from the start of their run, which may be before its first operation.
         let start_ns = match (clock, selection.busiest) {
@@ -200,12 +203,12 @@ impl ParsedRows {
             step.due_ns -= start_ns;
             if step.kind == Kind::Send {
                 trace.raised += u64::from(step.size < min);
-                understood.shortened_sends += usize::from(step.size > MAX_SEND_BYTES);
+                interpretation.shortened_sends += usize::from(step.size > MAX_SEND_BYTES);
                 step.size = step.size.clamp(min, MAX_SEND_BYTES);
             }
         }
         trace.steps.shrink_to_fit();
-        Ok((trace, understood))
+        Ok((trace, interpretation))
     }
 }
 
@@ -293,11 +296,12 @@ mod tests {
 
     fn warnings(text: &str) -> Vec<String> {
         let read = parse(text.as_bytes(), &Selection::default(), 128, 100);
-        read.expect("it can be read").1.warnings()
+        let (_, interpretation) = read.expect("it can be read");
+        interpretation.warnings()
     }
 
     #[test]
-    fn rows_that_a_quote_swallows_are_named() {
+    fn rows_inside_a_quoted_field_cause_a_warning() {
         let start = "time\tuser\troom\ttext\n1772366401\ta\tr\t\"hello\n";
         assert_eq!(warnings(&format!("{start}second line\"\n")), [""; 0]);
         let found = warnings(&format!("{start}1772366402\tb\tr\tbye\"\n"));
@@ -313,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_year_that_could_also_be_first_is_named() {
+    fn an_ambiguous_two_digit_year_causes_a_warning() {
         let two_days = "time,user,room,size\n28.01.24 9:00:01,a,r,40\n29.01.24 9:00:02,a,r,40\n";
         assert!(warnings(two_days)[0].contains("--date-order ymd"));
         assert_eq!(warnings(&two_days.replace(".24", ".2024")), [""; 0]);
@@ -321,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn an_offset_that_wins_over_a_time_is_named() {
+    fn a_time_column_superseded_by_offset_causes_a_warning() {
         let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
         assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");
     }

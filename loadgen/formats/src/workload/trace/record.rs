@@ -20,7 +20,7 @@ use crate::workload::Step;
 
 /// The bounds of a recording. Tests use smaller ones.
 #[derive(Clone, Copy, Debug)]
-struct RecordingBounds {
+struct RecordingLimits {
     /// The steps in a full buffer.
     buffer_steps: usize,
     /// The full buffers that may wait for the writer, of all parts together.
@@ -31,7 +31,7 @@ struct RecordingBounds {
     steps: u64,
 }
 
-const LIMITS: RecordingBounds = RecordingBounds {
+const LIMITS: RecordingLimits = RecordingLimits {
     // A buffer has about 100 KB, a good size for a write.
     buffer_steps: 4_096,
     channel_buffers: 64,
@@ -50,7 +50,7 @@ struct Buffer {
 
 /// The steps that the parts had not sent to the writer when they were dropped.
 #[derive(Debug, Default)]
-struct Remaining {
+struct UnsentSteps {
     buffers: Vec<Buffer>,
     /// The number of lost steps.
     lost: u64,
@@ -60,9 +60,9 @@ struct Remaining {
 #[derive(Debug)]
 pub struct Recording {
     path: PathBuf,
-    limits: RecordingBounds,
+    limits: RecordingLimits,
     writer: JoinHandle<Result<Vec<Spool>, RecordError>>,
-    remaining: Arc<Mutex<Remaining>>,
+    unsent: Arc<Mutex<UnsentSteps>>,
 }
 
 /// A finished recording.
@@ -92,10 +92,12 @@ impl Recording {
     fn begin_with(
         path: &Path,
         threads: usize,
-        limits: RecordingBounds,
+        limits: RecordingLimits,
     ) -> Result<(Recording, Vec<RecordingPart>), RecordError> {
         let spools: Result<Vec<Spool>, RecordError> = (0..threads)
-            .map(|nth| Spool::create(path, nth).map_err(RecordError::io("write parts of", path)))
+            .map(|index| {
+                Spool::create(path, index).map_err(RecordError::io("write parts of", path))
+            })
             .collect();
         let (sender, receiver) = sync_channel(limits.channel_buffers);
         let spools = spools?;
@@ -104,7 +106,7 @@ impl Recording {
             .name("recording".to_owned())
             .spawn(move || write_parts(&target, spools, &receiver, limits.steps))
             .map_err(RecordError::io("start the thread that writes", path))?;
-        let remaining = Arc::new(Mutex::new(Remaining::default()));
+        let unsent = Arc::new(Mutex::new(UnsentSteps::default()));
         let parts = (0..threads)
             .map(|part| RecordingPart {
                 part,
@@ -113,14 +115,14 @@ impl Recording {
                 backlog: VecDeque::new(),
                 lost: 0,
                 sender: sender.clone(),
-                remaining: Arc::clone(&remaining),
+                unsent: Arc::clone(&unsent),
             })
             .collect();
         let recording = Recording {
             path: path.to_owned(),
             limits,
             writer,
-            remaining,
+            unsent,
         };
         Ok((recording, parts))
     }
@@ -145,7 +147,7 @@ impl Recording {
         room: &dyn Fn(u32) -> Cow<'n, str>,
     ) -> Result<RecordingSummary, RecordError> {
         assert_eq!(
-            Arc::strong_count(&self.remaining),
+            Arc::strong_count(&self.unsent),
             1,
             "a recording is finished when all of its parts are dropped"
         );
@@ -153,16 +155,16 @@ impl Recording {
             .writer
             .join()
             .expect("the writer thread does not panic")?;
-        let remaining = std::mem::take(&mut *lock(&self.remaining));
-        for Buffer { part, steps } in remaining.buffers {
+        let unsent = std::mem::take(&mut *lock(&self.unsent));
+        for Buffer { part, steps } in unsent.buffers {
             let spool = &mut spools[part];
             let appended = spool.append(&steps);
             appended.map_err(RecordError::io("write", spool.path()))?;
         }
         let steps: u64 = spools.iter().map(Spool::len).sum();
         let path = self.path;
-        if remaining.lost > 0 {
-            let lost = remaining.lost;
+        if unsent.lost > 0 {
+            let lost = unsent.lost;
             let steps = steps + lost;
             return Err(RecordError::Lost { path, lost, steps });
         }
@@ -187,9 +189,9 @@ impl Recording {
     }
 }
 
-fn lock(remaining: &Mutex<Remaining>) -> std::sync::MutexGuard<'_, Remaining> {
+fn lock(unsent: &Mutex<UnsentSteps>) -> std::sync::MutexGuard<'_, UnsentSteps> {
     // The value is consistent even if a thread panicked while it held the lock.
-    remaining.lock().unwrap_or_else(PoisonError::into_inner)
+    unsent.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs the writer thread: appends buffers to the temporary files until all parts are dropped.
@@ -218,16 +220,16 @@ fn write_parts(
 #[derive(Debug)]
 pub struct RecordingPart {
     part: usize,
-    limits: RecordingBounds,
+    limits: RecordingLimits,
     /// The buffer that is being filled.
     steps: Vec<Step>,
     /// Full buffers that the channel had no room for, the oldest first.
     backlog: VecDeque<Vec<Step>>,
     lost: u64,
-    // Must be dropped before `remaining`, because `finish` counts the owners of `remaining` and
+    // Must be dropped before `unsent`, because `finish` counts the owners of `unsent` and
     // then waits for the channel to close.
     sender: SyncSender<Buffer>,
-    remaining: Arc<Mutex<Remaining>>,
+    unsent: Arc<Mutex<UnsentSteps>>,
 }
 
 impl RecordingPart {
@@ -268,10 +270,10 @@ impl Drop for RecordingPart {
         let last = std::mem::take(&mut self.steps);
         let part = self.part;
         let all = self.backlog.drain(..).chain([last]);
-        let mut remaining = lock(&self.remaining);
-        remaining.lost += self.lost;
+        let mut unsent = lock(&self.unsent);
+        unsent.lost += self.lost;
         let buffers = all.map(|steps| Buffer { part, steps });
-        remaining.buffers.extend(buffers);
+        unsent.buffers.extend(buffers);
     }
 }
 
@@ -296,11 +298,11 @@ mod tests {
     use super::*;
     use crate::workload::Kind;
 
-    fn step(nth: u32) -> Step {
+    fn step(index: u32) -> Step {
         Step {
-            due_ns: u64::from(nth) * 1_000,
+            due_ns: u64::from(index) * 1_000,
             kind: Kind::Send,
-            user: nth,
+            user: index,
             room: 0,
             size: 32,
             latest: false,
@@ -322,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_part_neither_waits_nor_loses_a_step_before_its_bound() {
-        let limits = RecordingBounds {
+        let limits = RecordingLimits {
             buffer_steps: 4,
             channel_buffers: 1,
             backlog_buffers: 2,
@@ -330,7 +332,7 @@ mod tests {
         };
         // The writer does nothing at first.
         let (sender, writer) = sync_channel(limits.channel_buffers);
-        let remaining = Arc::new(Mutex::new(Remaining::default()));
+        let unsent = Arc::new(Mutex::new(UnsentSteps::default()));
         let mut part = RecordingPart {
             part: 0,
             limits,
@@ -338,12 +340,12 @@ mod tests {
             backlog: VecDeque::new(),
             lost: 0,
             sender,
-            remaining: Arc::clone(&remaining),
+            unsent: Arc::clone(&unsent),
         };
         // One full buffer waits, two are kept, and a fourth one is being filled.
-        for nth in 0..16 {
-            part.push(&step(nth));
-            assert_eq!(part.lost, 0, "step {nth}");
+        for index in 0..16 {
+            part.push(&step(index));
+            assert_eq!(part.lost, 0, "step {index}");
         }
         part.push(&step(16));
         part.push(&step(17));
@@ -353,9 +355,9 @@ mod tests {
         part.push(&step(18));
         assert_eq!(part.lost, 2);
         drop(part);
-        let remaining = std::mem::take(&mut *lock(&remaining));
-        assert_eq!(remaining.lost, 2);
-        let buffers = writer.iter().chain(remaining.buffers);
+        let unsent = std::mem::take(&mut *lock(&unsent));
+        assert_eq!(unsent.lost, 2);
+        let buffers = writer.iter().chain(unsent.buffers);
         seen.extend(buffers.flat_map(|buffer| buffer.steps));
         let expected: Vec<Step> = (0..16).chain([18]).map(step).collect();
         assert_eq!(seen, expected);
@@ -381,7 +383,7 @@ mod tests {
     #[test]
     fn more_steps_than_can_be_read_are_not_recorded() {
         for buffer_steps in [2, 100] {
-            let limits = RecordingBounds {
+            let limits = RecordingLimits {
                 buffer_steps,
                 steps: 10,
                 ..LIMITS
@@ -390,8 +392,8 @@ mod tests {
             let path = dir.path().join("chat.csv");
             let begun = Recording::begin_with(&path, 1, limits);
             let (recording, mut parts) = begun.expect("a recording");
-            for nth in 0..11 {
-                parts[0].push(&step(nth));
+            for index in 0..11 {
+                parts[0].push(&step(index));
             }
             drop(parts);
             let error = recording.finish(&name, &name).expect_err("eleven");
@@ -408,12 +410,12 @@ mod tests {
         // The writer has ended with an error.
         let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
         let failed = RecordError::io("write", &path)(full);
-        let (sender, gone) = sync_channel(1);
-        drop(gone);
+        let (sender, receiver) = sync_channel(1);
+        drop(receiver);
         parts[0].sender = sender;
         recording.writer = thread::spawn(|| Err(failed));
-        for nth in 0..20_000 {
-            parts[0].push(&step(nth));
+        for index in 0..20_000 {
+            parts[0].push(&step(index));
         }
         assert!(parts[0].lost > 0);
         drop(parts);

@@ -67,14 +67,18 @@ impl<'a> RowValues<'a> {
             return None;
         }
         let number = self.row.real_in(&text).ok()?;
-        (number >= 1e17).then_some((number, text))
+        if number >= 1e17 {
+            Some((number, text))
+        } else {
+            None
+        }
     }
 
     /// Returns the date in a row's time, if it can be parsed. It is used for skipped rows, so it
     /// reports no error.
     pub(super) fn date(&self) -> Option<WrittenDate> {
         let text = self.time_text(|column| self.row.text(column));
-        time::calendar(&text).ok()?.date
+        time::parse_date_time(&text).ok()?.date
     }
 
     /// Whether a field contains a line that looks like a row: it has a row's number of fields, and
@@ -82,8 +86,8 @@ impl<'a> RowValues<'a> {
     /// rows up to the next quote.
     pub(super) fn has_swallowed_rows(&self) -> bool {
         (0..self.layout.width()).any(|column| {
-            let mut further_lines = self.row.text(column).lines().skip(1);
-            further_lines.any(|line| self.looks_like_row(line))
+            let mut continuation_lines = self.row.text(column).lines().skip(1);
+            continuation_lines.any(|line| self.looks_like_row(line))
         })
     }
 
@@ -114,15 +118,15 @@ impl<'a> RowValues<'a> {
 
     fn moment(&self, text: &str) -> Result<Moment, FieldError> {
         if text.contains(':') {
-            return Ok(time::calendar(text)?);
+            return Ok(time::parse_date_time(text)?);
         }
         let (meaning, _) = self.layout.time();
         let moment = match self.row.real_in(text) {
             Ok(number) if meaning == Meaning::Offset => {
                 time::offset(number, text, self.layout.is_recording)
             }
-            Ok(number) => time::unix(number, text),
-            Err(Cause::NoNumber(_)) => time::calendar(text),
+            Ok(number) => time::from_unix_time(number, text),
+            Err(Cause::NoNumber(_)) => time::parse_date_time(text),
             Err(cause) => return Err(cause.into()),
         };
         Ok(moment?)
@@ -150,10 +154,9 @@ impl<'a> RowValues<'a> {
             Kind::Read | Kind::Inbox => ("messages per page", DEFAULT_PAGE, 1, max_page),
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
-        let position = self.layout.position(Meaning::Size);
-        let Some(column) = position.filter(|column| !self.row.text(*column).trim().is_empty())
-        else {
-            return Ok(default);
+        let column = match self.layout.position(Meaning::Size) {
+            Some(column) if !self.row.text(column).trim().is_empty() => column,
+            _ => return Ok(default),
         };
         let size_error = self.layout.error_in(Meaning::Size);
         let size = self

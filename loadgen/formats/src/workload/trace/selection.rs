@@ -9,12 +9,12 @@ use strum::{Display, EnumCount, EnumString, IntoStaticStr, VariantNames};
 
 use super::DateOrder;
 
-/// The columns and the window of a file to replay. The default is the whole file, with the usual
+/// The columns and the window of a file to replay. The default is the whole file, with the default
 /// column names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Selection {
-    /// The columns that do not have their usual names.
+    /// The columns that do not have their default names.
     pub columns: Columns,
     /// Replay only the window of this length that has the most operations.
     pub busiest: Option<Duration>,
@@ -86,12 +86,12 @@ impl Columns {
         self.names.is_empty() && self.date_order.is_some()
     }
 
-    /// Replaces the names, the order of dates or both by the `given` ones.
-    pub(crate) fn replace_by(&mut self, given: &Columns) {
-        if !given.is_only_date_order() {
-            self.names.clone_from(&given.names);
+    /// Replaces the names, the order of dates or both by those in `overrides`.
+    pub(crate) fn replace_by(&mut self, overrides: &Columns) {
+        if !overrides.is_only_date_order() {
+            self.names.clone_from(&overrides.names);
         }
-        self.date_order = given.date_order.or(self.date_order);
+        self.date_order = overrides.date_order.or(self.date_order);
     }
 }
 

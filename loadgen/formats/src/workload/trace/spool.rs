@@ -22,11 +22,11 @@ pub(super) struct Spool {
 }
 
 impl Spool {
-    /// Creates the file `<target>.part-<process>-<nth>` and removes its name at once. The system
+    /// Creates the file `<target>.part-<process>-<index>` and removes its name at once. The system
     /// then deletes the file when the process ends, even after a crash.
-    pub(super) fn create(target: &Path, nth: usize) -> io::Result<Spool> {
+    pub(super) fn create(target: &Path, index: usize) -> io::Result<Spool> {
         let mut path = target.as_os_str().to_owned();
-        path.push(format!(".part-{}-{nth}", std::process::id()));
+        path.push(format!(".part-{}-{index}", std::process::id()));
         let path = PathBuf::from(path);
         remove(&path)?;
         let file = OpenOptions::new()

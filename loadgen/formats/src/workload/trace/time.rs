@@ -110,7 +110,7 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
     let highest = MAX_OFFSET_S as f64;
     let lowest = if is_recording { 0.0 } else { -highest };
     if !(lowest..=highest).contains(&number) {
-        return unix(number, text).map_err(|error| match error {
+        return from_unix_time(number, text).map_err(|error| match error {
             TimeError::Unix(text) => TimeError::Offset(text, lowest),
             other => other,
         });
@@ -130,7 +130,7 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
 
 /// Reads a Unix time to the microsecond. The number's magnitude tells whether it counts s, ms, µs
 /// or ns.
-pub(super) fn unix(number: f64, text: &str) -> Result<Moment, TimeError> {
+pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeError> {
     let per_s = UNITS_PER_S
         .into_iter()
         .find(|per_s| UNIX_S.contains(&(number / per_s)))
@@ -151,9 +151,9 @@ pub(super) fn unix(number: f64, text: &str) -> Result<Moment, TimeError> {
 }
 
 /// Reads a date that has a time of day.
-pub(super) fn calendar(text: &str) -> Result<Moment, TimeError> {
-    let Some(LocalTime { date, time, zone }) = iso_8601(text)?.or_else(|| local_time::parse(text))
-    else {
+pub(super) fn parse_date_time(text: &str) -> Result<Moment, TimeError> {
+    let parsed = iso_8601(text)?.or_else(|| local_time::parse(text));
+    let Some(LocalTime { date, time, zone }) = parsed else {
         return Err(if local_time::is_time_of_day(text) {
             TimeError::NoDate(shown(text))
         } else {
@@ -162,10 +162,12 @@ pub(super) fn calendar(text: &str) -> Result<Moment, TimeError> {
     };
     let time = time.ok_or_else(|| TimeError::NoTimeOfDay(shown(text)))?;
     let time = date.provisional().to_datetime(time);
-    let since_1970 = zone.unwrap_or(Offset::UTC).to_timestamp(time).ok();
-    let ns = since_1970
-        .filter(|time| UNIX_S.contains(&(time.as_second() as f64)))
-        .and_then(|time| u64::try_from(time.as_nanosecond()).ok());
+    let ns = match zone.unwrap_or(Offset::UTC).to_timestamp(time) {
+        Ok(timestamp) if UNIX_S.contains(&(timestamp.as_second() as f64)) => {
+            u64::try_from(timestamp.as_nanosecond()).ok()
+        }
+        _ => None,
+    };
     Ok(Moment {
         clock: if zone.is_some() {
             Clock::Utc

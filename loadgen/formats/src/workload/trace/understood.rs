@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::date_order::{DateOrder, Settled};
+use super::date_order::{ChosenOrder, DateOrder};
 use super::layout::Layout;
 use super::time::{Clock, OFFSET_ZERO_NS};
 use super::{MAX_SEND_BYTES, Meaning, Trace};
@@ -29,7 +29,7 @@ pub struct Understood {
     /// The first line with a quoted field that seems to hold further rows.
     pub(super) swallowed_rows_line: Option<u64>,
     /// How the dates were read; none if all times are numbers.
-    pub(super) dates: Option<Settled>,
+    pub(super) dates: Option<ChosenOrder>,
     /// The number of sends whose text is longer than a message may be.
     pub(super) shortened_sends: usize,
     /// Whether the file is a recording whose last line has no line break.
@@ -42,7 +42,7 @@ pub struct Understood {
     has_ties: bool,
     /// The length of time that the replayed operations cover; see [`Understood::span`].
     span: Duration,
-    /// Warnings about different names that may be spellings of one.
+    /// Warnings about different names that may denote the same user or room.
     lookalike_warnings: Vec<String>,
     /// Sentences on what the file has, and on the part that is replayed.
     contents: Vec<String>,
@@ -65,9 +65,12 @@ impl RowCount {
 
     /// Returns a text like `3 rows without a user, first in line 7`; none without such rows.
     fn describe_missing(&self, what: Meaning) -> Option<String> {
+        if self.count == 0 {
+            return None;
+        }
         let rows = counted(self.count, "row");
         let line = self.first_line;
-        (self.count > 0).then(|| format!("{rows} without a {what}, first in line {line}"))
+        Some(format!("{rows} without a {what}, first in line {line}"))
     }
 }
 
@@ -82,7 +85,7 @@ impl Understood {
 
     /// Records the resolution, span and contents of the whole file. The steps must be sorted, with
     /// their times still on `clock`.
-    pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
+    pub(super) fn record_whole_file(&mut self, trace: &Trace, clock: Clock) {
         self.clock = clock;
         let times = || trace.steps.iter().map(|step| step.due_ns);
         let divides_all = |resolution: &Duration| {
@@ -100,15 +103,15 @@ impl Understood {
         self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.resolution;
         if !self.layout.is_recording {
             self.lookalike_warnings
-                .extend(lookalikes(Meaning::User, &trace.users));
+                .extend(lookalike_warning(Meaning::User, &trace.users));
             self.lookalike_warnings
-                .extend(lookalikes(Meaning::Room, &trace.rooms));
+                .extend(lookalike_warning(Meaning::Room, &trace.rooms));
         }
-        self.note_contents("The recording", trace);
+        self.record_contents("The recording", trace);
     }
 
     /// Records the span and the contents of the busiest window, to which `trace` has been cut.
-    pub(super) fn note_busiest_window(&mut self, trace: &Trace, length: Duration) {
+    pub(super) fn record_busiest_window(&mut self, trace: &Trace, length: Duration) {
         // Round the window up to the resolution: with whole minutes, it has all operations of each
         // minute that it touches.
         let rounded_ns = length
@@ -118,7 +121,7 @@ impl Understood {
         self.span = self.span.min(window);
         let length = duration_text(length);
         let subject = format!("Only its busiest window of {length} is replayed. That");
-        self.note_contents(&subject, trace);
+        self.record_contents(&subject, trace);
     }
 
     /// The length of time that the replayed operations cover: the busiest window, or the whole file
@@ -127,7 +130,7 @@ impl Understood {
         self.span
     }
 
-    fn note_contents(&mut self, subject: &str, trace: &Trace) {
+    fn record_contents(&mut self, subject: &str, trace: &Trace) {
         let operations = counted(trace.steps.len(), "operation");
         let users = counted(trace.users.len(), "user");
         let rooms = counted(trace.rooms.len(), "room");
@@ -159,14 +162,15 @@ impl Understood {
     /// from.
     pub fn describe(&self, trace: &Trace) -> String {
         let mut lines = vec![format!("Columns: {}.", self.layout.used())];
-        let ignored = self.layout.ignored();
-        if !ignored.is_empty() {
+        if let Some(ignored) = self.layout.ignored() {
             lines.push(format!("Ignored columns: {ignored}."));
         }
         if self.layout.position(Meaning::Operation).is_none() {
             lines.push("Every row is a send.".to_owned());
         }
-        if let Some(dates) = self.dates.filter(|dates| dates.order != DateOrder::Ymd) {
+        if let Some(dates) = self.dates
+            && dates.order != DateOrder::Ymd
+        {
             lines.push(format!("The dates are read as {}.", dates.order.in_words()));
         }
         let skipped = self.without_user.describe_missing(Meaning::User);
@@ -177,9 +181,9 @@ impl Understood {
             lines.push(format!("The median message has {median} bytes."));
         }
         if trace.raised > 0 {
-            let raised = counted(trace.raised as usize, "message");
+            let padded = counted(trace.raised as usize, "message");
             lines.push(format!(
-                "Padded to {MIN_BODY_BYTES} bytes to fit an id: {raised}."
+                "Padded to {MIN_BODY_BYTES} bytes to fit an id: {padded}."
             ));
         }
         format!("\nRecording\n  {}\n", lines.join("\n  "))
@@ -190,14 +194,15 @@ impl Understood {
         let has = |meaning| self.layout.position(meaning).is_some();
         let mut warnings = Vec::new();
         if !has(Meaning::Room) {
-            warnings.push(self.no_column("the room, so there is one room", Meaning::Room));
+            warnings
+                .push(self.missing_column_warning("the room, so there is one room", Meaning::Room));
         } else if let Some(rows) = self.without_room.describe_missing(Meaning::Room) {
             warnings.push(format!("an extra room was added for {rows}"));
         }
         if !has(Meaning::Size) && !has(Meaning::Text) {
             let bytes = self.send_bytes;
             let what = format!("the size or the text, so every message has {bytes} bytes");
-            warnings.push(self.no_column(&what, Meaning::Text));
+            warnings.push(self.missing_column_warning(&what, Meaning::Text));
         }
         if let Some(rows) = self.without_user.describe_missing(Meaning::User) {
             warnings.push(format!("skipped {rows}"));
@@ -208,14 +213,18 @@ impl Understood {
                  text of that field"
             ));
         }
-        if let Some(Settled { order, .. }) = self.dates.filter(|dates| dates.year_may_be_first) {
+        if let Some(dates) = self.dates
+            && dates.year_may_be_first
+        {
+            let order = dates.order;
             warnings.push(format!(
                 "the years have two digits, and the dates are read as {}. --date-order {order} confirms that, and \
                  --date-order ymd reads the year first",
                 order.in_words()
             ));
         }
-        if let (Clock::Offset, Some(time)) = (self.clock, self.layout.superseded_time())
+        if self.clock == Clock::Offset
+            && let Some(time) = self.layout.superseded_time()
             && !self.layout.is_recording
         {
             warnings.push(format!(
@@ -245,10 +254,10 @@ impl Understood {
         warnings
     }
 
-    fn no_column(&self, what: &str, meaning: Meaning) -> String {
-        match self.layout.ignored().as_str() {
-            "" => format!("no column has {what}"),
-            ignored => format!(
+    fn missing_column_warning(&self, what: &str, meaning: Meaning) -> String {
+        match self.layout.ignored() {
+            None => format!("no column has {what}"),
+            Some(ignored) => format!(
                 "no column has {what}. --columns {meaning}=NAME chooses one of the ignored columns: \
                  {ignored}"
             ),
@@ -257,7 +266,7 @@ impl Understood {
 }
 
 /// Returns a warning about the first two names that differ only in case, accents or punctuation.
-fn lookalikes(what: Meaning, names: &[String]) -> Option<String> {
+fn lookalike_warning(what: Meaning, names: &[String]) -> Option<String> {
     let mut seen = HashMap::new();
     for name in names {
         let plain = slug::slugify(name);
