@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fmt;
 use std::fs;
 
-use telegraft_formats::results::{Measurement, RunLine};
+use telegraft_formats::results::{Measurement, RunLine, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
@@ -361,7 +361,7 @@ struct TrialLength {
 #[derive(PartialEq)]
 enum TrialLimit {
     /// The value of [`Setting::Operations`].
-    Operations(String),
+    Operations(SettingValue),
     Seconds(f64),
 }
 
