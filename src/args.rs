@@ -164,10 +164,12 @@ pub(crate) fn system_file(path: &Path) -> Result<System, Failure> {
 
 /// The version, revision and compiler of this build.
 pub(crate) fn build() -> BuildInfo {
+    let git_revision = match env!("TELEGRAFT_GIT_REVISION") {
+        "unknown" => None,
+        revision => Some(revision.to_owned()),
+    };
     BuildInfo {
-        git_revision: Some(env!("TELEGRAFT_GIT_REVISION"))
-            .filter(|revision| *revision != "unknown")
-            .map(str::to_owned),
+        git_revision,
         rustc: env!("TELEGRAFT_RUSTC").to_owned(),
         ..BuildInfo::of_version(env!("CARGO_PKG_VERSION"))
     }
@@ -193,12 +195,12 @@ fn system_parser(
 
 /// Parses the order in which replicas handle messages. Describes the choices in the help.
 pub(crate) fn mailbox() -> impl TypedValueParser<Value = Mailbox> {
-    options::word(Setting::Mailbox)
+    options::keyword_parser(Setting::Mailbox)
 }
 
 /// Parses whether writes are synced. Describes the choices in the help.
 pub(crate) fn durability() -> impl TypedValueParser<Value = Durability> {
-    options::word(Setting::Durability)
+    options::keyword_parser(Setting::Durability)
 }
 
 /// How results are printed.

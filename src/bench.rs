@@ -19,7 +19,7 @@ use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
 use crate::options::{
-    self, ElectionOptions, PeerOptions, PlaceOptions, ReplicaOptions, SecurityOptions,
+    self, ElectionOptions, PeerOptions, PlacementOptions, ReplicaOptions, SecurityOptions,
     TuningOptions,
 };
 use crate::output::{self, OutputArgs};
@@ -111,7 +111,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     conditions: ConditionArgs<true>,
     #[command(flatten)]
-    places: PlaceOptions,
+    placement: PlacementOptions,
     #[command(flatten)]
     programs: ProgramArgs,
     #[command(flatten)]
@@ -354,7 +354,7 @@ impl Args {
         self.security.set_in(&mut overrides);
         self.peers.set_in(&mut overrides);
         self.conditions.set_in(&mut overrides);
-        self.places.set_in(&mut overrides);
+        self.placement.set_in(&mut overrides);
         if self.programs.baseline_bin.is_some() {
             bench::sweep_builds(&mut overrides);
         }

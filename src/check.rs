@@ -110,10 +110,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         let _runtime_guard = runtime.enter();
         runtime::interrupt()?
     };
-    let stopped = Arc::clone(&stop);
+    let stop_on_signal = Arc::clone(&stop);
     runtime.spawn(async move {
         interrupt.await;
-        stopped.store(true, Ordering::Relaxed);
+        stop_on_signal.store(true, Ordering::Relaxed);
     });
 
     let mut verdicts: Vec<(&Path, Verdict)> = Vec::new();

@@ -55,7 +55,7 @@ pub(crate) struct Args {
     #[arg(
         long,
         value_name = "SETTING",
-        value_parser = options::setting(),
+        value_parser = options::setting_parser(),
         conflicts_with = "halves",
         help_heading = "What to compare"
     )]

@@ -12,15 +12,15 @@ use crate::help::heading;
 use crate::options::ConditionOptions;
 
 /// What replicas pretend to have. Without these options, they have the network and the disk of this machine.
-// Only a command with `HAS_PLACES` can put replicas at sites.
+// Only a command with `HAS_SITES` can put replicas at sites.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = heading::CONDITIONS)]
-pub(crate) struct ConditionArgs<const HAS_PLACES: bool> {
+pub(crate) struct ConditionArgs<const HAS_SITES: bool> {
     /// Emulated network between replicas. --rtt, --jitter and --bandwidth override its values.
-    #[arg(long, value_name = "DISTANCE", value_parser = network(HAS_PLACES))]
+    #[arg(long, value_name = "DISTANCE", value_parser = network(HAS_SITES))]
     network: Option<NamedNetwork>,
     #[command(flatten)]
-    parts: ConditionOptions,
+    options: ConditionOptions,
 }
 
 /// A value of `--network`.
@@ -33,16 +33,16 @@ enum NamedNetwork {
 }
 
 /// Parses the name of a network. Describes the choices in the help.
-fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
+fn network(has_sites: bool) -> impl TypedValueParser<Value = NamedNetwork> {
     let distances = Distance::ALL.map(|distance| {
-        let place = match distance {
+        let description = match distance {
             Distance::Rack => "One rack",
             Distance::Region => "Data centres of one region",
             Distance::Continent => "Several regions of one continent",
         };
         let network = distance.network();
         PossibleValue::new(distance.name()).help(format!(
-            "{place}: --rtt {} --jitter {}",
+            "{description}: --rtt {} --jitter {}",
             duration_text(network.round_trip),
             duration_text(network.jitter)
         ))
@@ -51,7 +51,7 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
         "The sites virginia, frankfurt, tokyo, ohio and oregon, with RTTs of 11ms to 244ms: {WORLD_SOURCE}"
     ));
     let mut choices = Vec::from(distances);
-    if has_places {
+    if has_sites {
         choices.push(world);
     }
     let names = PossibleValuesParser::new(choices);
@@ -61,7 +61,7 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
     })
 }
 
-impl<const HAS_PLACES: bool> ConditionArgs<HAS_PLACES> {
+impl<const HAS_SITES: bool> ConditionArgs<HAS_SITES> {
     /// Stores the given network and disk options in `overrides`.
     pub(crate) fn set_in(&self, overrides: &mut Overrides) {
         match self.network {
@@ -69,13 +69,13 @@ impl<const HAS_PLACES: bool> ConditionArgs<HAS_PLACES> {
             Some(NamedNetwork::World) => overrides.set(Setting::RoundTrips, &[Value::Word(WORLD)]),
             None => {}
         }
-        self.parts.set_in(overrides);
+        self.options.set_in(overrides);
     }
 }
 
 impl ConditionArgs<false> {
     /// Returns the conditions that [`Conditions`] has no field for.
-    pub(crate) fn added(&self) -> Added {
+    pub(crate) fn extra_settings(&self) -> Added {
         let mut overrides = Overrides::default();
         self.set_in(&mut overrides);
         overrides.sweep.added()

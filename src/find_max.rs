@@ -166,7 +166,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             Format::Text => format!("{summary}\n{footer}\n"),
         })
     };
-    let exit = exit(&outcome);
+    let exit = exit_code(&outcome);
     let mut notes = outcome.notes.clone();
     if let Some(lost) = &outcome.lost_host {
         notes.push(format!("telegraft: {lost}"));
@@ -225,7 +225,7 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
         Exit::SloMissed,
     ]
     .into_iter()
-    .find(|code| results.iter().any(|result| exit(result) == *code));
+    .find(|code| results.iter().any(|result| exit_code(result) == *code));
     worst.unwrap_or(Exit::Done).with_output(published)
 }
 
@@ -238,7 +238,7 @@ fn merge_objects(first: &str, second: &str) -> String {
 }
 
 /// The exit code of the worst thing that happened.
-fn exit(outcome: &SearchResult) -> Exit {
+fn exit_code(outcome: &SearchResult) -> Exit {
     match &outcome.found {
         _ if outcome.violated => Exit::Inconsistent,
         _ if outcome.lost_host.is_some() => Exit::Failed,

@@ -1,16 +1,30 @@
 //! Improves clap's errors for an unknown command, an option of another command, and a list where
 //! one value belongs.
 
+use std::error::Error as _;
 use std::ffi::OsStr;
 
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _};
+use telegraft_formats::settings::Refusal;
 use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
+use telegraft_formats::workload::units::ValueError;
 
 use crate::cli::Cli;
+use crate::retention::AmountError;
+
+/// The options whose parsers split a value into lists or pairs themselves.
+const COMPOUND_OPTIONS: [&str; 6] = [
+    "--columns",
+    "--fault",
+    "--op",
+    "--relative-to",
+    "--rtt-to",
+    "--where",
+];
 
 /// For a word that users try as a command, returns the real command line and what that does.
-fn tip(word: &str) -> Option<String> {
+fn tip_for_command(word: &str) -> Option<String> {
     let is_among = |all: &[BuiltIn]| all.iter().any(|built_in| built_in.name == word);
     let bench = format!("bench {word}");
     let (arguments, effect) = match word {
@@ -50,64 +64,117 @@ fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
     }
 }
 
+/// One of our options that does what another tool's option does.
+struct Counterpart {
+    option: &'static str,
+    example: &'static str,
+    effect: &'static str,
+}
+
 /// For an option of another tool, names our counterparts that `command` has.
 fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
-    // Each counterpart is an option's name, and an example value followed by its effect.
-    const RTT: (&str, &str) = ("rtt", "10ms adds a round trip between replicas");
-    const CLIENT_RTT: (&str, &str) = ("client-rtt", "10ms adds a round trip for clients");
-    let counterparts: &[(&str, &str)] = match option {
-        "--vus" | "--users" | "--connections" | "--concurrency" | "--threads" => {
-            &[("clients", "64 sets the number of concurrent clients")]
-        }
-        "--requests" | "--iterations" => &[("operations", "10000 measures that many operations")],
-        "--rps" | "--qps" | "-R" => &[("rate", "1000 offers that many operations per second")],
+    const RTT: Counterpart = Counterpart {
+        option: "rtt",
+        example: "10ms",
+        effect: "adds a round trip between replicas",
+    };
+    const CLIENT_RTT: Counterpart = Counterpart {
+        option: "client-rtt",
+        example: "10ms",
+        effect: "adds a round trip for clients",
+    };
+    let counterparts: &[Counterpart] = match option {
+        "--vus" | "--users" | "--connections" | "--concurrency" | "--threads" => &[Counterpart {
+            option: "clients",
+            example: "64",
+            effect: "sets the number of concurrent clients",
+        }],
+        "--requests" | "--iterations" => &[Counterpart {
+            option: "operations",
+            example: "10000",
+            effect: "measures that many operations",
+        }],
+        "--rps" | "--qps" | "-R" => &[Counterpart {
+            option: "rate",
+            example: "1000",
+            effect: "offers that many operations per second",
+        }],
         "--delay" => &[RTT, CLIENT_RTT],
         "--latency" => &[
             RTT,
             CLIENT_RTT,
-            ("percentiles", "50,99 chooses the latencies to show"),
+            Counterpart {
+                option: "percentiles",
+                example: "50,99",
+                effect: "chooses the latencies to show",
+            },
         ],
         "--loss" | "--drop" | "--packet-loss" => &[
-            ("loss", "5% drops that share of Raft's messages"),
-            ("faults", "loss injects only message loss"),
+            Counterpart {
+                option: "loss",
+                example: "5%",
+                effect: "drops that share of Raft's messages",
+            },
+            Counterpart {
+                option: "faults",
+                example: "loss",
+                effect: "injects only message loss",
+            },
         ],
         "--partition" => &[
-            (
-                "fault",
-                "at=2s,action=partition,to=leader,for=3s isolates the leader",
-            ),
-            ("faults", "partition injects only network partitions"),
+            Counterpart {
+                option: "fault",
+                example: "at=2s,action=partition,to=leader,for=3s",
+                effect: "isolates the leader",
+            },
+            Counterpart {
+                option: "faults",
+                example: "partition",
+                effect: "injects only network partitions",
+            },
         ],
         "--kill" | "--crash" => &[
-            (
-                "fault",
-                "at=2s,action=kill,to=leader,for=3s crashes the leader",
-            ),
-            ("faults", "kill injects only crashes"),
+            Counterpart {
+                option: "fault",
+                example: "at=2s,action=kill,to=leader,for=3s",
+                effect: "crashes the leader",
+            },
+            Counterpart {
+                option: "faults",
+                example: "kill",
+                effect: "injects only crashes",
+            },
         ],
         "--ramp" | "--stage" | "--stages" => &[
-            (
-                "rate",
-                "1000 offers a constant rate; for a ramp, put `rate`, `to` and `for` under `[[arrival.stages]]` in a workload file",
-            ),
-            (
-                "start-rate",
-                "1000 sets the rate at which the search begins",
-            ),
+            Counterpart {
+                option: "rate",
+                example: "1000",
+                effect: "offers a constant rate; for a ramp, put `rate`, `to` and `for` under `[[arrival.stages]]` in a workload file",
+            },
+            Counterpart {
+                option: "start-rate",
+                example: "1000",
+                effect: "sets the rate at which the search begins",
+            },
         ],
         _ => return None,
     };
     let program = Cli::command();
     let command = program.find_subcommand(command)?;
-    let tips: Vec<String> = counterparts
-        .iter()
-        .filter(|(name, _)| {
-            command
-                .get_arguments()
-                .any(|arg| arg.get_long() == Some(name))
-        })
-        .map(|(name, usage)| format!("--{name} {usage}"))
-        .collect();
+    let mut tips = Vec::new();
+    for &Counterpart {
+        option,
+        example,
+        effect,
+    } in counterparts
+    {
+        if command
+            .get_arguments()
+            .any(|arg| arg.get_long() == Some(option))
+        {
+            tips.push(format!("--{option} {example} {effect}"));
+        }
+    }
     if tips.is_empty() { None } else { Some(tips) }
 }
 
@@ -125,6 +192,19 @@ fn has_only_numeric_commas(value: &str) -> bool {
     })
 }
 
+/// Whether the parser of durations, sizes and counts has rejected the value.
+fn is_quantity_error(error: &clap::Error) -> bool {
+    let Some(source) = error.source() else {
+        return false;
+    };
+    source.is::<ValueError>()
+        || matches!(source.downcast_ref::<Refusal>(), Some(Refusal::Text(_)))
+        || matches!(
+            source.downcast_ref::<AmountError>(),
+            Some(AmountError::Value(_))
+        )
+}
+
 /// Says that an option takes no list, if it has rejected what looks like one.
 fn explain_list(error: &mut clap::Error) {
     let context = [ContextKind::InvalidArg, ContextKind::InvalidValue].map(|kind| error.get(kind));
@@ -135,16 +215,16 @@ fn explain_list(error: &mut clap::Error) {
     else {
         return;
     };
-    // `--columns <MEANING=NAME,…>` and `--where <SETTING=VALUE>` split their own lists. A flag
-    // takes no value at all.
-    let takes_one = usage.contains(['<', '[']) && !usage.contains(['…', '=']);
-    if !takes_one || !value.trim_matches(',').contains(',') {
+    // clap identifies the option only by its usage, as in `--rtt <TIME>`.
+    let option = usage.split(' ').next().unwrap_or(usage);
+    let is_flag = error.kind() == ErrorKind::TooManyValues;
+    let is_list = value.trim_matches(',').contains(',');
+    if is_flag || !is_list || COMPOUND_OPTIONS.contains(&option) {
         return;
     }
-    let option = usage.split(' ').next().unwrap_or(usage);
     let rule = format!("{option} takes one value, not a list");
     // The parser's advice about decimal marks would mislead a user who meant a list.
-    if error.to_string().contains("decimal mark") && !has_only_numeric_commas(value) {
+    if is_quantity_error(error) && !has_only_numeric_commas(value) {
         let message = format!("invalid value '{value}' for '{usage}': {rule}\n");
         *error = clap::Error::raw(error.kind(), message).with_cmd(&Cli::command());
     } else {
@@ -175,7 +255,7 @@ pub(crate) fn add(error: &mut clap::Error, first_argument: Option<&OsStr>) {
         _ => return,
     };
     let similar = error.remove(ContextKind::SuggestedSubcommand);
-    if let Some(tip) = tip(&word) {
+    if let Some(tip) = tip_for_command(&word) {
         error.insert(
             ContextKind::Suggested,
             ContextValue::StyledStrs(vec![tip.into()]),
@@ -202,7 +282,7 @@ mod tests {
 
     use super::*;
 
-    fn refusal(arguments: &[&str]) -> String {
+    fn error_text(arguments: &[&str]) -> String {
         let mut error = Cli::try_parse_from([&["telegraft"], arguments].concat()).unwrap_err();
         add(&mut error, Some(OsStr::new(arguments[0])));
         error.to_string()
@@ -219,27 +299,27 @@ mod tests {
             ("status", "telegraft admin status"),
             ("run", "telegraft bench"),
         ] {
-            let text = refusal(&[word]);
+            let text = error_text(&[word]);
             assert!(text.contains(&format!("tip: `{expected}`")), "{text}");
             assert!(
                 Cli::try_parse_from(expected.split(' ')).is_ok(),
                 "{expected}"
             );
         }
-        assert!(!refusal(&["admin", "run"]).contains("bench"));
+        assert!(!error_text(&["admin", "run"]).contains("bench"));
     }
 
     #[test]
     fn an_option_of_another_command_leads_to_that_command() {
         for (option, command) in [("--target", "load"), ("--slo-p95=5ms", "find-max")] {
-            let text = refusal(&["bench", "chat", option]);
+            let text = error_text(&["bench", "chat", option]);
             let line = text.split('`').nth(1).expect(&text);
             assert!(line.starts_with(&format!("telegraft {command} ")), "{text}");
             assert!(Cli::try_parse_from(line.split(' ')).is_ok(), "{text}");
             assert!(!text.contains("similar"), "{text}");
         }
-        assert!(refusal(&["bench", "--slo-p95", "5ms"]).contains("response_p95 = "));
-        assert!(!refusal(&["report", "--target"]).contains("telegraft load"));
+        assert!(error_text(&["bench", "--slo-p95", "5ms"]).contains("response_p95 = "));
+        assert!(!error_text(&["report", "--target"]).contains("telegraft load"));
     }
 
     #[test]
@@ -253,7 +333,7 @@ mod tests {
             ["stress", "--partition", "--faults"],
             ["stress", "--loss", "--faults"],
         ] {
-            let text = refusal(&[command, foreign]);
+            let text = error_text(&[command, foreign]);
             let (_, tip) = text.split_once("tip: ").expect(&text);
             assert!(tip.starts_with(&format!("{ours} ")), "{text}");
             let line = ["telegraft", command]
@@ -261,7 +341,7 @@ mod tests {
                 .chain(tip.split(' ').take(2));
             assert!(Cli::try_parse_from(line).is_ok(), "{text}");
         }
-        assert!(!refusal(&["load", "--delay"]).contains(" --rtt"));
+        assert!(!error_text(&["load", "--delay"]).contains(" --rtt"));
     }
 
     #[test]
@@ -276,7 +356,7 @@ mod tests {
             ["cluster", "--rtt", "1ms,5ms"],
             ["stress", "--replicas", "3,5"],
         ] {
-            let text = refusal(&[command, option, value]);
+            let text = error_text(&[command, option, value]);
             let rule = format!("{option} takes one value, not a list");
             assert!(text.contains(&rule) && !text.contains("1500"), "{text}");
         }
@@ -285,7 +365,7 @@ mod tests {
     #[test]
     fn a_comma_inside_a_number_keeps_its_hint() {
         for value in ["1,5ms", "1,500us", "1,000,000ns", "1,000.5us"] {
-            let text = refusal(&["bench", "--jitter", value]);
+            let text = error_text(&["bench", "--jitter", value]);
             assert!(text.contains("write 1.5 or 1500"), "{text}");
         }
     }
@@ -297,7 +377,7 @@ mod tests {
             ["plot", "--size=8cm,6cm", "WIDTHxHEIGHT"],
             ["bench", "--date-order=d,m,y", "dmy"],
         ] {
-            let text = refusal(&[command, option]);
+            let text = error_text(&[command, option]);
             assert!(text.contains(syntax), "{text}");
         }
     }
@@ -311,16 +391,16 @@ mod tests {
             ["table", "--where=a,b"],
             ["report", "--decimal=,"],
         ] {
-            let text = refusal(&arguments);
+            let text = error_text(&arguments);
             assert!(!text.contains("not a list"), "{text}");
         }
     }
 
     #[test]
     fn only_visible_commands_are_suggested() {
-        assert!(refusal(&["clustr"]).contains("'cluster'"));
+        assert!(error_text(&["clustr"]).contains("'cluster'"));
         for (typed, hidden) in [("page", "'agent'"), ("agen", "'agent'"), ("nul", "'null'")] {
-            assert!(!refusal(&[typed]).contains(hidden), "{typed}");
+            assert!(!error_text(&[typed]).contains(hidden), "{typed}");
         }
     }
 }

@@ -177,20 +177,22 @@ fn parse_time(text: &str) -> Result<SystemTime, String> {
 
 /// Parses `2/4`, the second shard of four.
 fn shard(text: &str) -> Result<Share, String> {
-    let parsed = text.split_once('/').and_then(|(nth, of)| {
-        let nth: u32 = nth.parse().ok()?;
-        let of: u32 = of.parse().ok()?;
-        (1..=of).contains(&nth).then(|| Share { nth: nth - 1, of })
-    });
-    match parsed {
-        Some(share) if share.of > MAX_SHARDS => Err(format!(
-            "{text:?} has too many shards: at most {MAX_SHARDS}"
-        )),
-        Some(share) => Ok(share),
-        None => Err(format!(
-            "{text:?} is not a shard: write 2/4 for the second of four"
-        )),
+    let invalid = || format!("{text:?} is not a shard: write 2/4 for the second of four");
+    let (number, count) = text.split_once('/').ok_or_else(invalid)?;
+    let number: u32 = number.parse().map_err(|_| invalid())?;
+    let count: u32 = count.parse().map_err(|_| invalid())?;
+    if !(1..=count).contains(&number) {
+        return Err(invalid());
     }
+    if count > MAX_SHARDS {
+        return Err(format!(
+            "{text:?} has too many shards: at most {MAX_SHARDS}"
+        ));
+    }
+    Ok(Share {
+        nth: number - 1,
+        of: count,
+    })
 }
 
 /// A workload has at most 10,000 connections, so each shard can have ten.

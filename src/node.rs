@@ -104,13 +104,13 @@ pub(crate) struct Args {
     ///
     /// With 1, each log entry gets its own fsync. This is for experiments: the default is far faster.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
-    #[arg(value_parser = options::count(Setting::Batch), default_value_t = node::MAX_BATCH)]
+    #[arg(value_parser = options::count_parser(Setting::Batch), default_value_t = node::MAX_BATCH)]
     batch: usize,
     /// Maximum requests queued in the replica's mailbox.
     ///
     /// Further requests are rejected with 503 (load shedding).
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
-    #[arg(value_parser = options::count(Setting::MailboxSize))]
+    #[arg(value_parser = options::count_parser(Setting::MailboxSize))]
     #[arg(default_value_t = node::DEFAULT_MAILBOX_SIZE)]
     mailbox_size: usize,
     /// Address to listen on for clients.
@@ -199,7 +199,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     };
     let retention = args.retention.into();
     let joins = joined.is_some();
-    let loss = args.conditions.added().loss().unwrap_or(0.0);
+    let loss = args.conditions.extra_settings().loss().unwrap_or(0.0);
     let start_options = StartOptions::default()
         .loss(loss, args.loss_seed.unwrap_or(env.seed))
         .batch(args.batch)

@@ -51,15 +51,15 @@ pub(crate) type ReplicaOptions = Options<{ Topic::Replicas as u8 }>;
 pub(crate) type TuningOptions = Options<{ Topic::Tuning as u8 }>;
 pub(crate) type SecurityOptions = Options<{ Topic::Security as u8 }>;
 pub(crate) type ConditionOptions = Options<{ Topic::Conditions as u8 }>;
-pub(crate) type PlaceOptions = Options<{ Topic::Places as u8 }>;
+pub(crate) type PlacementOptions = Options<{ Topic::Places as u8 }>;
 pub(crate) type PeerOptions = Options<{ Topic::Peers as u8 }>;
 pub(crate) type ElectionOptions = Options<{ Topic::Elections as u8 }>;
 
 impl TuningOptions {
     /// Returns the values, for a command without a suite. Warns of an unwise election timeout or
     /// heartbeat.
-    pub(crate) fn added(&self) -> Result<Added, Failure> {
-        let mut added = Added::default();
+    pub(crate) fn checked_settings(&self) -> Result<Added, Failure> {
+        let mut tuning = Added::default();
         for (setting, values) in &self.0 {
             let usage_error = |why| Failure::Usage(format!("--{}: {why}", setting.name()));
             setting
@@ -67,14 +67,14 @@ impl TuningOptions {
                 .kind
                 .check(values[0])
                 .map_err(usage_error)?;
-            added.assign(*setting, values[0]);
+            tuning.assign(*setting, values[0]);
         }
-        let timing = added.timing();
+        let timing = tuning.timing();
         let timing = timing.map_err(|why| Failure::Usage(format!("--heartbeat: {why}")))?;
         for warning in timing.warnings(Duration::ZERO) {
             say!("warning: {warning}");
         }
-        Ok(added)
+        Ok(tuning)
     }
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
 }
 
 /// Parses the name of a setting. Describes the choices in the help.
-pub(crate) fn setting() -> impl TypedValueParser<Value = Setting> {
+pub(crate) fn setting_parser() -> impl TypedValueParser<Value = Setting> {
     let all = Setting::ALL.into_iter().chain([Setting::Part]);
     let names =
         all.map(|setting| PossibleValue::new(setting.name()).help(setting.definition().about));
@@ -167,7 +167,7 @@ pub(crate) fn setting() -> impl TypedValueParser<Value = Setting> {
 }
 
 /// Parses a keyword of an enumerated setting into `T`, for a command without a suite.
-pub(crate) fn word<T>(setting: Setting) -> impl TypedValueParser<Value = T>
+pub(crate) fn keyword_parser<T>(setting: Setting) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err: Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
 {
@@ -176,7 +176,7 @@ where
 }
 
 /// Parses a count within the bounds of a setting, for a command without a suite.
-pub(crate) fn count(setting: Setting) -> impl TypedValueParser<Value = usize> {
+pub(crate) fn count_parser(setting: Setting) -> impl TypedValueParser<Value = usize> {
     move |text: &str| {
         let count = settings::count(text)?;
         let checked = setting.definition().kind.check(Value::Count(count));

@@ -151,12 +151,12 @@ impl QueryArgs {
         if out.ends_with("report.md") {
             return true;
         }
-        !is_document && !is_table(&out)
+        !is_document && !is_table_output(&out)
     }
 }
 
 /// Whether a file begins like the CSV or JSON of `telegraft table`.
-fn is_table(path: &Path) -> bool {
+fn is_table_output(path: &Path) -> bool {
     const LONGEST_HEADER: u64 = 1 << 16;
     if !path.is_file() {
         return false;

@@ -153,7 +153,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         if matches!(args.export, Some(Export::HdrPercentiles)) {
             return export_logs(&args);
         }
-        return user_table(&args, table, out);
+        return report_user_table(&args, table, out);
     } else if args.csv.is_given() && args.directories[0].exists() {
         return Err(Failure::usage(
             "--columns, --each-row and --decimal are only for your own CSV files",
@@ -207,7 +207,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 /// Reports on a table that Telegraft has not written.
-fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
+fn report_user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
     let is_other_input = |path: &PathBuf| path.exists() && !is_user_table(path);
     check_imported(args, table, args.directories.iter().any(is_other_input))?;
     if args.paper.is_some() || args.write_up.is_some() {

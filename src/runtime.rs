@@ -23,7 +23,7 @@ pub(crate) fn node() -> Result<Runtime, Failure> {
     or_start_failure(Builder::new_current_thread().enable_all().build())
 }
 
-/// A runtime that only serves clients, with so many threads; `None` for 0 threads.
+/// A runtime that only serves clients, with `threads` workers; `None` for 0 threads.
 pub(crate) fn http(threads: usize) -> Result<Option<Runtime>, Failure> {
     if threads == 0 {
         return Ok(None);

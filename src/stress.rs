@@ -169,7 +169,7 @@ fn fault_kind() -> impl TypedValueParser<Value = FaultKind> {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
-    let tuning = args.tuning.added()?;
+    let tuning = args.tuning.checked_settings()?;
     let timeout = tuning.timing().map_err(Failure::usage)?.election_timeout();
     let has_long_timeout = timeout.longest() > ElectionTimeout::default().longest();
     run_with(args, tuning).map_err(|failure| match failure {
@@ -221,7 +221,7 @@ fn run_with(mut args: Args, tuning: Added) -> Result<Exit, Failure> {
         let page = outcome.directory.join("report.html");
         reported = output::print(&format!("Report      {}\n", page.display()));
     }
-    exit(&outcome).with_output(printed.and(reported))
+    exit_code(&outcome).with_output(printed.and(reported))
 }
 
 /// Prints a line for each situation as soon as it has ended, and then the violations.
@@ -250,7 +250,7 @@ fn run_situations(request: &situations::Request, format: Format) -> Result<Exit,
     exit.with_output(printed.and(output::print(&format!("{text}\n"))))
 }
 
-fn exit(outcome: &StressResult) -> Exit {
+fn exit_code(outcome: &StressResult) -> Exit {
     match outcome.verdict.judgement {
         Judgement::Violated => Exit::Inconsistent,
         _ if outcome.lost_host.is_some() => Exit::Failed,
@@ -261,7 +261,7 @@ fn exit(outcome: &StressResult) -> Exit {
 }
 
 impl Args {
-    fn job(self, added: Added) -> Result<Job, Failure> {
+    fn job(self, tuning: Added) -> Result<Job, Failure> {
         let system = self.system_file.as_deref().map(args::system_file);
         Ok(Job {
             system: system.transpose()?.unwrap_or_default(),
@@ -272,7 +272,7 @@ impl Args {
             clients: self.clients,
             rooms: self.rooms,
             mailbox: self.mailbox,
-            added,
+            added: tuning,
             retain_messages: self.retain_messages,
             namespaces: self.netns,
             out: self.output.out,

@@ -53,7 +53,7 @@ mod tests {
     use super::filter;
 
     #[test]
-    fn a_level_can_be_set_for_one_part() {
+    fn a_level_can_be_set_for_one_crate() {
         let filter = filter("warn, telegraft_cluster=trace,", "info").expect("a valid list");
         assert!(filter.would_enable("telegraft_cluster::http", &Level::TRACE));
         assert!(filter.would_enable("telegraft", &Level::WARN));
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_request_the_default_holds() {
+    fn an_empty_filter_uses_the_default_level() {
         let filter = filter(" ", "warn").expect("a valid level");
         assert!(filter.would_enable("telegraft", &Level::WARN));
         assert!(!filter.would_enable("telegraft", &Level::INFO));

@@ -7,7 +7,7 @@ use std::fs;
 
 fn main() {
     let is_package = fs::symlink_metadata("workloads").is_ok_and(|found| found.is_dir());
-    let above = if is_package { "" } else { "../../" };
-    println!("cargo:rustc-env=TELEGRAFT_WORKLOADS={above}workloads");
+    let path_prefix = if is_package { "" } else { "../../" };
+    println!("cargo:rustc-env=TELEGRAFT_WORKLOADS={path_prefix}workloads");
     println!("cargo:rerun-if-changed=build.rs");
 }

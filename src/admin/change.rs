@@ -7,7 +7,7 @@ use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::MemberWanted;
 
-use super::remote::{NO_WAY_TO_LEADER, Remote, RequestError};
+use super::remote::{LEADER_UNAVAILABLE, Remote, RequestError};
 
 /// How often to try again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
@@ -18,7 +18,7 @@ pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 /// leader.
 const WRONG_PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// These refusals are temporary, like those of [`NO_WAY_TO_LEADER`].
+/// These refusals are temporary, like those of [`LEADER_UNAVAILABLE`].
 const BUSY_PROBLEMS: [&str; 4] = [
     "members-busy",
     "change-unanswered",
@@ -50,16 +50,16 @@ impl Change {
         let mut wrong_peer_since: Option<Instant> = None;
         loop {
             let changed = remote.change(async |client, url| self.request(client, url).await);
-            let refused = match changed.await {
+            let error = match changed.await {
                 Ok(()) => return Ok(()),
                 Err(error) => error,
             };
-            may_have_applied |= refused.is("change-unanswered")
-                || refused.is("unanswered")
-                || matches!(refused, RequestError::Unknown { .. });
+            let has_unknown_outcome = matches!(error, RequestError::Unknown { .. });
+            may_have_applied |=
+                has_unknown_outcome || error.is("change-unanswered") || error.is("unanswered");
             // ⚠ A status also shows members that are not committed. Trust it only if the whole log
             // is committed, or if the leader says that the replica to remove is gone.
-            let is_gone = refused.is("no-such-node");
+            let is_gone = error.is("no-such-node");
             if may_have_applied
                 && let Ok(status) = remote.status().await
                 && (is_gone || status.commit_index >= status.last_index)
@@ -67,32 +67,34 @@ impl Change {
             {
                 return Ok(());
             }
-            if refused.is("wrong-peer") {
+            if error.is("wrong-peer") {
                 wrong_peer_since.get_or_insert_with(Instant::now);
             } else {
                 wrong_peer_since = None;
             }
             let is_busy = BUSY_PROBLEMS
                 .iter()
-                .chain(&NO_WAY_TO_LEADER)
-                .any(|kind| refused.is(kind));
+                .chain(&LEADER_UNAVAILABLE)
+                .any(|kind| error.is(kind));
             let may_accept_leader_soon = wrong_peer_since
                 .is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
-            let is_unknown = matches!(refused, RequestError::Unknown { .. });
             // The target may lag behind the leader.
             let may_be_stale = may_have_applied && is_gone;
             let awaits_learner = is_promotion
-                && (refused.is("not-caught-up") || matches!(refused, RequestError::Unreachable(_)));
-            let is_temporary =
-                is_busy || may_accept_leader_soon || is_unknown || may_be_stale || awaits_learner;
+                && (error.is("not-caught-up") || matches!(error, RequestError::Unreachable(_)));
+            let is_temporary = is_busy
+                || may_accept_leader_soon
+                || has_unknown_outcome
+                || may_be_stale
+                || awaits_learner;
             if !is_temporary || since.elapsed() >= timeout {
                 return Err(if may_have_applied {
-                    RequestError::Unconfirmed(Box::new(refused))
+                    RequestError::Unconfirmed(Box::new(error))
                 } else {
-                    refused
+                    error
                 });
             }
-            on_retry(&refused);
+            on_retry(&error);
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }

@@ -31,7 +31,7 @@ struct LeftOut {
 }
 
 /// A member that has applied entries.
-struct Applied<'a> {
+struct MemberProgress<'a> {
     id: u64,
     url: &'a str,
     index: u64,
@@ -51,7 +51,7 @@ impl Comparison {
             let id = member.id;
             match (member.applied_index, &member.url) {
                 (Some(0), _) => leave_out(id, "it has applied nothing"),
-                (Some(index), Some(url)) => applied.push(Applied { id, url, index }),
+                (Some(index), Some(url)) => applied.push(MemberProgress { id, url, index }),
                 _ => leave_out(id, "it did not answer"),
             }
         }
@@ -108,11 +108,11 @@ impl Comparison {
 /// The members' digests after an entry, in the order of their ids.
 async fn digests_at(
     remote: &Remote,
-    members: &[Applied<'_>],
+    members: &[MemberProgress<'_>],
     index: u64,
 ) -> Result<Vec<MemberDigest>, RequestError> {
     let mut digests = Vec::new();
-    for &Applied { id, url, .. } in members {
+    for &MemberProgress { id, url, .. } in members {
         let digest = remote.digest_of(url, index).await?.digest;
         digests.push(MemberDigest { id, digest });
     }

@@ -62,7 +62,7 @@ impl NewReplica {
 
 /// Refuses an id or an address that a member already has, except the address of `replaced`. A
 /// learner with the same id and address passes, so that an interrupted command can be repeated.
-pub(crate) fn check_new(
+pub(crate) fn check_conflicts(
     status: &NodeStatus,
     id: u64,
     peer: &str,
@@ -70,7 +70,7 @@ pub(crate) fn check_new(
 ) -> Result<(), Failure> {
     for member in &status.members {
         let other = member.id;
-        let mistake = if other == id && member.voter {
+        let conflict = if other == id && member.voter {
             format!("replica {id} is already a voter: a new replica needs a new ID")
         } else if other == id && member.peer != peer {
             format!(
@@ -86,7 +86,7 @@ pub(crate) fn check_new(
         } else {
             continue;
         };
-        return Err(Failure::failed(mistake));
+        return Err(Failure::failed(conflict));
     }
     Ok(())
 }
@@ -106,7 +106,7 @@ pub(crate) async fn add(
     let highest = status.members.iter().map(|member| member.id).max();
     let id = id.or(*next_id).unwrap_or(highest.unwrap_or(0) + 1);
     let peer = new.address(status, id)?;
-    check_new(status, id, &peer, replaced)?;
+    check_conflicts(status, id, &peer, replaced)?;
     let old = replaced.map(|old| super::member(status, old)).transpose()?;
     let put = |voter, replaces| Change::Put {
         id,
@@ -135,10 +135,12 @@ pub(crate) async fn add(
     } else {
         String::new()
     };
-    // A reason names the address if the leader has no link to the replica.
-    let explain = |reason: &RequestError| match reason.to_string() {
-        reason if reason.contains(&peer) => reason + &hint,
-        reason => reason,
+    // The leader's response names the address if the leader has no link to the replica.
+    let explain = |reason: &RequestError| match reason {
+        RequestError::Refused(problem) if problem.detail.contains(&peer) => {
+            format!("{reason}{hint}")
+        }
+        _ => reason.to_string(),
     };
     let resume_advice = match replaced {
         Some(old) => format!("To continue later: telegraft admin replace {old} --with {id}"),
@@ -161,10 +163,10 @@ pub(crate) async fn add(
         (Err(reason), _) => {
             // This learner will never catch up, and its address would be in the way of the next
             // try.
-            let is_undone = is_new
+            let is_rolled_back = is_new
                 && reason.is("wrong-peer")
                 && make_change(remote, Change::Remove { id }).await.is_ok();
-            let advice = if is_undone {
+            let advice = if is_rolled_back {
                 format!(
                     "The membership is unchanged. Check that {peer} is the new replica, and not one of another cluster \
                      with the same id."

@@ -87,7 +87,7 @@ enum Command {
     /// `telegraft cluster` starts it by itself. In other clusters, start it with `telegraft node --join`.
     Add {
         /// ID of the new replica, never used before [default: the next one].
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: Option<u64>,
         #[command(flatten)]
         new: join::NewReplica,
@@ -98,10 +98,10 @@ enum Command {
     /// the new one.
     Replace {
         /// Replica to remove.
-        #[arg(value_name = "OLD", value_parser = id())]
+        #[arg(value_name = "OLD", value_parser = id_parser())]
         old: u64,
         /// ID of the new replica, never used before [default: the next one].
-        #[arg(long, value_name = "NEW", value_parser = id())]
+        #[arg(long, value_name = "NEW", value_parser = id_parser())]
         with: Option<u64>,
         #[command(flatten)]
         new: join::NewReplica,
@@ -109,7 +109,7 @@ enum Command {
     /// Add a learner (a non-voting replica).
     AddLearner {
         /// ID of the new replica, never used before.
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: u64,
         /// Peer address of the new replica.
         #[arg(long, value_name = "ADDRESS")]
@@ -118,13 +118,13 @@ enum Command {
     /// Promote a learner to voter. It must have caught up.
     Promote {
         /// The learner.
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: u64,
     },
     /// Remove a replica. Stop its process afterwards.
     Remove {
         /// The replica.
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: u64,
     },
     /// Change a replica's peer address.
@@ -133,7 +133,7 @@ enum Command {
     /// --peers, and then run this command for each.
     Move {
         /// The replica.
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: u64,
         /// New peer address.
         #[arg(long, value_name = "ADDRESS")]
@@ -142,12 +142,12 @@ enum Command {
     /// Transfer leadership to another replica.
     Transfer {
         /// The next leader.
-        #[arg(value_name = "ID", value_parser = id())]
+        #[arg(value_name = "ID", value_parser = id_parser())]
         id: u64,
     },
 }
 
-fn id() -> clap::builder::RangedU64ValueParser {
+fn id_parser() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(1..1 << 53)
 }
 
@@ -173,7 +173,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
         Command::Status => {
             let cluster_id = status.cluster_id.clone();
             let (members, foreign_targets) = tokio::join!(
-                Members::ask(remote, before),
+                Members::fetch(remote, before),
                 remote.foreign_targets(&cluster_id)
             );
             show(format, &members, &members.text())?;
@@ -183,7 +183,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
             return Ok(Exit::Done);
         }
         Command::Digest => {
-            let members = Members::ask(remote, before).await;
+            let members = Members::fetch(remote, before).await;
             let comparison = Comparison::make(remote, &members).await?;
             show(format, &comparison, &comparison.text())?;
             return Ok(comparison.exit());
@@ -199,7 +199,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
             join::add(remote, &before, with, &new, Some(old)).await?
         }
         Command::AddLearner { id, peer } => {
-            join::check_new(status, id, &peer, None)?;
+            join::check_conflicts(status, id, &peer, None)?;
             put_member(remote, id, peer, false).await?;
             format!("Replica {id} is a learner.")
         }
@@ -209,7 +209,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
         }
         Command::Move { id, peer } => {
             put_member(remote, id, peer.clone(), member(status, id)?.voter).await?;
-            warn_of_trouble(remote, id).await;
+            warn_of_member_error(remote, id).await;
             format!("Replica {id} is at {peer} now. Use this address wherever --peers names it.")
         }
         Command::Remove { id } => {
@@ -224,7 +224,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
     match format {
         Format::Text => output::print(&format!("{success_message}\n"))?,
         Format::Json => {
-            let members = Members::ask(remote, remote.full_status().await?).await;
+            let members = Members::fetch(remote, remote.full_status().await?).await;
             show(format, &members, "")?;
         }
     }
@@ -238,12 +238,12 @@ fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
 
 /// Says what is wrong with a replica that has just moved, once its peers have tried the new
 /// address.
-async fn warn_of_trouble(remote: &Remote, id: u64) {
+async fn warn_of_member_error(remote: &Remote, id: u64) {
     tokio::time::sleep(limit_across(REDIAL_TIME)).await;
     let Ok(status) = remote.full_status().await else {
         return;
     };
-    let members = Members::ask(remote, status).await.members;
+    let members = Members::fetch(remote, status).await.members;
     let moved = members.into_iter().find(|member| member.id == id);
     if let Some(error) = moved.and_then(|member| member.error) {
         say!("warning: replica {id}: {error}");

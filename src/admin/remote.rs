@@ -9,7 +9,7 @@ use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// After these refusals the replica has done nothing, so the request can go to another replica.
-pub(super) const NO_WAY_TO_LEADER: [&str; 4] =
+pub(super) const LEADER_UNAVAILABLE: [&str; 4] =
     ["no-leader", "not-leader", "leader-unreachable", "stopping"];
 
 /// Why a request has failed.
@@ -151,7 +151,7 @@ impl Remote {
                     });
                 }
                 RequestError::Unreachable(why) => failures.push_str(&why),
-                refused if NO_WAY_TO_LEADER.iter().any(|kind| refused.is(kind)) => {
+                refused if LEADER_UNAVAILABLE.iter().any(|kind| refused.is(kind)) => {
                     last_refusal = Some(refused);
                 }
                 refused => return Err(refused),

@@ -45,22 +45,31 @@ pub(crate) struct Member {
     certificate_warning: Option<String>,
 }
 
-/// Each member's status, or why it has given none.
-type Answers = BTreeMap<u64, Result<FullStatus, String>>;
+/// Why a member's status is unknown.
+#[derive(Debug, thiserror::Error)]
+enum StatusError {
+    #[error("it has not connected to its peers yet")]
+    NoUrl,
+    #[error("{0}")]
+    Request(String),
+}
+
+/// Each member's status, by its id.
+type Statuses = BTreeMap<u64, Result<FullStatus, StatusError>>;
 
 impl Members {
     /// Requests the status of all members, starting with those that `first` lists.
-    pub(crate) async fn ask(remote: &Remote, first: FullStatus) -> Members {
-        let mut answers = Answers::from([(first.answer.status.id, Ok(first.clone()))]);
-        ask_others(remote, &first, &mut answers).await;
-        let known = answers.values().flatten();
+    pub(crate) async fn fetch(remote: &Remote, first: FullStatus) -> Members {
+        let mut statuses = Statuses::from([(first.answer.status.id, Ok(first.clone()))]);
+        fetch_missing(remote, &first, &mut statuses).await;
+        let known = statuses.values().flatten();
         let newest = known.max_by_key(|full| {
             let status = &full.answer.status;
             (status.term, status.role == "leader", status.last_index)
         });
         let newest = newest.unwrap_or(&first).clone();
         // The first replica may not know all present members.
-        ask_others(remote, &newest, &mut answers).await;
+        fetch_missing(remote, &newest, &mut statuses).await;
         let status = &newest.answer.status;
         let members = status.members.iter();
         Members {
@@ -68,7 +77,7 @@ impl Members {
             term: status.term,
             leader: status.leader.as_ref().map(|leader| leader.id),
             members: members
-                .map(|listed| Member::new(listed, &answers, &newest))
+                .map(|listed| Member::new(listed, &statuses, &newest))
                 .collect(),
         }
     }
@@ -128,17 +137,17 @@ impl Members {
 impl Member {
     /// Combines a member's own status with what the replica with the `newest` view reports about
     /// it. For that replica itself, the peer errors of all members are used.
-    fn new(listed: &MemberStatus, answers: &Answers, newest: &FullStatus) -> Self {
+    fn new(listed: &MemberStatus, statuses: &Statuses, newest: &FullStatus) -> Self {
         let id = listed.id;
-        let answer = &answers[&id];
+        let answer = &statuses[&id];
         let status = answer.as_ref().ok().map(|full| &full.answer.status);
         let peer = newest.answer.status.peers.iter().find(|peer| peer.id == id);
         let own_error = match answer {
-            Ok(full) => full.details.error.as_ref(),
-            Err(why) => Some(why),
+            Ok(full) => full.details.error.clone(),
+            Err(error) => Some(error.to_string()),
         };
         let reporters: Vec<&FullStatus> = if id == newest.answer.status.id {
-            answers.values().flatten().collect()
+            statuses.values().flatten().collect()
         } else {
             vec![newest]
         };
@@ -162,35 +171,37 @@ impl Member {
                 (Some(own), Some(peer_error)) if is_cut_off => {
                     Some(format!("{own}; {}", peer_error.error))
                 }
-                (own, peer_error) => own
-                    .or(peer_error.map(|peer_error| &peer_error.error))
-                    .cloned(),
+                (Some(own), _) => Some(own),
+                (None, Some(peer_error)) => Some(peer_error.error.clone()),
+                (None, None) => None,
             },
         }
     }
 }
 
-/// Asks the members that `source` names and that have not answered yet, all at once.
-async fn ask_others(remote: &Remote, source: &FullStatus, answers: &mut Answers) {
-    const NO_URL: &str = "it has not connected to its peers yet";
+/// Concurrently requests the status of the members that `source` lists, each only once.
+async fn fetch_missing(remote: &Remote, source: &FullStatus, statuses: &mut Statuses) {
     let source = &source.answer.status;
     let mut requests = JoinSet::new();
     for member in &source.members {
         let id = member.id;
-        let answer = answers.entry(id).or_insert_with(|| Err(NO_URL.to_owned()));
+        let answer = statuses.entry(id).or_insert(Err(StatusError::NoUrl));
         if let Some(url) = member.url.clone()
-            && answer.as_ref().is_err_and(|why| why == NO_URL)
+            && matches!(answer, Err(StatusError::NoUrl))
         {
             let remote = remote.clone();
             let cluster_id = source.cluster_id.clone();
-            requests.spawn(async move { (id, ask_member(&remote, &url, id, &cluster_id).await) });
+            requests.spawn(async move {
+                let status = fetch_status(&remote, &url, id, &cluster_id).await;
+                (id, status.map_err(StatusError::Request))
+            });
         }
     }
-    answers.extend(requests.join_all().await);
+    statuses.extend(requests.join_all().await);
 }
 
 /// Asks one member for its status. Another replica may have taken its address.
-async fn ask_member(
+async fn fetch_status(
     remote: &Remote,
     url: &str,
     id: u64,

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use page::Page;
-use supervisor::Supervisor;
+use supervisor::{Speed, Supervisor};
 use telegraft_cluster::http::Origin;
 use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
@@ -59,7 +59,7 @@ const NOTICEABLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// read their logs does not count.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The capacity of the queue for the dashboard's actions.
-const MAX_ORDERS: usize = 16;
+const MAX_QUEUED_ACTIONS: usize = 16;
 
 /// Run a local cluster to try out, until Ctrl-C.
 ///
@@ -139,9 +139,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 
 async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, Failure> {
     let mut interrupts = Interrupts::catch()?;
-    let page = args.page.then(|| Page::bind(args.base_port)).transpose();
-    let page = page.map_err(Failure::io("listen for the dashboard"))?;
-    let tuning = args.tuning.added()?;
+    let page = if args.page {
+        Some(Page::bind(args.base_port).map_err(Failure::io("listen for the dashboard"))?)
+    } else {
+        None
+    };
+    let tuning = args.tuning.checked_settings()?;
     let timeout = tuning.timing().map_err(Failure::usage)?.election_timeout();
     let conditions = (&args.conditions).into();
     check_delays(&conditions, timeout).map_err(Failure::usage)?;
@@ -173,12 +176,12 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
             .collect(),
         arguments: [
             tuning.node_arguments(),
-            args.conditions.added().node_arguments(),
+            args.conditions.extra_settings().node_arguments(),
         ]
         .concat(),
         ..Extras::default()
     };
-    let arguments = extras.arguments.clone();
+    let speed = Speed::new(extras.arguments.clone(), timeout);
     if !args.quiet && timeout.longest() > NOTICEABLE_TIMEOUT {
         say!("Waiting for the first election. With a timeout of {timeout}, it can take a while.");
     }
@@ -196,22 +199,22 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         say!("Ctrl-C stops the cluster.");
     }
 
-    let (orders, order_queue) = mpsc::channel(MAX_ORDERS);
+    let (actions, action_queue) = mpsc::channel(MAX_QUEUED_ACTIONS);
     let (view_sender, view) = watch::channel(supervisor::View::default());
     let certs = args
         .certs
         .as_deref()
         .map(|directory| ClientCerts::load(directory, Right::Chat));
-    let supervisor = Supervisor::new(&mut cluster, args, arguments, certs.transpose()?);
+    let supervisor = Supervisor::new(&mut cluster, args, speed, certs.transpose()?);
     let serving = async {
         match page {
-            Some(page) => page.serve(orders, view).await,
+            Some(page) => page.serve(actions, view).await,
             None => std::future::pending().await,
         }
     };
     let supervised = tokio::select! {
         () = interrupts.next() => Ok(()),
-        failure = supervisor.run(order_queue, view_sender) => Err(failure),
+        failure = supervisor.run(action_queue, view_sender) => Err(failure),
         never = serving => match never {},
     };
     if !args.quiet {

@@ -14,7 +14,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The names of a user and a room.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct JoinRequest {
     pub(super) user: String,
     room: String,
 }
@@ -30,15 +30,18 @@ pub(super) enum Error {
     #[error("joining a room needs a leader, and there is none")]
     NoLeader,
     #[error("{}", .0.problem().map_or_else(|| .0.to_string(), |problem| problem.detail))]
-    Asked(#[from] AskError),
+    Request(#[from] AskError),
     #[error("the leader's response has no id")]
     NoId,
 }
 
-pub(super) async fn join(leader_url: Option<String>, wanted: &Wanted) -> Result<Joined, Error> {
+pub(super) async fn join(
+    leader_url: Option<String>,
+    wanted: &JoinRequest,
+) -> Result<Joined, Error> {
     let url = leader_url.ok_or(Error::NoLeader)?;
     let client = ReplicaClient::new(RESPONSE_TIMEOUT);
-    let Wanted { user, room } = wanted;
+    let JoinRequest { user, room } = wanted;
     let user_id = create_or_find(&client, &url, "user", user, json!({ "name": user })).await?;
     let new_room = json!({ "name": room, "creator": user_id });
     let room_id = create_or_find(&client, &url, "room", room, new_room).await?;

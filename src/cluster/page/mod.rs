@@ -1,6 +1,6 @@
 //! The server of `telegraft cluster --page`.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `GET /`, and the other files of this directory | the page, which has no secrets |
 //! | `GET /state` | the replicas and the latest events |
@@ -38,7 +38,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::supervisor::{Order, Refused, View};
+use super::supervisor::{ActionError, ActionRequest, View};
 
 const SCRIPT_TYPE: &str = "text/javascript; charset=utf-8";
 const STYLE_TYPE: &str = "text/css; charset=utf-8";
@@ -65,7 +65,7 @@ const FILES: [(&str, &str, &str); 16] = [
 
 /// The page may load its own files and open sockets on this machine. No other page may show it in a
 /// frame.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; \
                       connect-src 'self' ws://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// A connection carries one request, and has this time for it. A replica may take 12 s to stop.
@@ -89,7 +89,7 @@ enum Error {
     #[error("too many buttons were pressed at once")]
     Busy,
     #[error(transparent)]
-    Refused(#[from] Refused),
+    Action(#[from] ActionError),
     #[error(transparent)]
     Join(#[from] join::Error),
 }
@@ -102,17 +102,17 @@ impl Error {
             Error::NotFound => StatusCode::NOT_FOUND,
             Error::Unreadable(_) => StatusCode::BAD_REQUEST,
             Error::Busy => StatusCode::SERVICE_UNAVAILABLE,
-            Error::Refused(_) | Error::Join(_) => StatusCode::CONFLICT,
+            Error::Action(_) | Error::Join(_) => StatusCode::CONFLICT,
         }
     }
 
     /// Names a temporary cause. The page shows the error only while this cause lasts.
     fn obstacle(&self) -> Option<&'static str> {
         match self {
-            Error::Refused(Refused::NoLeader) | Error::Join(join::Error::NoLeader) => {
+            Error::Action(ActionError::NoLeader) | Error::Join(join::Error::NoLeader) => {
                 Some("no-leader")
             }
-            Error::Refused(Refused::Joining(_)) => Some("joining"),
+            Error::Action(ActionError::Joining(_)) => Some("joining"),
             _ => None,
         }
     }
@@ -154,12 +154,12 @@ impl Page {
 
     pub(super) async fn serve(
         self,
-        orders: mpsc::Sender<Order>,
+        actions: mpsc::Sender<ActionRequest>,
         view: watch::Receiver<View>,
     ) -> Infallible {
         let server = Arc::new(Server {
             page: self,
-            orders,
+            actions,
             view,
             names: Mutex::default(),
         });
@@ -187,7 +187,7 @@ impl Page {
     }
 
     /// Refuses cross-origin requests. The check of `Host` prevents DNS rebinding.
-    fn check_source(&self, headers: &HeaderMap) -> Result<(), Error> {
+    fn check_origin(&self, headers: &HeaderMap) -> Result<(), Error> {
         let is_among = |value: &HeaderValue, allow_list: &[String]| {
             allow_list.iter().any(|allowed| allowed == value)
         };
@@ -218,9 +218,24 @@ impl Page {
     }
 }
 
+/// The body of a response, with its type.
+struct Content {
+    media_type: &'static str,
+    body: Bytes,
+}
+
+impl Content {
+    fn json(value: &Value) -> Content {
+        Content {
+            media_type: "application/json",
+            body: Bytes::from(value.to_string()),
+        }
+    }
+}
+
 struct Server {
     page: Page,
-    orders: mpsc::Sender<Order>,
+    actions: mpsc::Sender<ActionRequest>,
     view: watch::Receiver<View>,
     /// The names of the users who have joined through the page, by their ids.
     names: Mutex<BTreeMap<u64, String>>,
@@ -231,35 +246,36 @@ impl Server {
         &self,
         request: Request<Incoming>,
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
-        let json =
-            |status, value: Value| (status, "application/json", Bytes::from(value.to_string()));
-        let file = FILES
-            .iter()
-            .find(|(path, _, _)| *path == request.uri().path() && request.method() == Method::GET);
-        let answer = match (self.page.check_source(request.headers()), file) {
-            (Err(error), _) => Err(error),
-            (Ok(()), Some((_, content_type, text))) => {
-                Ok((StatusCode::OK, *content_type, Bytes::from(*text)))
+        let (status, content) = match self.route(request).await {
+            Ok(content) => (StatusCode::OK, content),
+            Err(error) => {
+                let problem = json!({ "detail": error.to_string(), "obstacle": error.obstacle() });
+                (error.status(), Content::json(&problem))
             }
-            (Ok(()), None) => self
-                .answer(request)
-                .await
-                .map(|value| json(StatusCode::OK, value)),
         };
-        let (status, content_type, body) = answer.unwrap_or_else(|error| {
-            let problem = json!({ "detail": error.to_string(), "obstacle": error.obstacle() });
-            json(error.status(), problem)
-        });
         Response::builder()
             .status(status)
-            .header(header::CONTENT_TYPE, content_type)
-            .header(header::CONTENT_SECURITY_POLICY, POLICY)
+            .header(header::CONTENT_TYPE, content.media_type)
+            .header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY)
             .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
             .header(header::CACHE_CONTROL, "no-store")
-            .body(Full::new(body))
+            .body(Full::new(content.body))
     }
 
-    async fn answer(&self, request: Request<Incoming>) -> Result<Value, Error> {
+    async fn route(&self, request: Request<Incoming>) -> Result<Content, Error> {
+        self.page.check_origin(request.headers())?;
+        for (path, media_type, text) in FILES {
+            if request.method() == Method::GET && request.uri().path() == path {
+                return Ok(Content {
+                    media_type,
+                    body: Bytes::from(text),
+                });
+            }
+        }
+        Ok(Content::json(&self.handle_api(request).await?))
+    }
+
+    async fn handle_api(&self, request: Request<Incoming>) -> Result<Value, Error> {
         self.page.check_token(request.headers())?;
         let names = || self.names.lock().unwrap_or_else(PoisonError::into_inner);
         let (head, body) = request.into_parts();
@@ -269,14 +285,14 @@ impl Server {
             }
             (Method::POST, "/do") => {
                 let (done, outcome) = oneshot::channel();
-                self.orders
+                self.actions
                     .try_send((read_json(body).await?, done))
                     .map_err(|_| Error::Busy)?;
                 outcome.await.map_err(|_| Error::Busy)??;
                 Ok(json!({}))
             }
             (Method::POST, "/join") => {
-                let wanted: join::Wanted = read_json(body).await?;
+                let wanted: join::JoinRequest = read_json(body).await?;
                 let leader = self.view.borrow().leader_url();
                 let joined = join::join(leader, &wanted).await?;
                 let mut names = names();

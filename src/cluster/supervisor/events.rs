@@ -37,7 +37,7 @@ fn age<S: Serializer>(at: &Instant, serializer: S) -> Result<S::Ok, S::Error> {
 }
 
 impl Events {
-    pub(super) fn note(&mut self, kind: EventKind, text: String) {
+    pub(super) fn push(&mut self, kind: EventKind, text: String) {
         let number = self.0.back().map_or(1, |last| last.number + 1);
         if self.0.len() == MAX_EVENTS {
             self.0.pop_front();

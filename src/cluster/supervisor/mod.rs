@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use events::EventKind;
-pub(super) use orders::{Order, Refused};
-use speed::Speed;
-use steps::{Step, Steps};
+pub(super) use orders::{ActionError, ActionRequest};
+pub(super) use speed::Speed;
+use steps::{Step, StepTracker};
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::api::{FullStatus, MemberWanted};
 use telegraft_cluster::local::{LocalCluster, LocalError};
@@ -23,7 +23,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 pub(super) use view::View;
-use view::{Process, ReplicaView};
+use view::{ProcessState, ReplicaView};
 
 use super::{Args, print};
 use crate::exit::Failure;
@@ -39,23 +39,22 @@ pub(super) struct Supervisor<'a> {
     client: ReplicaClient,
     view: View,
     /// The replicas that are paused or down.
-    halted: BTreeMap<u64, Process>,
-    cut_off: BTreeSet<u64>,
+    halted: BTreeMap<u64, ProcessState>,
+    isolated: BTreeSet<u64>,
     /// The replicas on one side of a partition. All other replicas are on the other side.
-    split_off: BTreeSet<u64>,
+    partition_side: BTreeSet<u64>,
     speed: Speed,
-    steps: Steps,
+    steps: StepTracker,
     /// Whether a leader was seen since the start.
     has_had_leader: bool,
     last_error: String,
 }
 
 impl<'a> Supervisor<'a> {
-    /// `arguments` are the extra command-line arguments with which the replicas were started.
     pub(super) fn new(
         cluster: &'a mut LocalCluster,
         args: &'a Args,
-        arguments: Vec<String>,
+        speed: Speed,
         certs: Option<ClientCerts>,
     ) -> Self {
         Supervisor {
@@ -64,10 +63,10 @@ impl<'a> Supervisor<'a> {
             client: ReplicaClient::alone(RESPONSE_TIMEOUT, certs),
             view: View::default(),
             halted: BTreeMap::new(),
-            cut_off: BTreeSet::new(),
-            split_off: BTreeSet::new(),
-            speed: Speed::new(arguments),
-            steps: Steps::default(),
+            isolated: BTreeSet::new(),
+            partition_side: BTreeSet::new(),
+            speed,
+            steps: StepTracker::default(),
             has_had_leader: false,
             last_error: String::new(),
         }
@@ -76,15 +75,15 @@ impl<'a> Supervisor<'a> {
     /// Returns when no replica is left, unless the page can start them again.
     pub(super) async fn run(
         mut self,
-        mut orders: mpsc::Receiver<Order>,
+        mut actions: mpsc::Receiver<ActionRequest>,
         view_sender: watch::Sender<View>,
     ) -> Failure {
         loop {
             for (id, exit_reason) in self.cluster.ended() {
-                let previous = self.halted.insert(id, Process::Down);
-                if previous != Some(Process::Down) {
+                let previous = self.halted.insert(id, ProcessState::Down);
+                if previous != Some(ProcessState::Down) {
                     say!("telegraft: {exit_reason}");
-                    self.note(EventKind::Fault, format!("Replica {id} has exited."));
+                    self.record_event(EventKind::Fault, format!("Replica {id} has exited."));
                 }
             }
             if !self.args.page && self.halted.len() == self.cluster.replicas().len() {
@@ -102,39 +101,42 @@ impl<'a> Supervisor<'a> {
             tokio::select! {
                 () = sleep(POLL_INTERVAL) => {}
                 // The page may have been closed since; ignore the error.
-                Some((action, done)) = orders.recv() => drop(done.send(self.carry_out(action).await)),
+                Some((action, done)) = actions.recv() => drop(done.send(self.execute(action).await)),
             }
         }
     }
 
-    fn note(&mut self, kind: EventKind, text: String) {
-        self.view.events.note(kind, text);
+    fn record_event(&mut self, kind: EventKind, text: String) {
+        self.view.events.push(kind, text);
     }
 
-    fn process(&self, id: u64) -> Process {
-        self.halted.get(&id).copied().unwrap_or(Process::Running)
+    fn process(&self, id: u64) -> ProcessState {
+        self.halted
+            .get(&id)
+            .copied()
+            .unwrap_or(ProcessState::Running)
     }
 
     /// Asks the running replicas for their status, and returns the responses in the order of their
     /// ids.
-    async fn ask_replicas(&self) -> Vec<FullStatus> {
+    async fn fetch_statuses(&self) -> Vec<FullStatus> {
         let mut requests = JoinSet::new();
         for replica in self.cluster.replicas() {
-            if self.process(replica.id) == Process::Running {
+            if self.process(replica.id) == ProcessState::Running {
                 let client = self.client.clone();
                 requests.spawn(async move { client.full_status(&replica.url).await });
             }
         }
-        let mut answers: Vec<FullStatus> =
+        let mut statuses: Vec<FullStatus> =
             requests.join_all().await.into_iter().flatten().collect();
-        answers.sort_by_key(|full| full.answer.status.id);
-        answers
+        statuses.sort_by_key(|full| full.answer.status.id);
+        statuses
     }
 
     /// Updates the view, and reports what the replicas have done since the last poll.
     async fn poll(&mut self) {
-        let answers = self.ask_replicas().await;
-        let answer_of = |id| answers.iter().find(|full| full.answer.status.id == id);
+        let statuses = self.fetch_statuses().await;
+        let status_of = |id| statuses.iter().find(|full| full.answer.status.id == id);
         let replicas = self
             .cluster
             .replicas()
@@ -143,9 +145,9 @@ impl<'a> Supervisor<'a> {
                 id: replica.id,
                 url: replica.url,
                 process: self.process(replica.id),
-                is_cut_off: self.cut_off.contains(&replica.id),
-                is_split_off: self.split_off.contains(&replica.id),
-                status: answer_of(replica.id).cloned(),
+                is_cut_off: self.isolated.contains(&replica.id),
+                is_split_off: self.partition_side.contains(&replica.id),
+                status: status_of(replica.id).cloned(),
             });
         self.view.replicas = replicas.collect();
         let timeout = self.speed.election_timeout();
@@ -153,13 +155,13 @@ impl<'a> Supervisor<'a> {
             [timeout.shortest(), timeout.longest()].map(|time| time.as_millis());
         self.view.is_slow = self.speed.is_slow;
 
-        for step in self.steps.find(&answers) {
+        for step in self.steps.new_steps(&statuses) {
             if matches!(step, Step::Leads { .. }) && !self.args.quiet {
                 say!("{step}");
             }
-            self.note(step.kind(), step.to_string());
+            self.record_event(step.kind(), step.to_string());
         }
-        let statuses = answers.iter().map(|full| &full.answer.status);
+        let statuses = statuses.iter().map(|full| &full.answer.status);
         let leaders = statuses.filter(|status| status.role == "leader");
         let leader = leaders.max_by_key(|status| status.term);
         if self.args.page
@@ -186,7 +188,7 @@ impl<'a> Supervisor<'a> {
         if self
             .halted
             .values()
-            .any(|process| *process == Process::Paused)
+            .any(|process| *process == ProcessState::Paused)
         {
             return Ok(());
         }
@@ -195,17 +197,17 @@ impl<'a> Supervisor<'a> {
         // cluster.
         let _ = print(&followed.started, self.args.format);
         for new in &followed.started {
-            self.note(EventKind::Change, format!("Replica {} was added.", new.id));
+            self.record_event(EventKind::Change, format!("Replica {} was added.", new.id));
         }
         for id in followed.stopped {
             self.halted.remove(&id);
-            self.cut_off.remove(&id);
-            self.split_off.remove(&id);
+            self.isolated.remove(&id);
+            self.partition_side.remove(&id);
             self.view.joining.take_if(|joining| *joining == id);
             if !self.args.quiet {
                 say!("Replica {id} was removed, and is stopped.");
             }
-            self.note(EventKind::Change, format!("Replica {id} was removed."));
+            self.record_event(EventKind::Change, format!("Replica {id} was removed."));
         }
         if self.args.page && !followed.started.is_empty() {
             self.set_links()?;
@@ -230,7 +232,7 @@ impl<'a> Supervisor<'a> {
         if put.is_ok() && wanted.voter {
             self.view.joining = None;
             let text = format!("Replica {} is a voter now.", new.id);
-            self.note(EventKind::Change, text);
+            self.record_event(EventKind::Change, text);
         }
     }
 }

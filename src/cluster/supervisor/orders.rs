@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::Supervisor;
 use super::events::EventKind;
-use super::view::Process;
+use super::view::ProcessState;
 use crate::cluster::print;
 
 /// What a button of the page does.
@@ -35,13 +35,13 @@ pub(in crate::cluster) enum Action {
     Reconnect {
         replica: u64,
     },
-    /// Cuts the links between these replicas and the others, in place of an earlier split.
+    /// Cuts the links between these replicas and the others, in place of an earlier partition.
     Split {
         replicas: BTreeSet<u64>,
     },
     /// Heals all links.
     Heal,
-    /// Starts the replicas again with a long election timeout, or with their usual one.
+    /// Starts the replicas again with a long election timeout, or with the normal one.
     SlowMotion {
         is_on: bool,
     },
@@ -49,11 +49,11 @@ pub(in crate::cluster) enum Action {
 }
 
 /// An action, and the channel for its outcome.
-pub(in crate::cluster) type Order = (Action, oneshot::Sender<Result<(), Refused>>);
+pub(in crate::cluster) type ActionRequest = (Action, oneshot::Sender<Result<(), ActionError>>);
 
 /// Why an action was not done.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::cluster) enum Refused {
+pub(in crate::cluster) enum ActionError {
     #[error(transparent)]
     Cluster(#[from] LocalError),
     #[error("a new replica needs a leader, and there is none")]
@@ -67,7 +67,7 @@ pub(in crate::cluster) enum Refused {
 }
 
 impl Supervisor<'_> {
-    pub(super) async fn carry_out(&mut self, action: Action) -> Result<(), Refused> {
+    pub(super) async fn execute(&mut self, action: Action) -> Result<(), ActionError> {
         if self.is_redundant(&action) {
             return Ok(());
         }
@@ -75,12 +75,12 @@ impl Supervisor<'_> {
         let (kind, text) = match action {
             Action::Kill { replica } => {
                 self.cluster.kill(replica).await?;
-                self.halted.insert(replica, Process::Down);
+                self.halted.insert(replica, ProcessState::Down);
                 (EventKind::Fault, event_text(replica, "killed"))
             }
             Action::Pause { replica } => {
                 self.cluster.pause(replica).await?;
-                self.halted.insert(replica, Process::Paused);
+                self.halted.insert(replica, ProcessState::Paused);
                 (EventKind::Fault, event_text(replica, "paused"))
             }
             Action::Resume { replica } => {
@@ -92,40 +92,40 @@ impl Supervisor<'_> {
                 // The process is gone even if it has not ended cleanly. An unknown id fails below.
                 let _ = self.cluster.terminate(replica).await;
                 match self.start(replica).await? {
-                    Some(Process::Down) => (EventKind::Change, event_text(replica, "started")),
+                    Some(ProcessState::Down) => (EventKind::Change, event_text(replica, "started")),
                     _ => (EventKind::Fault, event_text(replica, "restarted")),
                 }
             }
             Action::CutOff { replica } => {
                 self.check_id(replica)?;
-                self.cut_off.insert(replica);
+                self.isolated.insert(replica);
                 (EventKind::Fault, event_text(replica, "isolated"))
             }
             Action::Reconnect { replica } => {
                 self.check_id(replica)?;
-                self.cut_off.remove(&replica);
+                self.isolated.remove(&replica);
                 (EventKind::Change, event_text(replica, "reconnected"))
             }
             Action::Split { replicas } => (EventKind::Fault, self.split(replicas)?),
             Action::Heal => {
-                self.cut_off.clear();
-                self.split_off.clear();
+                self.isolated.clear();
+                self.partition_side.clear();
                 (EventKind::Change, "All links were healed.".to_owned())
             }
             Action::SlowMotion { is_on } => (EventKind::Fault, self.change_speed(is_on).await?),
             Action::Add => (EventKind::Change, event_text(self.add()?, "added")),
         };
-        self.note(kind, text);
+        self.record_event(kind, text);
         Ok(self.set_links()?)
     }
 
     /// Whether the action would change nothing.
     fn is_redundant(&self, action: &Action) -> bool {
         match action {
-            Action::Kill { replica } => self.process(*replica) == Process::Down,
-            Action::Pause { replica } => self.process(*replica) == Process::Paused,
-            Action::CutOff { replica } => self.cut_off.contains(replica),
-            Action::Heal => self.cut_off.is_empty() && self.split_off.is_empty(),
+            Action::Kill { replica } => self.process(*replica) == ProcessState::Down,
+            Action::Pause { replica } => self.process(*replica) == ProcessState::Paused,
+            Action::CutOff { replica } => self.isolated.contains(replica),
+            Action::Heal => self.isolated.is_empty() && self.partition_side.is_empty(),
             Action::SlowMotion { is_on } => self.speed.is_slow == *is_on,
             _ => false,
         }
@@ -148,20 +148,20 @@ impl Supervisor<'_> {
     }
 
     /// Starts a replica whose process is gone. Returns its former state if it was paused or down.
-    async fn start(&mut self, id: u64) -> Result<Option<Process>, LocalError> {
+    async fn start(&mut self, id: u64) -> Result<Option<ProcessState>, LocalError> {
         self.cluster.restart(id).await?;
         self.steps.restart(id);
         Ok(self.halted.remove(&id))
     }
 
-    fn split(&mut self, group: BTreeSet<u64>) -> Result<String, Refused> {
+    fn split(&mut self, group: BTreeSet<u64>) -> Result<String, ActionError> {
         group.iter().try_for_each(|id| self.check_id(*id))?;
         let others = &self.ids() - &group;
         if group.is_empty() || others.is_empty() {
-            return Err(Refused::OneGroup);
+            return Err(ActionError::OneGroup);
         }
         let text = format!("The cluster was partitioned into {group:?} and {others:?}.");
-        self.split_off = group;
+        self.partition_side = group;
         Ok(text)
     }
 
@@ -171,10 +171,10 @@ impl Supervisor<'_> {
         self.speed.is_slow = is_slow;
         self.cluster.set_arguments(self.speed.arguments());
         let mut alive = self.ids();
-        alive.retain(|id| self.process(*id) != Process::Down);
+        alive.retain(|id| self.process(*id) != ProcessState::Down);
         for id in &alive {
             self.cluster.kill(*id).await?;
-            self.halted.insert(*id, Process::Down);
+            self.halted.insert(*id, ProcessState::Down);
         }
         // A replica that fails to start must not leave the others down.
         let mut started = Ok(());
@@ -192,15 +192,15 @@ impl Supervisor<'_> {
         ))
     }
 
-    fn add(&mut self) -> Result<u64, Refused> {
+    fn add(&mut self) -> Result<u64, ActionError> {
         if let Some(id) = self.view.joining {
-            return Err(Refused::Joining(id));
+            return Err(ActionError::Joining(id));
         }
         if self.view.leader.is_none() {
-            return Err(Refused::NoLeader);
+            return Err(ActionError::NoLeader);
         }
         if self.cluster.replicas().len() >= MAX_MEMBERS {
-            return Err(Refused::TooMany);
+            return Err(ActionError::TooMany);
         }
         let new = self.cluster.add()?;
         let id = new.id;
@@ -214,9 +214,9 @@ impl Supervisor<'_> {
         let ids = self.ids();
         for from in &ids {
             for to in ids.iter().filter(|to| *to != from) {
-                let is_cut = self.cut_off.contains(from)
-                    || self.cut_off.contains(to)
-                    || self.split_off.contains(from) != self.split_off.contains(to);
+                let is_cut = self.isolated.contains(from)
+                    || self.isolated.contains(to)
+                    || self.partition_side.contains(from) != self.partition_side.contains(to);
                 let fault = LinkFault {
                     cut: is_cut.then_some(LinkCut::Silent),
                     ..LinkFault::default()

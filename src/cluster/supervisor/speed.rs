@@ -12,34 +12,35 @@ const SLOW_SHORTEST: Duration = Duration::from_secs(5);
 const SLOW_LONGEST: Duration = Duration::from_secs(8);
 
 #[derive(Debug)]
-pub(super) struct Speed {
+pub(in crate::cluster) struct Speed {
     /// The replicas' arguments from the command line.
-    given: Vec<String>,
+    initial_arguments: Vec<String>,
+    /// The election timeout that these arguments set.
+    initial_timeout: ElectionTimeout,
     pub(super) is_slow: bool,
 }
 
-fn timeout_in(arguments: &[String]) -> ElectionTimeout {
-    let given = arguments
-        .iter()
-        .find_map(|argument| argument.strip_prefix(TIMEOUT_OPTION)?.parse().ok());
-    given.unwrap_or_default()
-}
-
-fn is_slow(arguments: &[String]) -> bool {
-    timeout_in(arguments).shortest() >= SLOW_SHORTEST
+fn is_slow(timeout: ElectionTimeout) -> bool {
+    timeout.shortest() >= SLOW_SHORTEST
 }
 
 impl Speed {
-    pub(super) fn new(given: Vec<String>) -> Self {
-        let is_slow = is_slow(&given);
-        Speed { given, is_slow }
+    pub(in crate::cluster) fn new(
+        initial_arguments: Vec<String>,
+        initial_timeout: ElectionTimeout,
+    ) -> Self {
+        Speed {
+            initial_arguments,
+            initial_timeout,
+            is_slow: is_slow(initial_timeout),
+        }
     }
 
-    /// The given arguments if they have the wanted speed. Otherwise their timeout and heartbeat are
+    /// The initial arguments if they have this speed. Otherwise their timeout and heartbeat are
     /// replaced.
     pub(super) fn arguments(&self) -> Vec<String> {
-        let mut arguments = self.given.clone();
-        if self.is_slow != is_slow(&arguments) {
+        let mut arguments = self.initial_arguments.clone();
+        if self.is_slow != is_slow(self.initial_timeout) {
             arguments.retain(|argument| {
                 !argument.starts_with(TIMEOUT_OPTION) && !argument.starts_with(HEARTBEAT_OPTION)
             });
@@ -53,7 +54,13 @@ impl Speed {
     }
 
     pub(super) fn election_timeout(&self) -> ElectionTimeout {
-        timeout_in(&self.arguments())
+        if self.is_slow == is_slow(self.initial_timeout) {
+            self.initial_timeout
+        } else if self.is_slow {
+            ElectionTimeout::new(SLOW_SHORTEST, SLOW_LONGEST).expect("the range is valid")
+        } else {
+            ElectionTimeout::default()
+        }
     }
 }
 
@@ -68,12 +75,18 @@ mod tests {
             "--election-timeout=150ms-300ms",
             "--heartbeat=20ms",
         ];
-        let mut speed = Speed::new(given.map(String::from).into());
+        let mut speed = Speed::new(
+            given.map(String::from).into(),
+            "150ms-300ms".parse().unwrap(),
+        );
         assert_eq!(speed.arguments(), given);
         speed.is_slow = true;
         assert_eq!(speed.arguments(), ["--batch=1", "--election-timeout=5s-8s"]);
 
-        let mut speed = Speed::new(vec!["--election-timeout=10s-20s".to_owned()]);
+        let mut speed = Speed::new(
+            vec!["--election-timeout=10s-20s".to_owned()],
+            "10s-20s".parse().unwrap(),
+        );
         assert!(speed.is_slow);
         speed.is_slow = false;
         assert_eq!(speed.election_timeout(), ElectionTimeout::default());

@@ -77,7 +77,7 @@ impl fmt::Display for Step {
 
 /// The steps of one replica that the page has shown already.
 #[derive(Debug, Default)]
-struct Shown {
+struct ShownSteps {
     /// The term in which it leads.
     leader_term: Option<u64>,
     /// The term of the replica's last shown pre-vote. Repeated pre-votes are shown only once, until
@@ -89,13 +89,13 @@ struct Shown {
 
 /// Remembers the steps that the page has shown, so that each appears only once.
 #[derive(Debug, Default)]
-pub(super) struct Steps(BTreeMap<u64, Shown>);
+pub(super) struct StepTracker(BTreeMap<u64, ShownSteps>);
 
-impl Steps {
+impl StepTracker {
     /// Returns the steps that are new in these responses.
-    pub(super) fn find(&mut self, answers: &[FullStatus]) -> Vec<Step> {
+    pub(super) fn new_steps(&mut self, statuses: &[FullStatus]) -> Vec<Step> {
         let mut steps = Vec::new();
-        for full in answers {
+        for full in statuses {
             let status = &full.answer.status;
             let raft = &full.details.raft;
             let id = status.id;
@@ -147,7 +147,7 @@ mod tests {
 
     use super::*;
 
-    fn answer(id: u64, role: &str, term: u64, mut fields: Value) -> FullStatus {
+    fn status(id: u64, role: &str, term: u64, mut fields: Value) -> FullStatus {
         for name in ["commit_index", "applied_index", "last_index", "first_index"] {
             fields[name] = json!(1);
         }
@@ -160,50 +160,54 @@ mod tests {
         serde_json::from_value(fields).unwrap()
     }
 
-    fn describe(steps: &mut Steps, answers: &[FullStatus]) -> Vec<String> {
-        steps.find(answers).iter().map(Step::to_string).collect()
+    fn describe(steps: &mut StepTracker, statuses: &[FullStatus]) -> Vec<String> {
+        steps
+            .new_steps(statuses)
+            .iter()
+            .map(Step::to_string)
+            .collect()
     }
 
     #[test]
-    fn an_election_is_told_once_and_in_its_order() {
+    fn election_steps_are_reported_once_in_causal_order() {
         let vote = || json!({"vote": {"term": 2, "candidate": 3}});
-        let answers = [
-            answer(2, "follower", 2, vote()),
-            answer(3, "leader", 2, vote()),
+        let statuses = [
+            status(2, "follower", 2, vote()),
+            status(3, "leader", 2, vote()),
         ];
-        let mut steps = Steps::default();
+        let mut steps = StepTracker::default();
         let expected = [
             "Replica 3 begins term 2, and votes for itself.",
             "Replica 2 votes for 3 in term 2.",
             "Replica 3 leads in term 2.",
         ];
-        assert_eq!(describe(&mut steps, &answers), expected);
-        assert_eq!(describe(&mut steps, &answers), [""; 0]);
+        assert_eq!(describe(&mut steps, &statuses), expected);
+        assert_eq!(describe(&mut steps, &statuses), [""; 0]);
         // A killed leader has not stepped down, and does not vote again.
         steps.restart(3);
         assert_eq!(
-            describe(&mut steps, &[answer(3, "follower", 2, vote())]),
+            describe(&mut steps, &[status(3, "follower", 2, vote())]),
             [""; 0]
         );
     }
 
     #[test]
-    fn a_deposed_leader_steps_down_asks_and_discards() {
-        let mut steps = Steps::default();
-        steps.find(&[answer(1, "leader", 3, json!({}))]);
-        let alone = [answer(1, "candidate", 3, json!({"pre_vote": true}))];
+    fn a_deposed_leader_steps_down_requests_pre_votes_and_discards_entries() {
+        let mut steps = StepTracker::default();
+        steps.new_steps(&[status(1, "leader", 3, json!({}))]);
+        let isolated = [status(1, "candidate", 3, json!({"pre_vote": true}))];
         let expected = [
             "Replica 1 steps down as leader.",
             "Replica 1 hears no leader, and asks for pre-votes.",
         ];
-        assert_eq!(describe(&mut steps, &alone), expected);
-        assert_eq!(describe(&mut steps, &alone), [""; 0]);
+        assert_eq!(describe(&mut steps, &isolated), expected);
+        assert_eq!(describe(&mut steps, &isolated), [""; 0]);
         let entries = json!({"first_index": 6, "last_index": 65, "first_term": 3, "last_term": 3});
-        let back = [answer(1, "follower", 4, json!({"discarded": entries}))];
+        let rejoined = [status(1, "follower", 4, json!({"discarded": entries}))];
         assert_eq!(
-            describe(&mut steps, &back),
+            describe(&mut steps, &rejoined),
             ["Replica 1 discards 60 entries of term 3."]
         );
-        assert_eq!(describe(&mut steps, &back), [""; 0]);
+        assert_eq!(describe(&mut steps, &rejoined), [""; 0]);
     }
 }

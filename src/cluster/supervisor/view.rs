@@ -23,7 +23,7 @@ pub(in crate::cluster) struct View {
 pub(super) struct ReplicaView {
     pub(super) id: u64,
     pub(super) url: String,
-    pub(super) process: Process,
+    pub(super) process: ProcessState,
     pub(super) is_cut_off: bool,
     pub(super) is_split_off: bool,
     /// The replica's status; none if it does not answer.
@@ -32,7 +32,7 @@ pub(super) struct ReplicaView {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Process {
+pub(super) enum ProcessState {
     Running,
     Paused,
     Down,

@@ -52,11 +52,11 @@ pub enum Cause {
     ListenQueue(f64),
     /// A thread of the generator was busy for this share of the time.
     Generator(f64),
-    /// Other programs took this share of the CPU time.
+    /// Background load took this fraction of the CPU time.
     OtherPrograms(f64),
     /// A replica exceeded its CPU limit by this fraction.
     OverShare(f64),
-    /// The virtual machine's host took this share of the CPU time (steal time).
+    /// CPU steal reached this fraction of the CPU time.
     Host(f64),
     /// Operations waited as for `Connections`, but the generator had enough connections for a
     /// cluster that keeps up.
@@ -172,10 +172,10 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
         LatencyUs::Known(us) => line.ok_per_s * us as f64 / 1e6 >= used / 2.0,
         _ => !has_fault && line.ok > 0 && line.failed + line.unknown == 0,
     };
-    // If connections were not always busy, report only a burst: a wait that no fault, slow answer
+    // If connections were not always busy, report only a burst: a wait that no fault, slow response
     // or late generator explains.
-    let late_us = line.generator_delay_p99_us.unwrap_or(0).saturating_mul(2);
-    let is_burst = matches!(line.service_p999_us, LatencyUs::Known(us) if wait_us > us.saturating_add(late_us));
+    let generator_slack_us = line.generator_delay_p99_us.unwrap_or(0).saturating_mul(2);
+    let is_burst = matches!(line.service_p999_us, LatencyUs::Known(us) if wait_us > us.saturating_add(generator_slack_us));
     if !were_always_busy && (has_fault || !is_burst) {
         return None;
     }
@@ -299,7 +299,7 @@ impl Cause {
         }
     }
 
-    /// Whether `self` and `other` are the same kind of cause, whatever their figures.
+    /// Whether `self` and `other` are the same kind of cause, whatever their values.
     pub fn is_like(self, other: Cause) -> bool {
         match (self, other) {
             (Cause::Overload(one), Cause::Overload(other)) => one.bottleneck == other.bottleneck,
@@ -365,7 +365,7 @@ impl fmt::Display for Cause {
 mod tests {
     use super::*;
 
-    /// Returns a quiet run of 400 operations a second, each of which takes 200 ms.
+    /// Returns a quiet run of 400 ops/s with a service time of 200 ms.
     fn line(change: impl Fn(&mut RunRow), measures: &[(Measurement, f64)]) -> RunLine {
         let mut line = RunLine::from(RunRow {
             arrival: ArrivalModel::Open.into(),
@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_waits_for_connections_and_a_stall_or_a_fail_over_for_the_cluster() {
+    fn connections_are_blamed_for_a_burst_but_not_for_a_stall_or_failover() {
         let causes_with = |slowest_us, failover_ms| {
             let change = |row: &mut RunRow| {
                 add_long_waits(row);

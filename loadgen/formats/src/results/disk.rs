@@ -36,7 +36,7 @@ const MAX_WATCH: Duration = Duration::from_millis(1_500);
 
 /// The most syncs that the probe times while it watches for stalls. Only a file system in memory
 /// reaches this number.
-const MAX_WATCHED: u64 = 100_000;
+const MAX_WATCHED_SYNCS: u64 = 100_000;
 
 /// A sync has stalled if it takes at least this long, and at least [`STALL_FACTOR`] times the
 /// median.
@@ -103,7 +103,7 @@ impl SyncStalls {
 }
 
 /// Measured syncs of a preallocated file.
-pub(super) struct Syncs {
+pub(super) struct SyncMeasurements {
     /// The syncs of blocks that had no data before.
     pub(super) new_blocks: SyncTimes,
     /// The syncs that overwrote the same blocks.
@@ -112,21 +112,24 @@ pub(super) struct Syncs {
     pub(super) stalls: SyncStalls,
 }
 
-impl Syncs {
+impl SyncMeasurements {
     /// Measures the disk under `directory`, before a job that takes `job_length`.
-    pub(super) fn measure(directory: &Path, job_length: Duration) -> Result<Syncs, ResultsError> {
+    pub(super) fn measure(
+        directory: &Path,
+        job_length: Duration,
+    ) -> Result<SyncMeasurements, ResultsError> {
         let probe = ProbeFile::create(directory)?;
-        let failed = |error| ResultsError::io("measure fdatasync in", directory)(error);
-        probe.allocate().map_err(failed)?;
+        let io_error = |error| ResultsError::io("measure fdatasync in", directory)(error);
+        probe.allocate().map_err(io_error)?;
         let mut new_blocks = probe
             .sync_blocks(MAX_SAMPLES, 1, Duration::ZERO)
-            .map_err(failed)?;
+            .map_err(io_error)?;
         let written = new_blocks.len() as u64;
         let watch = (job_length / WATCH_DIVISOR).min(MAX_WATCH);
-        let mut old_blocks = probe.sync_blocks(written, 2, watch).map_err(failed)?;
+        let mut old_blocks = probe.sync_blocks(written, 2, watch).map_err(io_error)?;
         new_blocks.sort_unstable();
         old_blocks.sort_unstable();
-        Ok(Syncs {
+        Ok(SyncMeasurements {
             new_blocks: SyncTimes::from_sorted(&new_blocks),
             old_blocks: SyncTimes::from_sorted(&old_blocks),
             stalls: SyncStalls::from_sorted(&old_blocks),
@@ -190,7 +193,7 @@ impl ProbeFile {
     ) -> std::io::Result<Vec<Duration>> {
         let began = Instant::now();
         let mut times = Vec::new();
-        for index in 0..MAX_WATCHED {
+        for index in 0..MAX_WATCHED_SYNCS {
             let block = index % blocks;
             let sync_began = Instant::now();
             self.file
@@ -223,9 +226,9 @@ mod tests {
 
     #[test]
     fn a_stall_is_long_and_much_longer_than_the_median() {
-        let find_stalls = |usual_us, slow_us| {
+        let find_stalls = |median_us, slow_us| {
             let times = [
-                vec![Duration::from_micros(usual_us); 900],
+                vec![Duration::from_micros(median_us); 900],
                 vec![Duration::from_micros(slow_us); 10],
             ];
             SyncStalls::from_sorted(&times.concat())
@@ -241,8 +244,8 @@ mod tests {
     fn a_longer_job_watches_the_disk_for_longer() {
         let directory = tempfile::tempdir().unwrap();
         let began = Instant::now();
-        let syncs = Syncs::measure(directory.path(), Duration::from_secs(4)).unwrap();
-        let is_full = syncs.old_blocks.samples == MAX_WATCHED;
-        assert!(is_full || began.elapsed() >= Duration::from_millis(200));
+        let syncs = SyncMeasurements::measure(directory.path(), Duration::from_secs(4)).unwrap();
+        let hit_sample_limit = syncs.old_blocks.samples == MAX_WATCHED_SYNCS;
+        assert!(hit_sample_limit || began.elapsed() >= Duration::from_millis(200));
     }
 }

@@ -9,7 +9,7 @@ use rustix::fs::statfs;
 use serde::{Deserialize, Serialize};
 
 use super::directory::ResultDir;
-use super::disk::{self, SyncStalls, Syncs};
+use super::disk::{self, SyncMeasurements, SyncStalls};
 use super::error::ResultsError;
 use super::{SCHEMA_VERSION, memory, utc};
 
@@ -180,7 +180,7 @@ impl Probed {
         if job_length.is_some() {
             disk::flush(directory);
         }
-        let syncs = Syncs::measure(directory, job_length.unwrap_or_default())?;
+        let syncs = SyncMeasurements::measure(directory, job_length.unwrap_or_default())?;
         let file_system = statfs(directory)
             .map(|stats| file_system_name(stats.f_type))
             .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;

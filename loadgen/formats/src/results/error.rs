@@ -132,6 +132,7 @@ impl Problem {
 
     /// Whether a spreadsheet has probably changed the file.
     pub fn is_spreadsheet_damage(&self) -> bool {
+        // `Reason` and `Problem` are released and exhaustive, so only the text can carry this fact.
         matches!(&self.reason, Reason::Other(text) if text.ends_with(USE_ORIGINAL))
     }
 }

@@ -211,7 +211,7 @@ impl ResultDir {
         if testbed.runs.is_empty() {
             self.write_json(FILE, testbed)
         } else {
-            self.add_later("hosts", testbed)
+            self.write_next_numbered("hosts", testbed)
         }
     }
 

@@ -25,7 +25,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn add_environment(&self, environment: &LaterEnvironment) -> Result<(), ResultsError> {
-        self.add_later("environment", environment)
+        self.write_next_numbered("environment", environment)
     }
 
     /// Reads all `environment-<n>.json` in order.
@@ -37,7 +37,11 @@ impl ResultDir {
     }
 
     /// Writes the next `<stem>-<n>.json`.
-    pub(super) fn add_later(&self, stem: &str, json: &impl Serialize) -> Result<(), ResultsError> {
+    pub(super) fn write_next_numbered(
+        &self,
+        stem: &str,
+        json: &impl Serialize,
+    ) -> Result<(), ResultsError> {
         let file = numbered_file_names(stem).find(|file| !self.path().join(file).exists());
         let file = file.expect("a directory has fewer files than there are numbers");
         self.write_json(&file, json)

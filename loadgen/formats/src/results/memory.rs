@@ -30,7 +30,7 @@ fn limits(root: &Path) -> Vec<u64> {
         };
         // A container may see only a part of the tree, whose top is the mounted group.
         let relative_path = Path::new(group)
-            .strip_prefix(mount.top)
+            .strip_prefix(mount.root_group)
             .unwrap_or(Path::new(""));
         for group in relative_path.ancestors() {
             let directory = Path::new(mount.point.trim_start_matches('/')).join(group);
@@ -61,7 +61,7 @@ impl CgroupVersion {
 struct Mount<'a> {
     version: CgroupVersion,
     /// The control group at the root of the mount.
-    top: &'a str,
+    root_group: &'a str,
     /// The mount point.
     point: &'a str,
 }
@@ -71,24 +71,21 @@ impl<'a> Mount<'a> {
     fn parse(line: &'a str) -> Option<Mount<'a>> {
         let (mount_fields, file_system_fields) = line.split_once(" - ")?;
         let mut mount_fields = mount_fields.split(' ').skip(3);
-        let top = mount_fields.next()?;
+        let root_group = mount_fields.next()?;
         let point = mount_fields.next()?;
         let mut file_system_fields = file_system_fields.split(' ');
-        let version = match file_system_fields.next()? {
+        let file_system_type = file_system_fields.next()?;
+        let _mount_source = file_system_fields.next();
+        let options = file_system_fields.next().unwrap_or_default();
+        let has_memory_controller = options.split(',').any(|option| option == "memory");
+        let version = match file_system_type {
             "cgroup2" => CgroupVersion::V2,
-            "cgroup"
-                if file_system_fields
-                    .nth(1)?
-                    .split(',')
-                    .any(|option| option == "memory") =>
-            {
-                CgroupVersion::V1
-            }
+            "cgroup" if has_memory_controller => CgroupVersion::V1,
             _ => return None,
         };
         Some(Mount {
             version,
-            top,
+            root_group,
             point,
         })
     }

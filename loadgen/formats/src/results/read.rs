@@ -103,15 +103,15 @@ fn visit_rows<T: Row>(
     path: &Path,
     mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
 ) -> Result<(), ResultsError> {
-    let failed = |error| ResultsError::io("read", path)(error);
+    let io_error = |error| ResultsError::io("read", path)(error);
     let file = open(T::FILE, path)?;
     let mut reader = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
         |failure| match failure {
-            Failure::Io(error) => failed(error),
+            Failure::Io(error) => io_error(error),
             Failure::Line(line, error) => ResultsError::unreadable(T::FILE, Some(line), error),
         },
     )?;
-    while let Some((line, row)) = reader.next().map_err(failed)? {
+    while let Some((line, row)) = reader.next().map_err(io_error)? {
         let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
         let row = row.map_err(RowDefect::CsvError).and_then(|row| parse(&row));
         let warn = may_be_cut_off && row.is_ok();
@@ -149,11 +149,11 @@ fn read_and_check<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
 
 /// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.
 fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
-    let failed = |error: std::io::Error| match error.kind() {
+    let io_error = |error: std::io::Error| match error.kind() {
         ErrorKind::NotFound => ResultsError::unreadable(file, None, "there is no such file"),
         _ => ResultsError::io("read", path)(error),
     };
-    let metadata = fs::metadata(path).map_err(failed)?;
+    let metadata = fs::metadata(path).map_err(io_error)?;
     if !metadata.is_file() {
         let reason = "it is not a regular file";
         return Err(ResultsError::unreadable(file, None, reason));
@@ -165,7 +165,7 @@ fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
         );
         return Err(ResultsError::unreadable(file, None, reason));
     }
-    File::open(path).map_err(failed)
+    File::open(path).map_err(io_error)
 }
 
 #[cfg(test)]

@@ -22,10 +22,10 @@ pub(super) const WIDE_SLACK: f64 = 100.0;
 
 /// A whole number above this is suspect: a number with three decimals has four digits or more once
 /// its point is lost.
-pub(super) const THREE_DIGITS: f64 = 999.0;
+pub(super) const MAX_PLAUSIBLE_INTEGER: f64 = 999.0;
 
 /// A whole number of cores above this has probably lost its point.
-pub(super) const MANY_CORES: f64 = 99.0;
+pub(super) const MAX_PLAUSIBLE_CORES: f64 = 99.0;
 
 /// An upper bound for one column, derived from the rest of the row.
 #[derive(Clone, Copy, Debug)]

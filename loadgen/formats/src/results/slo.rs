@@ -116,14 +116,20 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
         let factor = (bound > 0.0).then(|| failed_fraction / bound);
         misses.push(miss("failed", text + " %", bound_text + " %", factor));
     }
-    // NaN does not reach the bound either.
-    let reached = |bound: &f64| measured.ok_per_s >= *bound;
-    if let Some(bound) = slo.ok_per_s.filter(|bound| !reached(bound)) {
+    if let Some(bound) = slo.ok_per_s
+        && !reaches(measured.ok_per_s, bound)
+    {
         let (measured_text, bound_text) = distinct_texts(measured.ok_per_s, bound);
-        let factor = Some(measured.ok_per_s / bound).filter(|factor| factor.is_finite());
+        let ratio = measured.ok_per_s / bound;
+        let factor = if ratio.is_finite() { Some(ratio) } else { None };
         misses.push(miss("ok_per_s", measured_text, bound_text, factor));
     }
     misses
+}
+
+/// Whether a throughput reaches its lower bound. NaN does not.
+fn reaches(ok_per_s: f64, bound: f64) -> bool {
+    ok_per_s >= bound
 }
 
 /// How a percentile misses its bound. The fields are those of [`Miss`].

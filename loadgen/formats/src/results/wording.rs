@@ -23,6 +23,12 @@ pub enum SettingValue {
     Word(String),
 }
 
+impl SettingValue {
+    fn is_word(&self, expected: &str) -> bool {
+        matches!(self, SettingValue::Word(word) if word == expected)
+    }
+}
+
 impl fmt::Display for SettingValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -145,9 +151,11 @@ impl Setting {
         match self {
             Setting::Clients => row.arrival == ArrivalModel::Closed,
             // These columns can also hold words that are not choices, such as `unknown`.
-            Setting::Consistency | Setting::Durability | Setting::Mailbox => {
-                self.definition().kind.parse(&value.to_string()).is_ok()
-            }
+            Setting::Consistency | Setting::Durability | Setting::Mailbox => self
+                .definition()
+                .kind
+                .words()
+                .any(|choice| value.is_word(choice)),
             _ => true,
         }
     }
@@ -228,11 +236,19 @@ impl Setting {
 
     /// Names the setting with a row's value: `8 clients`, `added rtt 20 ms`.
     pub fn phrase(self, row: &RunLine) -> String {
-        let amount = self.amount(row);
-        let counted =
-            |noun: &str| format!("{amount} {noun}{}", if amount == "1" { "" } else { "s" });
+        let Some(value) = self.of(row) else {
+            return String::new();
+        };
+        let amount = self.with_unit(&value);
+        let plural = if value == SettingValue::Number(1.0) {
+            ""
+        } else {
+            "s"
+        };
+        let counted = |noun: &str| format!("{amount} {noun}{plural}");
+        let is_off = value == SettingValue::Number(0.0) || value.is_word(NO_CONDITION);
         match self {
-            _ if amount.is_empty() => amount,
+            _ if value.is_word("") => String::new(),
             Setting::System | Setting::HttpClient => amount,
             Setting::Reads => format!("{amount} reads"),
             Setting::Operations => format!("a limit of {}", counted("operation")),
@@ -240,10 +256,10 @@ impl Setting {
             Setting::Clients => counted("client"),
             Setting::Elections => counted("election"),
             Setting::Rate => format!("{amount} ops/s"),
-            Setting::Cpus if amount == "all" => "no CPU limit".to_owned(),
+            Setting::Cpus if value.is_word("all") => "no CPU limit".to_owned(),
             Setting::Cpus => format!("{amount} CPU per replica"),
-            Setting::MessageBytes => format!("{} messages", amount.replace(" bytes", "-byte")),
-            _ if amount == NO_CONDITION && self.is_condition() => {
+            Setting::MessageBytes => format!("{value}-byte messages"),
+            _ if is_off && self.is_condition() => {
                 format!("no {}", self.names().title)
             }
             Setting::Loss => format!("{amount} message loss"),

@@ -92,7 +92,7 @@ pub(super) fn read(
     let header: Vec<String> = in_files.map(|column| column.name.clone()).collect();
     match long_form::value_column(&header, choices) {
         Some(_) if rows == 0 => return Err(Refusal::NoRows),
-        Some(value) => cells.columns = long_form::widen(cells.columns, value, choices)?,
+        Some(value) => cells.columns = long_form::pivot(cells.columns, value, choices)?,
         None => {}
     }
     Ok(cells)

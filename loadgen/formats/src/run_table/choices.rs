@@ -45,12 +45,12 @@ impl FromStr for Choices {
         }
         let mut choices = Choices::default();
         for pair in pairs {
-            let invalid_pair = || Refusal::NoPair(pair.clone());
+            let invalid_pair = || Refusal::InvalidPair(pair.clone());
             let (key, name) = pair.split_once('=').ok_or_else(invalid_pair)?;
             match (key.trim(), normal_name(name)) {
                 ("unit", name) => choices.unit = Some(unit(&name).ok_or_else(invalid_pair)?),
                 (_, name) if choices.explicit_meaning(&name).is_some() => {
-                    Err(Refusal::SameName(name))?
+                    Err(Refusal::DuplicateName(name))?
                 }
                 (key, name) => choices
                     .names
@@ -100,10 +100,10 @@ impl Choices {
             .map(|(meaning, _)| *meaning)
     }
 
-    /// Returns the chosen meaning of a column, or else its usual one unless the user has given that
-    /// to another column.
+    /// Returns the chosen meaning of a column, or else the one that its name suggests, unless the
+    /// user has given that to another column.
     pub(super) fn meaning(&self, name: &str) -> Option<Meaning> {
-        let is_free = |usual: &Meaning| self.names.iter().all(|(chosen, _)| chosen != usual);
+        let is_free = |inferred: &Meaning| self.names.iter().all(|(chosen, _)| chosen != inferred);
         self.explicit_meaning(name)
             .or(Words::split(name).meaning().filter(is_free))
     }

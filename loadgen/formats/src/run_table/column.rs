@@ -9,7 +9,7 @@ use super::cells::UNNAMED;
 use super::error::Refusal;
 use super::files::Line;
 use super::latencies::Latencies;
-use super::names::{Meaning, Unit, Words, is_in, is_missing, unit};
+use super::names::{Meaning, Unit, Words, is_missing, list_contains, unit};
 use super::{pick, spelling};
 use crate::csv_reader::number::{DecimalMark, real, whole};
 use crate::csv_reader::{Cause, shown};
@@ -26,7 +26,7 @@ pub enum Basis {
     Chosen,
     /// The cells or the name suggest it, but may mislead. The report says so.
     Guessed,
-    /// Its numbers look planned, and change only where other settings do.
+    /// It is a dependent setting: its values change only where other settings do.
     Follows,
     /// Its cells only repeat the values of other columns, as `n3-cache-on` does.
     Repeats,
@@ -59,8 +59,8 @@ pub struct Column {
     pub is_from_path: bool,
     /// The unit of the cells that have none.
     pub(super) unit: Option<Unit>,
-    /// Whether the file has this column as rows of `metric,value`.
-    pub(super) is_metric: bool,
+    /// Whether the column comes from the rows of a `metric,value` table.
+    pub(super) is_pivoted: bool,
     /// Whether a long-form file has a cell for each metric of a run, and only the first is kept.
     pub(super) is_partial: bool,
     /// Whether its cells are reduced to `yes` and `no`, as the error messages of requests are.
@@ -81,7 +81,7 @@ impl Column {
             has_names: false,
             is_from_path: false,
             unit: None,
-            is_metric: false,
+            is_pivoted: false,
             is_partial: false,
             is_flag: false,
         }
@@ -136,14 +136,15 @@ impl Column {
 
     /// Whether its name, or `--columns`, says that it has results.
     pub(super) fn is_result(&self) -> bool {
-        self.meaning > Meaning::Ignore || self.meaning == Meaning::Load
+        self.meaning.is_measurement() || self.meaning == Meaning::Load
     }
 
     /// Whether it has results or other measurements. The labels must have been found.
     pub(super) fn is_measured(&self) -> bool {
         let words = self.words();
-        let is_statistic =
-            self.is_unknown() && !self.has_text() && (words.is_of_figure() || words.is_secondary());
+        let is_statistic = self.is_unknown()
+            && !self.has_text()
+            && (words.is_metric_name() || words.is_target_or_derived());
         // Versions and timestamps under an unknown name have a point, and only grow.
         let may_be_label =
             self.numbers.is_sorted() && self.texts.iter().any(|text| text.contains('.'));
@@ -196,7 +197,7 @@ impl Column {
         let is_candidate = match self.meaning {
             Meaning::Errors => self.numbers.first() == Some(&Some(0.0)),
             Meaning::Ignore => {
-                self.is_unknown() && (self.has_text() || !self.words().is_of_figure())
+                self.is_unknown() && (self.has_text() || !self.words().is_metric_name())
             }
             other => other.is_setting(),
         };
@@ -232,13 +233,13 @@ impl Column {
         let words = self.words();
         let counts_errors =
             self.is_flag || [Some(self.meaning), words.meaning()].contains(&Some(Meaning::Errors));
-        let is_verdict = is_in(
+        let is_verdict = list_contains(
             "success successful ok passed valid",
             &self.name.to_lowercase(),
         );
-        let is_failure_word = is_in("fail failed error crashed timeout", &text);
-        let denies_success = is_verdict && !self.is_flag && is_in("false no 0", &text);
-        let confirms_error = counts_errors && is_in("true yes", &text);
+        let is_failure_word = list_contains("fail failed error crashed timeout", &text);
+        let denies_success = is_verdict && !self.is_flag && list_contains("false no 0", &text);
+        let confirms_error = counts_errors && list_contains("true yes", &text);
         let is_status_column = words.has("status code") && !self.name.contains(char::is_numeric);
         let is_http_error = is_status_column && matches!(text.parse(), Ok(400..600_u16));
         is_failure_word || denies_success || confirms_error || is_http_error
@@ -270,7 +271,7 @@ impl Column {
         };
         let has_numbers =
             !self.has_text() && (self.varies() || matches!(self.numbers[..], [Some(_)]));
-        self.is_unknown() && has_numbers && is_possible && !words.is_secondary()
+        self.is_unknown() && has_numbers && is_possible && !words.is_target_or_derived()
     }
 
     /// Returns how often each text occurs, in no order.
@@ -290,8 +291,8 @@ impl Column {
     /// Returns the ratio of maximum to minimum in some rows; infinite if only the minimum is 0.
     pub fn spread_in(&self, rows: &[usize]) -> f64 {
         let numbers = self.numbers_in(rows).into_iter();
-        let least = numbers.clone().fold(f64::INFINITY, f64::min);
-        (numbers.fold(0.0, f64::max) / least).max(1.0)
+        let minimum = numbers.clone().fold(f64::INFINITY, f64::min);
+        (numbers.fold(0.0, f64::max) / minimum).max(1.0)
     }
 
     /// Reads the cells as the meaning demands. A bad cell has no number, and the first one is the
@@ -310,15 +311,15 @@ impl Column {
         }
         self.numbers = numbers;
         self.texts = zip(&self.texts, &self.lines)
-            .map(|(text, line)| self.normal_text(text, line.decimal).into_owned())
+            .map(|(text, line)| self.normalized_text(text, line.decimal).into_owned())
             .collect();
         first_error.map_or(Ok(()), Err)
     }
 
     /// Normalizes flags and counts: `3.0` replicas become `3`, but the label `1.10` stays.
-    pub(super) fn normal_text<'t>(&self, text: &'t str, decimal: DecimalMark) -> Cow<'t, str> {
+    pub(super) fn normalized_text<'t>(&self, text: &'t str, decimal: DecimalMark) -> Cow<'t, str> {
         if self.is_flag {
-            return if means_no(text) { "no" } else { "yes" }.into();
+            return if means_no_error(text) { "no" } else { "yes" }.into();
         }
         if matches!(self.meaning, Meaning::Replicas | Meaning::Clients)
             && (text.starts_with('0') || !text.bytes().all(|byte| byte.is_ascii_digit()))
@@ -337,11 +338,13 @@ impl Column {
         } else {
             line.decimal
         };
-        let bad = |cause| self.bad_cell(cause, line);
+        let cell_error = |cause| self.bad_cell(cause, line);
         Ok(match self.meaning {
-            Meaning::Replicas | Meaning::Clients => Some(whole(text, decimal).map_err(bad)? as f64),
+            Meaning::Replicas | Meaning::Clients => {
+                Some(whole(text, decimal).map_err(cell_error)? as f64)
+            }
             _ if is_missing(text) => None,
-            Meaning::Load | Meaning::Rate => Some(parse_amount(text, decimal).map_err(bad)?),
+            Meaning::Load | Meaning::Rate => Some(parse_amount(text, decimal).map_err(cell_error)?),
             other if other.is_latency() => Some(self.latency_ms(text, line, decimal)?),
             _ => {
                 let number = real(text.trim_end_matches('%').trim_end(), decimal);
@@ -408,7 +411,7 @@ fn split_unit(text: &str) -> (&str, Option<Unit>) {
 }
 
 /// Whether a cell in a column of errors says that there was none.
-pub(super) fn means_no(text: &str) -> bool {
+pub(super) fn means_no_error(text: &str) -> bool {
     let words = ["false", "no", "0", "0.0", "ok", "nil", "<nil>"];
     is_missing(text) || words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }

@@ -13,14 +13,14 @@ use crate::csv_reader::number::{DecimalMark, real, required_mark};
 
 /// What some cells of one file show about its decimal mark.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Evidence {
+pub(super) struct MarkEvidence {
     needs_point: bool,
     needs_comma: bool,
     /// Whether a cell has a point, also one that may separate thousands.
     has_point: bool,
 }
 
-impl Evidence {
+impl MarkEvidence {
     pub(super) fn add(&mut self, cell: &str) {
         // A mark for a failure, such as `-1.0` or `Timed out.`, is the same in every locale.
         if !cell.starts_with(|first: char| first.is_ascii_digit()) {
@@ -37,8 +37,8 @@ impl Evidence {
         }
     }
 
-    pub(super) fn merge(self, other: Evidence) -> Evidence {
-        Evidence {
+    pub(super) fn merge(self, other: MarkEvidence) -> MarkEvidence {
+        MarkEvidence {
             needs_point: self.needs_point || other.needs_point,
             needs_comma: self.needs_comma || other.needs_comma,
             has_point: self.has_point || other.has_point,
@@ -47,7 +47,7 @@ impl Evidence {
 
     /// Returns this column's decimal mark. If its own cells do not show the mark, the evidence of
     /// the file's `measured` columns decides.
-    pub(super) fn decide(self, measured: Evidence, source: &Source<'_>) -> DecimalMark {
+    pub(super) fn decide(self, measured: MarkEvidence, source: &Source<'_>) -> DecimalMark {
         let is_undecided = !self.needs_point && !self.needs_comma;
         let deciding = if is_undecided { measured } else { self };
         let found = match (deciding.needs_point, deciding.needs_comma) {
@@ -58,7 +58,7 @@ impl Evidence {
             _ => None,
         };
         // Among several files, `--decimal` is meant for the ambiguous ones.
-        if source.is_alone() {
+        if source.is_only_file() {
             source.choices.decimal.or(found)
         } else {
             found.or(source.choices.decimal)
@@ -71,30 +71,30 @@ fn without_unit(cell: &str) -> &str {
 }
 
 /// Gives each cell of a table its decimal mark.
-pub(super) fn settle(
+pub(super) fn assign_marks(
     columns: &mut [Column],
     sources: &[Source<'_>],
     is_measured: fn(&Column) -> bool,
 ) {
-    let mut measured = vec![Evidence::default(); sources.len()];
+    let mut measured = vec![MarkEvidence::default(); sources.len()];
     for column in columns.iter().filter(|column| is_measured(column)) {
         add_column(&mut measured, column);
     }
     for column in columns {
-        let mut in_column = vec![Evidence::default(); sources.len()];
+        let mut in_column = vec![MarkEvidence::default(); sources.len()];
         add_column(&mut in_column, column);
         let may_be_setting = !is_measured(column);
         for line in &mut column.lines {
             let source = &sources[line.source];
             line.decimal = in_column[line.source].decide(measured[line.source], source);
             if may_be_setting {
-                line.decimal = line.decimal.or(source.usual_mark());
+                line.decimal = line.decimal.or(source.default_mark());
             }
         }
     }
 }
 
-fn add_column(by_source: &mut [Evidence], column: &Column) {
+fn add_column(by_source: &mut [MarkEvidence], column: &Column) {
     for (text, line) in zip(&column.texts, &column.lines) {
         by_source[line.source].add(text);
     }

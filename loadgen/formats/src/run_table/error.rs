@@ -25,7 +25,7 @@ pub(super) enum Refusal {
     #[error("{0:?} is a ZIP archive: unpack it. If it is a workbook (.xlsx, .ods), save it as CSV")]
     Zip(PathBuf),
     #[error("{0:?} is given twice")]
-    SameFile(PathBuf),
+    DuplicateFile(PathBuf),
     #[error("{0:?} has no data rows: leave it out")]
     EmptyFile(PathBuf),
     #[error(
@@ -44,18 +44,18 @@ pub(super) enum Refusal {
     )]
     Cell(Line, String, Cause),
     #[error("{0:?} is neither unit=s, ms, us or ns, nor MEANING=NAME. The meanings are {all}", all = Meaning::VARIANTS.join(", "))]
-    NoPair(String),
+    InvalidPair(String),
     #[error("there is no column {0:?}. The columns are: {1}")]
     NoColumn(String, String),
     #[error("the name {0:?} appears twice in the header or in --columns: rename one")]
-    SameName(String),
+    DuplicateName(String),
     #[error(
         "both {0:?} and {1:?} could be the throughput: choose one, for example with {option}",
         option = option(Meaning::Rate, .1)
     )]
     TwoRates(String, String),
     #[error("--columns gives the meaning {0} to two columns: make one a label")]
-    TwoChosen(Meaning),
+    DuplicateMeaning(Meaning),
     #[error(
         "line {0} has numbers where the header should be. Add a first line that names each column, with names such as clients, ops_per_s or latency_ms"
     )]
@@ -67,7 +67,7 @@ pub(super) enum Refusal {
     #[error(
         "found no throughput or latency column. {EXPECTED_FORMAT}, saved as CSV. Name others with --columns rate=NAME,latency=NAME. The columns are: {0}"
     )]
-    NoFigure(String),
+    NoMetric(String),
     #[error(
         "found no throughput or latency column. If a time is the result, name it, for example with {option}. The columns are: {1}",
         option = option(Meaning::Latency, .0)

@@ -1,4 +1,4 @@
-//! Reads the rows of one or more files as if they were one, with further columns for what differs
+//! Reads the rows of one or more files as if they were one, with extra columns for what differs
 //! in the paths.
 
 use std::collections::HashSet;
@@ -45,7 +45,7 @@ pub struct Line {
     pub lacks_line_break: bool,
 }
 
-/// The lines that are no data.
+/// The lines without data.
 #[derive(Clone, Debug, Default)]
 pub struct Skipped {
     /// Totals, comments and repeated headers.
@@ -96,7 +96,7 @@ pub(super) fn open<'a>(
     };
     for path in paths {
         if path.canonicalize().is_ok_and(|path| !seen.insert(path)) {
-            return Err(Refusal::SameFile(path.clone()));
+            return Err(Refusal::DuplicateFile(path.clone()));
         }
         let mut header_line = Line {
             source: sources.len(),
@@ -118,7 +118,7 @@ pub(super) fn open<'a>(
             };
             let position = position_of(&columns, &name).unwrap_or(columns.len());
             if positions.contains(&position) {
-                return Err(Refusal::SameName(name));
+                return Err(Refusal::DuplicateName(name));
             } else if position == columns.len() {
                 columns.push(Column::new(name));
                 check_size(columns.len(), 0)?;
@@ -194,10 +194,10 @@ fn open_file(
 /// Whether the best candidate for a header is a row of data.
 fn is_data(cells: &[String], choices: &Choices) -> bool {
     cells.iter().any(|cell| is_number(cell) || is_time(cell))
-        && !cells.iter().any(|cell| names_figure(cell, choices))
+        && !cells.iter().any(|cell| names_metric(cell, choices))
 }
 
-fn names_figure(cell: &str, choices: &Choices) -> bool {
+fn names_metric(cell: &str, choices: &Choices) -> bool {
     choices.meaning(cell).is_some_and(Meaning::is_figure)
 }
 
@@ -213,7 +213,7 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
         !begins_number(cell) && (choices.meaning(cell).is_some() || long_form::is_value(cell))
     };
     // A failed request such as `error,failed` has known words and no number.
-    let names_values = |cell: &String| names_figure(cell, choices) || long_form::is_value(cell);
+    let names_values = |cell: &String| names_metric(cell, choices) || long_form::is_value(cell);
     if choices.each_row == Some(RowKind::Request) && !cells.iter().any(names_values) {
         return (0, cells.len());
     }
@@ -231,12 +231,12 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
 }
 
 impl Source<'_> {
-    pub(super) fn is_alone(&self) -> bool {
+    pub(super) fn is_only_file(&self) -> bool {
         self.header_line.file.is_none()
     }
 
     /// Returns the decimal mark of a setting, if no cell shows it.
-    pub(super) fn usual_mark(&self) -> DecimalMark {
+    pub(super) fn default_mark(&self) -> DecimalMark {
         self.is_comma_separated.then_some('.')
     }
 
@@ -304,9 +304,9 @@ impl Source<'_> {
                 visit(&cells, &line)?;
                 has_rows = true;
             }
-            buffer = emptied(cells);
+            buffer = recycle_buffer(cells);
         }
-        if has_rows || self.is_alone() {
+        if has_rows || self.is_only_file() {
             Ok(())
         } else {
             Err(Refusal::EmptyFile(self.path.to_owned()))
@@ -315,7 +315,7 @@ impl Source<'_> {
 }
 
 /// Ends the borrow of a row. `collect` keeps the allocation, so the next row needs none.
-fn emptied(mut cells: Vec<&str>) -> Vec<&'static str> {
+fn recycle_buffer(mut cells: Vec<&str>) -> Vec<&'static str> {
     cells.clear();
     cells.into_iter().map(|_| "").collect()
 }
@@ -369,7 +369,7 @@ impl<'s> RemarkFinder<'s> {
             if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
                 finder.total_positions.push(position);
             }
-            if names_figure(name, source.choices) {
+            if names_metric(name, source.choices) {
                 finder.metric_positions.push(position);
             }
         }

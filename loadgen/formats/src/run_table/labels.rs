@@ -1,7 +1,7 @@
 //! Finds the settings among the columns that have no meaning yet. The order of the columns decides
 //! nothing.
 //!
-//! 1. A usual name, such as `threads`, is a setting.
+//! 1. A well-known name, such as `threads`, is a setting.
 //! 2. While rows agree in all settings and in the number of their trial, a column that tells them
 //!    apart becomes a label. Columns with few values come first, because a setting has fewer than a
 //!    measurement that follows from it.
@@ -33,10 +33,10 @@ pub const RATES_APART: f64 = 2.0;
 pub const LATENCIES_APART: f64 = 3.0;
 
 /// Replaces `RATES_APART` if the latencies are far apart too.
-const STEEP_RATES_APART: f64 = 1.3;
+const MIN_STEEP_RATE_SPREAD: f64 = 1.3;
 
-/// From this factor on, whole numbers may be a setting although they do not look planned.
-const COUNTS_APART: f64 = 2.0;
+/// From this factor on, whole numbers may be a setting although they do not look chosen.
+const MIN_SETTING_SPREAD: f64 = 2.0;
 
 /// A column that may be a setting.
 struct Candidate {
@@ -45,7 +45,7 @@ struct Candidate {
     /// Whether it names the run, by a file name or by the values of other columns.
     is_run_name: bool,
     /// Whether its numbers may be a person's choice.
-    is_planned: bool,
+    looks_chosen: bool,
     distinct_values: usize,
 }
 
@@ -59,14 +59,15 @@ pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
     let varied = columns
         .iter()
         .filter(|column| column.meaning.is_setting() && column.varies());
-    check_settings(varied.count())
+    check_setting_count(varied.count())
 }
 
 fn is_trial_number(column: &Column) -> bool {
     column.meaning == Meaning::Trial && column.varies()
 }
 
-/// A number that hardly ever starts again may count the runs of different configurations.
+/// Whether trial numbers start again in each configuration: at most two thirds are distinct.
+/// Other numbers may count the runs of all configurations.
 fn is_restarting_trial_number(column: &Column) -> bool {
     is_trial_number(column) && 3 * column.frequencies().len() <= 2 * column.texts.len()
 }
@@ -79,50 +80,52 @@ fn label_distinguishing_columns(
     let rows = columns[0].texts.len();
     let trial_position = columns.iter().position(is_restarting_trial_number);
     let has_running_number = columns.iter().any(is_trial_number) && trial_position.is_none();
-    let known: Vec<&Column> = columns
+    let known_keys: Vec<&Column> = columns
         .iter()
         .filter(|column| column.meaning.is_setting() || is_restarting_trial_number(column))
         .collect();
     let group_with = |labels: &[&Candidate]| {
         let labels = labels.iter().map(|candidate| &columns[candidate.position]);
-        groups(rows, labels.chain(known.iter().copied()))
+        groups(rows, labels.chain(known_keys.iter().copied()))
     };
-    let mut needed = Vec::new();
+    let mut new_labels = Vec::new();
     let mut runs = group_with(&[]);
     for candidate in candidates {
         let column = &columns[candidate.position];
         // A counter is often small, and so looks round.
         let may_split = match trial_position {
             _ if candidate.is_text => {
-                !has_running_number || recurs(column) || !candidate.is_run_name
+                !has_running_number || all_values_repeat(column) || !candidate.is_run_name
             }
             _ if column.words().suggests_setting() => true,
-            Some(trial) => recurs(column) || starts_with_first_trial(column, &columns[trial]),
-            None => !has_running_number || is_designed(column, &runs),
+            Some(trial) => {
+                all_values_repeat(column) || starts_with_first_trial(column, &columns[trial])
+            }
+            None => !has_running_number || has_sweep_pattern(column, &runs),
         };
-        let has_wide_spread = |rows: &Vec<usize>| column.spread_in(rows) >= COUNTS_APART;
+        let has_wide_spread = |rows: &Vec<usize>| column.spread_in(rows) >= MIN_SETTING_SPREAD;
         let is_likely_setting =
-            candidate.is_text || candidate.is_planned || runs.iter().any(has_wide_spread);
+            candidate.is_text || candidate.looks_chosen || runs.iter().any(has_wide_spread);
         if is_likely_setting && may_split && column.varies_in(&runs) {
-            needed.push(candidate);
-            check_settings(needed.len())?;
-            runs = group_with(&needed);
+            new_labels.push(candidate);
+            check_setting_count(new_labels.len())?;
+            runs = group_with(&new_labels);
         }
     }
-    for nth in (0..needed.len()).rev() {
-        let others = [&needed[..nth], &needed[nth + 1..]].concat();
+    for nth in (0..new_labels.len()).rev() {
+        let others = [&new_labels[..nth], &new_labels[nth + 1..]].concat();
         if group_with(&others).len() == runs.len() {
-            needed = others;
+            new_labels = others;
         }
     }
-    let guessed_value_counts: Vec<usize> = needed
+    let guessed_value_counts: Vec<usize> = new_labels
         .iter()
         .filter(|label| !label.is_text)
         .map(|label| label.distinct_values)
         .collect();
-    let varying_known = known.iter().filter(|column| column.varies()).count();
-    let has_several_settings = needed.len() + varying_known > 1;
-    for candidate in needed {
+    let varying_known = known_keys.iter().filter(|column| column.varies()).count();
+    let has_several_settings = new_labels.len() + varying_known > 1;
+    for candidate in new_labels {
         columns[candidate.position].meaning = Meaning::Label;
         let may_be_row_id = has_several_settings && candidate.distinct_values == rows;
         if !candidate.is_text || candidate.is_run_name || may_be_row_id {
@@ -152,7 +155,7 @@ fn label_even_splits(
         let may_split = !has_trial_numbers
             || column.has_text()
             || column.words().suggests_setting()
-            || column.varies_in(&groups_by(columns, |meaning| meaning <= Meaning::Trial));
+            || column.varies_in(&groups_by(columns, Meaning::identifies_run));
         if may_split && splits_evenly(column, &configurations) {
             columns[position].meaning = Meaning::Label;
             columns[position].basis = Basis::Guessed;
@@ -176,12 +179,14 @@ fn label_dependent_columns(
             continue;
         } else if candidate.is_run_name
             && column.varies()
-            && !(recurs(column) && column.varies_in(configurations))
+            && !(all_values_repeat(column) && column.varies_in(configurations))
         {
             column.basis = Basis::Repeats;
         } else if column.varies_in(configurations) {
             continue;
-        } else if candidate.is_text && (recurs(column) || !column.words().has_per_second("per")) {
+        } else if candidate.is_text
+            && (all_values_repeat(column) || !column.words().has_per_second("per"))
+        {
             // `Transfer/sec` is measured, also if its cells are `1.2MB`.
             column.meaning = Meaning::Label;
         } else if !candidate.is_text
@@ -201,7 +206,7 @@ fn starts_with_first_trial(column: &Column, trial: &Column) -> bool {
 }
 
 /// Whether the numbers form blocks, equal parts or a wide sweep in round steps.
-fn is_designed(column: &Column, runs: &[Vec<usize>]) -> bool {
+fn has_sweep_pattern(column: &Column, runs: &[Vec<usize>]) -> bool {
     let is_in_blocks = column
         .texts
         .chunk_by(PartialEq::eq)
@@ -226,7 +231,7 @@ pub(super) fn is_counter(column: &Column) -> bool {
 }
 
 /// Marks a label from the paths as dependent if the settings in the files already determine it.
-pub(super) fn mark_following_paths(columns: &mut [Column]) {
+pub(super) fn mark_dependent_path_labels(columns: &mut [Column]) {
     let in_files = columns.iter().filter(|column| {
         column.meaning.is_setting() && !column.is_from_path && column.basis != Basis::Follows
     });
@@ -241,7 +246,7 @@ pub(super) fn mark_following_paths(columns: &mut [Column]) {
     }
 }
 
-fn check_settings(count: usize) -> Result<(), Refusal> {
+fn check_setting_count(count: usize) -> Result<(), Refusal> {
     if count > MAX_SETTINGS {
         return Err(Refusal::TooWide(MAX_SETTINGS, "settings that vary"));
     }
@@ -252,16 +257,16 @@ fn classify_by_name(column: &mut Column) {
     if column.meaning == Meaning::Trial && column.basis != Basis::Chosen && column.has_text() {
         // A column `run` may hold names. `run1` and `run2` are trial numbers only if they recur.
         let first = letters(&column.texts[0]);
-        if !recurs(column) || column.texts.iter().any(|text| letters(text) != first) {
+        if !all_values_repeat(column) || column.texts.iter().any(|text| letters(text) != first) {
             column.meaning = Meaning::Ignore;
         }
     } else if column.is_unknown()
-        && !column.is_metric
+        && !column.is_pivoted
         && !column.is_from_path
         && column.words().is_setting()
     {
-        let is_planned = column.varies() && !column.has_text() && is_planned(column);
-        column.meaning = if is_planned {
+        let looks_chosen = column.varies() && !column.has_text() && looks_chosen(column);
+        column.meaning = if looks_chosen {
             Meaning::Label
         } else {
             Meaning::Ignore
@@ -274,23 +279,24 @@ fn has_setting_values(column: &Column, has_words: bool) -> bool {
     let words = column.words();
     let is_text = column.has_text();
     if words.is_amount() && !has_words {
-        !is_text && is_round(column) && (recurs(column) || is_wide_sweep(column))
+        !is_text && is_round(column) && (all_values_repeat(column) || is_wide_sweep(column))
     } else if is_text {
-        recurs(column) || !is_measured_text(column)
+        all_values_repeat(column) || !is_measured_text(column)
     } else if words.meaning().is_some_and(Meaning::is_figure) {
         // A second rate, or a latency without a statistic in its name.
-        recurs(column) || is_round(column) && spread(column) >= COUNTS_APART
+        all_values_repeat(column) || is_round(column) && spread(column) >= MIN_SETTING_SPREAD
     } else {
         // The index that pandas and R write has no name.
-        !column.name.starts_with(UNNAMED) && (is_whole(column) || is_planned(column))
+        !column.name.starts_with(UNNAMED) && (is_whole(column) || looks_chosen(column))
     }
 }
 
 fn may_be_setting(column: &Column) -> bool {
     let words = column.words();
     let is_word = |text: &String| text.starts_with(char::is_alphabetic) && !is_missing(text);
-    let has_words = column.texts.iter().any(is_word) && !(words.has("id") && is_serial(column));
-    let is_unassigned = column.is_unknown() && column.basis == Basis::Usual && !column.is_metric;
+    let has_words =
+        column.texts.iter().any(is_word) && !(words.has("id") && has_serial_ids(column));
+    let is_unassigned = column.is_unknown() && column.basis == Basis::Usual && !column.is_pivoted;
     is_unassigned && has_setting_values(column, has_words) && !words.is_incidental(has_words)
 }
 
@@ -307,7 +313,7 @@ fn candidates(columns: &[Column]) -> Vec<Candidate> {
             is_text,
             is_run_name: is_text
                 && (is_file_name(column) || is_composed_of_others(column, columns)),
-            is_planned: is_planned(column),
+            looks_chosen: looks_chosen(column),
             distinct_values: column.frequencies().len(),
         });
     }
@@ -315,7 +321,7 @@ fn candidates(columns: &[Column]) -> Vec<Candidate> {
         let column = &columns[candidate.position];
         let signs_of_setting = [
             candidate.is_text,
-            candidate.is_planned,
+            candidate.looks_chosen,
             column.words().suggests_setting(),
             is_round(column),
             is_sweep(column),
@@ -340,7 +346,7 @@ fn letters(text: &str) -> String {
 }
 
 /// Whether the cells are hashes, or the same letters with other numbers.
-pub(super) fn is_serial(column: &Column) -> bool {
+pub(super) fn has_serial_ids(column: &Column) -> bool {
     const SHORTEST_HASH: usize = 6;
     let is_hash = |text: &String| {
         text.len() >= SHORTEST_HASH
@@ -350,7 +356,7 @@ pub(super) fn is_serial(column: &Column) -> bool {
     };
     let first = letters(&column.texts[0]);
     column.texts.iter().all(is_hash)
-        || !recurs(column) && column.texts.iter().all(|text| letters(text) == first)
+        || !all_values_repeat(column) && column.texts.iter().all(|text| letters(text) == first)
 }
 
 fn is_file_name(column: &Column) -> bool {
@@ -370,7 +376,7 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
             let part = &other.texts[row];
             (1..whole.len()).contains(&part.len()) && whole.contains(part.as_str())
         };
-        other.meaning <= Meaning::Ignore && rows().all(is_inside) && other.varies()
+        !other.meaning.is_measurement() && rows().all(is_inside) && other.varies()
     };
     let parts: Vec<&Column> = columns.iter().filter(is_part).take(MAX_SETTINGS).collect();
     let remaining_letters = |row: usize| {
@@ -387,25 +393,25 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
 }
 
 /// Whether the numbers may be a person's choice.
-fn is_planned(column: &Column) -> bool {
+fn looks_chosen(column: &Column) -> bool {
     let is_short = |number: &f64| number.fract() == 0.0 || digits(*number).len() <= 3;
     is_round(column)
-        || recurs(column)
-        || spelling::has_names(column)
+        || all_values_repeat(column)
+        || spelling::has_number_like_names(column)
         || is_sweep(column) && column.numbers.iter().flatten().all(is_short)
 }
 
 /// Whether numbers that tell no rows apart are still a setting.
 fn is_dependent_setting(column: &Column, guessed_value_counts: &[usize], has_trials: bool) -> bool {
     // The column could have been guessed instead of a label with equally many values.
-    let is_rival = guessed_value_counts.contains(&column.frequencies().len())
+    let is_alternative_label = guessed_value_counts.contains(&column.frequencies().len())
         && is_whole(column)
         && is_sweep(column);
-    is_rival || is_round(column) && (has_trials || recurs(column))
+    is_alternative_label || is_round(column) && (has_trials || all_values_repeat(column))
 }
 
 /// Whether each value is in several rows.
-fn recurs(column: &Column) -> bool {
+fn all_values_repeat(column: &Column) -> bool {
     column.frequencies().iter().all(|count| *count > 1)
 }
 
@@ -472,11 +478,11 @@ fn splits_evenly(column: &Column, groups: &[Vec<usize>]) -> bool {
 }
 
 fn is_sweep(column: &Column) -> bool {
-    is_ordered(column.numbers.iter().flatten().copied().collect())
+    is_monotonic(column.numbers.iter().flatten().copied().collect())
 }
 
 /// Whether at least three different numbers only rise or only fall.
-fn is_ordered(mut numbers: Vec<f64>) -> bool {
+fn is_monotonic(mut numbers: Vec<f64>) -> bool {
     numbers.dedup();
     numbers.len() > 2 && (numbers.is_sorted() || numbers.iter().rev().is_sorted())
 }
@@ -491,21 +497,22 @@ pub(super) fn find_load(columns: &mut [Column]) {
     let is_curve = |rows: &&Vec<usize>| {
         let rates = rate.numbers_in(rows);
         let spread = rate.spread_in(rows);
-        let is_planned = rates.iter().all(|number| is_round_number(*number)) || is_ordered(rates);
+        let looks_chosen =
+            rates.iter().all(|number| is_round_number(*number)) || is_monotonic(rates);
         let mut latencies = columns.iter().filter(|column| column.meaning.is_latency());
         latencies.any(|latency| {
             let times = latency.numbers_in(rows);
-            let is_steep = is_planned
-                && spread >= STEEP_RATES_APART
+            let is_steep = looks_chosen
+                && spread >= MIN_STEEP_RATE_SPREAD
                 && latency.spread_in(rows) >= LATENCIES_APART;
             if times.is_empty() {
                 return false;
             }
-            let is_rate_sweep = spread >= RATES_APART && (is_planned || is_ordered(times));
+            let is_rate_sweep = spread >= RATES_APART && (looks_chosen || is_monotonic(times));
             is_steep || is_rate_sweep
         })
     };
-    let mut runs = groups_by(columns, |meaning| meaning <= Meaning::Trial);
+    let mut runs = groups_by(columns, Meaning::identifies_run);
     runs.retain(|rows| rows.len() > 1);
     let curves = runs.iter().filter(is_curve).count();
     let may_be_load = rate.basis == Basis::Usual && !rate.numbers.contains(&Some(0.0));

@@ -15,7 +15,7 @@ pub(super) const METRICS: [&str; 4] = ["metric", "metric_name", "measure", "meas
 const UNITS: [&str; 2] = ["unit", "units"];
 
 /// The first rows are enough to show what a column has.
-const SAMPLE: usize = 100;
+const SAMPLE_ROWS: usize = 100;
 
 /// Returns the words of a cell that names a statistic.
 fn statistic(cell: &str) -> Option<Words> {
@@ -31,7 +31,7 @@ pub(super) fn is_value(name: &str) -> bool {
     VALUES.contains(&&*normal_name(name))
 }
 
-/// Returns the position of the values, if the header names no figure itself.
+/// Returns the position of the values, if the header names no metric itself.
 pub(super) fn value_column(header: &[String], choices: &Choices) -> Option<usize> {
     let mut meanings = header.iter().filter_map(|name| choices.meaning(name));
     if meanings.any(Meaning::is_figure) {
@@ -40,10 +40,10 @@ pub(super) fn value_column(header: &[String], choices: &Choices) -> Option<usize
     header.iter().position(|name| is_value(name))
 }
 
-/// Returns the column whose cells name the figures.
+/// Returns the column whose cells name the metrics.
 pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usize> {
     let evidence = |at: &usize| {
-        let cells = columns[*at].texts.iter().take(SAMPLE);
+        let cells = columns[*at].texts.iter().take(SAMPLE_ROWS);
         let meanings = cells
             .filter(|cell| !is_too_long(cell))
             .filter_map(|cell| choices.meaning(cell));
@@ -72,13 +72,18 @@ fn is_key_column(column: &Column, choices: &Choices) -> bool {
 
 /// Whether a column holds the statistic, as in `latency_ms,p99`. `low` and `high` alone are labels.
 fn is_statistic_column(column: &Column, choices: &Choices) -> bool {
-    let is_usual = |cell: &String| statistic(cell).is_some_and(|words| words.meaning().is_some());
+    let is_known_statistic =
+        |cell: &String| statistic(cell).is_some_and(|words| words.meaning().is_some());
     choices.explicit_meaning(&column.name).is_none()
-        && column.texts.iter().take(SAMPLE).any(is_usual)
+        && column
+            .texts
+            .iter()
+            .take(SAMPLE_ROWS)
+            .any(is_known_statistic)
 }
 
 /// Merges the rows that differ only in their metric. A repeated metric begins a new row.
-pub(super) fn widen(
+pub(super) fn pivot(
     columns: Vec<Column>,
     value_position: usize,
     choices: &Choices,
@@ -153,7 +158,7 @@ pub(super) fn widen(
         if target == wide.len() {
             let mut column = Column::new(name);
             first_lines.iter().for_each(|line| column.push("", line));
-            column.is_metric = true;
+            column.is_pivoted = true;
             wide.push(column);
         }
         let key: Vec<&str> = cells

@@ -1,5 +1,5 @@
-//! Gives each column the meaning that `--columns` or its name suggests, and settles between columns
-//! that compete.
+//! Gives each column the meaning that `--columns` or its name suggests, and resolves conflicts
+//! between columns.
 
 use std::collections::HashSet;
 
@@ -24,7 +24,7 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     let mut names = HashSet::from([String::new()]);
     for column in columns.iter_mut() {
         if !names.insert(normal_name(&column.name)) {
-            return Err(Refusal::SameName(column.name.clone()));
+            return Err(Refusal::DuplicateName(column.name.clone()));
         } else if is_too_long(&column.name) {
             return Err(Refusal::TooLong(cells.header_line.clone(), MAX_LABEL_CHARS));
         }
@@ -33,25 +33,25 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     if let Some((_, name)) = choices.names.iter().find(|(_, name)| !names.contains(name)) {
         return Err(Refusal::NoColumn(name.clone(), listed_names));
     }
-    settle_paths(columns);
-    settle_counts(columns)?;
-    settle_rates(columns)?;
+    resolve_repeated_paths(columns);
+    resolve_competing_counts(columns)?;
+    resolve_competing_rates(columns)?;
     if choices.each_row != Some(RowKind::Request) {
-        settle_latencies(columns);
+        ignore_false_latencies(columns);
     }
     name_series(columns);
     check_units(columns)?;
     if columns.iter().any(|column| column.meaning.is_figure()) {
         Ok(())
     } else {
-        Err(explain_missing_figures(columns, choices, listed_names))
+        Err(explain_missing_metrics(columns, choices, listed_names))
     }
 }
 
 /// Returns the most specific error for a table without a rate or a latency.
-fn explain_missing_figures(columns: &[Column], choices: &Choices, listed_names: String) -> Refusal {
+fn explain_missing_metrics(columns: &[Column], choices: &Choices, listed_names: String) -> Refusal {
     let is_request_log = choices.each_row == Some(RowKind::Request);
-    let has_metrics = columns.iter().any(|column| column.is_metric);
+    let has_metrics = columns.iter().any(|column| column.is_pivoted);
     if metric_column(columns, choices) == Some(0) && !has_metrics && !is_request_log {
         return Refusal::Transposed(columns[0].name.clone());
     }
@@ -63,7 +63,7 @@ fn explain_missing_figures(columns: &[Column], choices: &Choices, listed_names: 
     match time_column {
         Some(time) => Refusal::OnlyTimes(time.name.clone(), listed_names),
         None if is_request_log => Refusal::NoRequestLatency(listed_names),
-        None => Refusal::NoFigure(listed_names),
+        None => Refusal::NoMetric(listed_names),
     }
 }
 
@@ -97,12 +97,12 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
                 Meaning::Label
             };
             column.basis = Basis::Guessed;
-        } else if column.meaning > Meaning::Trial {
+        } else if !column.meaning.identifies_run() {
             column.meaning = Meaning::Label;
         }
     } else if is_blank && column.meaning == Meaning::Rate {
         column.meaning = Meaning::Ignore;
-    } else if has_only_words && column.meaning > Meaning::Ignore {
+    } else if has_only_words && column.meaning.is_measurement() {
         // `failures` may name the faults, and `media` the disks.
         column.meaning = Meaning::Ignore;
     } else if column.meaning.is_figure() {
@@ -128,7 +128,7 @@ fn with_meaning(columns: &mut [Column], is_wanted: impl Fn(Meaning) -> bool) -> 
 }
 
 /// If the paths only repeat a column of the files, that column takes their role.
-fn settle_paths(columns: &mut [Column]) {
+fn resolve_repeated_paths(columns: &mut [Column]) {
     let (from_paths, mut in_files): (Vec<_>, Vec<_>) =
         columns.iter_mut().partition(|column| column.is_from_path);
     for path in from_paths
@@ -136,7 +136,7 @@ fn settle_paths(columns: &mut [Column]) {
         .filter(|path| path.basis != Basis::Chosen)
     {
         let is_same = |column: &&mut &mut Column| {
-            (column.meaning <= Meaning::Trial || column.is_unknown())
+            (column.meaning.identifies_run() || column.is_unknown())
                 && column.texts == path.texts
                 && column.lines == path.lines
         };
@@ -151,11 +151,11 @@ fn settle_paths(columns: &mut [Column]) {
 }
 
 /// Columns that compete for one meaning, such as `nodes` and `replicas`, all become labels.
-fn settle_counts(columns: &mut [Column]) -> Result<(), Refusal> {
+fn resolve_competing_counts(columns: &mut [Column]) -> Result<(), Refusal> {
     for meaning in [Meaning::Replicas, Meaning::Clients, Meaning::Load] {
         let found = with_meaning(columns, |other| other == meaning);
         if found.len() > 1 && found[0].basis == Basis::Chosen {
-            return Err(Refusal::TwoChosen(meaning));
+            return Err(Refusal::DuplicateMeaning(meaning));
         } else if found.len() > 1 {
             for column in found {
                 column.meaning = Meaning::Label;
@@ -166,7 +166,7 @@ fn settle_counts(columns: &mut [Column]) -> Result<(), Refusal> {
 }
 
 /// A plain name such as `tps` wins over `write_tps`, and that over `aborts_per_s`.
-fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
+fn resolve_competing_rates(columns: &mut [Column]) -> Result<(), Refusal> {
     let mut rates = with_meaning(columns, |meaning| meaning == Meaning::Rate);
     if rates.iter().any(|column| column.basis != Basis::Guessed) {
         for column in rates.extract_if(.., |column| column.basis == Basis::Guessed) {
@@ -195,13 +195,13 @@ fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
 }
 
 /// Ignores columns that are named like latencies, but are copies, added delays or not times.
-fn settle_latencies(columns: &mut [Column]) {
+fn ignore_false_latencies(columns: &mut [Column]) {
     let has_unqualified_metric = columns
         .iter()
         .any(|column| column.meaning.is_figure() && column.series.is_empty());
     let mut latencies = with_meaning(columns, Meaning::is_latency);
     let is_plain_statistic =
-        |column: &&mut Column| column.meaning > Meaning::Latency && column.series.is_empty();
+        |column: &&mut Column| column.meaning.is_latency_statistic() && column.series.is_empty();
     let has_statistic = latencies.iter().any(is_plain_statistic);
     let header_has_units = latencies
         .iter()
@@ -226,8 +226,10 @@ fn settle_latencies(columns: &mut [Column]) {
         let lacks_unit =
             needs_unit && !column.series.is_empty() && column.unit.is_none() && cells_lack_units;
         let is_copy = latencies[..at].iter().any(|other| {
-            (other.meaning, other.unit, &other.series, &other.texts)
-                == (column.meaning, column.unit, &column.series, &column.texts)
+            other.meaning == column.meaning
+                && other.unit == column.unit
+                && other.series == column.series
+                && other.texts == column.texts
         });
         if column.basis == Basis::Chosen {
             continue;
@@ -241,11 +243,11 @@ fn settle_latencies(columns: &mut [Column]) {
     }
 }
 
-/// Figures that would have the same name in the report keep their own names. Of `median` and
+/// Metrics that would have the same name in the report keep their own names. Of `median` and
 /// `50%`, which a tool may round differently, the percentile remains the p50.
 fn name_series(columns: &mut [Column]) {
     let is_percentile = |column: &Column| column.words().percentile().is_some();
-    let are_rivals = |column: &Column, other: &Column| {
+    let must_rename = |column: &Column, other: &Column| {
         let collides = other.name != column.name
             && other.meaning == column.meaning
             && other.series == column.series;
@@ -256,9 +258,10 @@ fn name_series(columns: &mut [Column]) {
             column.meaning == Meaning::P50 && is_percentile(column) && !is_percentile(other);
         !remains_p50
     };
-    let has_rival = |column: &Column| columns.iter().any(|other| are_rivals(column, other));
+    let has_name_conflict =
+        |column: &Column| columns.iter().any(|other| must_rename(column, other));
     let renamed: Vec<usize> = (0..columns.len())
-        .filter(|at| columns[*at].meaning.is_figure() && has_rival(&columns[*at]))
+        .filter(|at| columns[*at].meaning.is_figure() && has_name_conflict(&columns[*at]))
         .collect();
     for at in renamed {
         columns[at].series = normal_name(&columns[at].name);

@@ -65,7 +65,7 @@ pub struct RunTable {
     pub columns: Vec<Column>,
     /// The indexes of the rows of each configuration.
     pub configurations: Vec<Vec<usize>>,
-    /// The lines that are no data.
+    /// The lines without data.
     pub skipped: Skipped,
     /// Present if the files are request logs. The table then has one row per configuration.
     pub requests: Option<Requests>,
@@ -91,24 +91,24 @@ impl RunTable {
         skipped: Skipped,
         requests: Option<Requests>,
     ) -> Result<RunTable, Refusal> {
-        labels::mark_following_paths(&mut columns);
+        labels::mark_dependent_path_labels(&mut columns);
         for column in &mut columns {
-            if column.meaning == Meaning::Label && spelling::has_names(column) {
+            if column.meaning == Meaning::Label && spelling::has_number_like_names(column) {
                 column.has_names = true;
                 column.numbers.fill(None);
             }
         }
         let metrics = columns
             .iter()
-            .filter(|column| column.meaning > Meaning::Ignore);
+            .filter(|column| column.meaning.is_measurement());
         if metrics.count() > MAX_METRICS {
             return Err(Refusal::TooWide(MAX_METRICS, "metrics"));
         }
         let configurations = groups_by(&columns, Meaning::is_setting);
-        let figures = columns.iter().filter(|column| column.meaning.is_figure());
+        let rates_and_latencies = columns.iter().filter(|column| column.meaning.is_figure());
         let labels = columns.iter().filter(|column| column.meaning.is_setting());
         let mut labels = labels.flat_map(|column| zip(&column.texts, &column.lines));
-        if figures
+        if rates_and_latencies
             .flat_map(|column| &column.numbers)
             .all(Option::is_none)
         {
@@ -160,7 +160,7 @@ impl RunTable {
         if !is_numbered {
             return Vec::new();
         }
-        let mut runs = groups_by(&self.columns, |meaning| meaning <= Meaning::Trial);
+        let mut runs = groups_by(&self.columns, Meaning::identifies_run);
         runs.retain(|rows| rows.len() > 1);
         runs
     }
@@ -187,7 +187,7 @@ fn read_trials(
     let mut cells = cells::read(sources, columns, choices)?;
     if let Err(refusal) = meanings::assign(&mut cells, choices) {
         return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
-            (Refusal::Transposed(_) | Refusal::NoFigure(_), Some(rows))
+            (Refusal::Transposed(_) | Refusal::NoMetric(_), Some(rows))
                 if choices.each_row.is_none() =>
             {
                 rows.refusal(sources, choices)
@@ -196,7 +196,7 @@ fn read_trials(
         });
     }
     let mut columns = cells.columns;
-    decimal::settle(&mut columns, sources, Column::is_result);
+    decimal::assign_marks(&mut columns, sources, Column::is_result);
     for column in &mut columns {
         // Bad cells are reported below, when the other metrics have shown their decimal mark too.
         column.parse().ok();
@@ -210,7 +210,7 @@ fn read_trials(
         refuse_request_log(&columns)?;
         refuse_time_series(&columns)?;
     }
-    decimal::settle(&mut columns, sources, Column::is_measured);
+    decimal::assign_marks(&mut columns, sources, Column::is_measured);
     for column in &mut columns {
         if column.is_result() || column.is_other_metric() {
             decimal::check(column)?;
@@ -279,7 +279,7 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
 
 /// Refuses a time series. Its rows are not independent trials.
 fn refuse_time_series(columns: &[Column]) -> Result<(), Refusal> {
-    let mut runs = groups_by(columns, |meaning| meaning <= Meaning::Trial);
+    let mut runs = groups_by(columns, Meaning::identifies_run);
     let is_count = |column: &Column| (Meaning::Replicas..=Meaning::Trial).contains(&column.meaning);
     if !columns.iter().any(is_count) {
         // An unknown measurement may have become a label, and so have split a series.

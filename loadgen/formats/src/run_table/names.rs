@@ -17,7 +17,7 @@ pub enum Meaning {
     Replicas,
     /// The number of clients.
     Clients,
-    /// Operations a second, where each value is a point of a curve of latencies.
+    /// The offered load in ops/s. Each value is a point of a latency-throughput curve.
     Load,
     /// The number of a repetition.
     Trial,
@@ -27,7 +27,7 @@ pub enum Meaning {
     Errors,
     /// The share of successful operations.
     Successes,
-    /// Operations a second.
+    /// The throughput in ops/s.
     Rate,
     /// A latency whose statistic the table does not name.
     Latency,
@@ -50,6 +50,21 @@ impl Meaning {
     /// Whether the column tells configurations apart.
     pub fn is_setting(self) -> bool {
         self <= Meaning::Load
+    }
+
+    /// Whether the column has a setting or a trial number.
+    pub(super) fn identifies_run(self) -> bool {
+        self <= Meaning::Trial
+    }
+
+    /// Whether the column has outcomes, a rate or a latency.
+    pub(super) fn is_measurement(self) -> bool {
+        self > Meaning::Ignore
+    }
+
+    /// Whether the column has the mean or a percentile of a latency.
+    pub(super) fn is_latency_statistic(self) -> bool {
+        self > Meaning::Latency
     }
 
     /// Whether the column has a rate or a latency.
@@ -86,7 +101,7 @@ const LATENCIES: &str = "latency lat response";
 const FILLERS: &str = "time in percentile pct line";
 const ERROR_COUNTS: &str = "errors errs failures fails timeouts";
 const FAILURE_WORDS: &str = "error err fail failed failure dropped";
-pub(super) const SHARES: &str = "rate ratio pct percent percentage %";
+pub(super) const RATIO_WORDS: &str = "rate ratio pct percent percentage %";
 
 /// Words for what the experimenter has asked for.
 const TARGETS: &str = "target offered requested desired slo sla";
@@ -97,7 +112,7 @@ const INJECTED: &str = "network net link delay added injected artificial simulat
 /// Words that make a setting of a name such as `max_batch`.
 const SETTING_HINTS: &str = "batch size limit type nodes replicas";
 
-/// Words for a number that is derived from a figure.
+/// Words for a number that is derived from a metric.
 const DERIVED: &str = "min max std stdev stddev sd dev deviation var variance ci cv sem low high lo hi lower upper spread \
     gain speedup change delta diff overhead improvement";
 
@@ -121,7 +136,7 @@ const REMARKS: &str = "error success successful ok time timestamp date datetime 
 /// The words of a name, in lower case: `Requests/sec` has `requests`, `per` and `sec`.
 pub(super) struct Words(Vec<String>);
 
-pub(super) fn is_in(list: &str, word: &str) -> bool {
+pub(super) fn list_contains(list: &str, word: &str) -> bool {
     list.split(' ').any(|entry| entry == word)
 }
 
@@ -145,13 +160,14 @@ impl Words {
 
     /// Whether one of the words is in a space-separated list.
     pub(super) fn has(&self, list: &str) -> bool {
-        self.0.iter().any(|word| is_in(list, word))
+        self.0.iter().any(|word| list_contains(list, word))
     }
 
     /// Joins the words that are in none of the lists, and are not a unit of time.
     pub(super) fn without(&self, lists: &[&str]) -> String {
-        let is_kept =
-            |word: &&str| unit(word).is_none() && !lists.iter().any(|list| is_in(list, word));
+        let is_kept = |word: &&str| {
+            unit(word).is_none() && !lists.iter().any(|list| list_contains(list, word))
+        };
         self.0.iter().map(String::as_str).filter(is_kept).collect()
     }
 
@@ -167,10 +183,10 @@ impl Words {
         let is_region = self
             .0
             .get(position + 1)
-            .is_some_and(|next| is_in("east west central", next));
-        let follows_amount = self.0[..position]
-            .last()
-            .is_some_and(|word| word.parse::<u32>().is_ok() && !is_in("50 90 95 99 999", word));
+            .is_some_and(|next| list_contains("east west central", next));
+        let follows_amount = self.0[..position].last().is_some_and(|word| {
+            word.parse::<u32>().is_ok() && !list_contains("50 90 95 99 999", word)
+        });
         if is_region || follows_amount {
             return None;
         }
@@ -188,9 +204,9 @@ impl Words {
         self.has(SCALES) || self.unit().map_or(self.has("per"), |unit| unit != Unit::S)
     }
 
-    /// Whether the name is that of a usual setting, such as `num_threads` or `target_rps`.
+    /// Whether the name is that of a well-known setting, such as `num_threads` or `target_rps`.
     pub(super) fn is_setting(&self) -> bool {
-        is_in(SETTINGS, &self.without(&[NUMBER_OF, "count"]))
+        list_contains(SETTINGS, &self.without(&[NUMBER_OF, "count"]))
             || self.has(TARGETS) && (self.has(RATES) || self.has("rate load"))
             || self.meaning().is_some_and(Meaning::is_setting)
     }
@@ -210,15 +226,15 @@ impl Words {
     pub(super) fn is_incidental(&self, has_words: bool) -> bool {
         // A second rate may be the offered one, and a bare latency a delay that the experiment has
         // added.
-        let may_be_set = matches!(self.meaning(), Some(Meaning::Rate | Meaning::Latency));
+        let may_be_setting = matches!(self.meaning(), Some(Meaning::Rate | Meaning::Latency));
         let is_measured = self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_figure);
-        let is_incidental = self.has(REMARKS) || is_measured && !has_words && !may_be_set;
+        let is_incidental = self.has(REMARKS) || is_measured && !has_words && !may_be_setting;
         let may_name_runs = self.meaning() == Some(Meaning::Trial);
         self.is_clock() || is_incidental && !self.suggests_setting() && !may_name_runs
     }
 
-    /// Whether the name is that of a figure, or of one of its statistics.
-    pub(super) fn is_of_figure(&self) -> bool {
+    /// Whether the name is that of a metric, or of one of its statistics.
+    pub(super) fn is_metric_name(&self) -> bool {
         self.has(RATES)
             || self.has(LATENCIES)
             || self.percentile().is_some()
@@ -230,7 +246,7 @@ impl Words {
         let is_word = |word: &String| {
             [MEANS, MEDIANS, DERIVED]
                 .iter()
-                .any(|list| is_in(list, word))
+                .any(|list| list_contains(list, word))
         };
         self.0.len() == 1 && (is_word(&self.0[0]) || self.percentile().is_some())
     }
@@ -249,8 +265,9 @@ impl Words {
         let lists = [LATENCIES, FILLERS, MEANS, MEDIANS, "th %"];
         let mut qualifiers = Vec::new();
         for (position, word) in self.0.iter().enumerate() {
-            let is_usual = unit(word).is_some() || lists.iter().any(|list| is_in(list, word));
-            if !is_usual && percentile_position != Some(position) {
+            let is_generic =
+                unit(word).is_some() || lists.iter().any(|list| list_contains(list, word));
+            if !is_generic && percentile_position != Some(position) {
                 qualifiers.push(word.as_str());
             }
         }
@@ -260,8 +277,9 @@ impl Words {
     /// Whether one of the `numerators` is followed by the unit of seconds. `ops_s` is a rate,
     /// but `op_s` and `s/op` are times.
     pub(super) fn has_per_second(&self, numerators: &str) -> bool {
-        let is_divided =
-            |pair: &[String]| is_in(numerators, &pair[0]) && unit(&pair[1]) == Some(Unit::S);
+        let is_divided = |pair: &[String]| {
+            list_contains(numerators, &pair[0]) && unit(&pair[1]) == Some(Unit::S)
+        };
         self.0.windows(2).any(is_divided)
     }
 
@@ -278,12 +296,14 @@ impl Words {
         let statistic = self.without(&[LATENCIES, FILLERS]);
         match statistic.as_str() {
             _ if self.is_rate() && rest.is_empty() => Some(Meaning::Rate),
-            _ if is_in(REPLICAS, &counted_noun) => Some(Meaning::Replicas),
-            _ if is_in(CLIENTS, &counted_noun) => Some(Meaning::Clients),
-            _ if is_in(TRIALS, &counted_noun) && self.unit().is_none() => Some(Meaning::Trial),
+            _ if list_contains(REPLICAS, &counted_noun) => Some(Meaning::Replicas),
+            _ if list_contains(CLIENTS, &counted_noun) => Some(Meaning::Clients),
+            _ if list_contains(TRIALS, &counted_noun) && self.unit().is_none() => {
+                Some(Meaning::Trial)
+            }
             "" => self.has(LATENCIES).then_some(Meaning::Latency),
-            other if is_in(MEANS, other) => Some(Meaning::Mean),
-            other if is_in(MEDIANS, other) => Some(Meaning::P50),
+            other if list_contains(MEANS, other) => Some(Meaning::Mean),
+            other if list_contains(MEDIANS, other) => Some(Meaning::P50),
             // A bare number is not a name.
             other if self.0.len() == 1 && other.parse::<u64>().is_ok() => None,
             other => format!("p{}", other.trim_matches(['p', '%', 't', 'h']))
@@ -292,9 +312,10 @@ impl Words {
         }
     }
 
-    /// Whether the number is asked for or derived, and so is not a measurement of its own.
-    pub(super) fn is_secondary(&self) -> bool {
-        let is_derived = |word: &String| is_in(DERIVED, word.trim_end_matches(char::is_numeric));
+    /// Whether the number is a target or derived, and so is not a measurement of its own.
+    pub(super) fn is_target_or_derived(&self) -> bool {
+        let is_derived =
+            |word: &String| list_contains(DERIVED, word.trim_end_matches(char::is_numeric));
         self.has(TARGETS) || self.0.iter().any(is_derived)
     }
 
@@ -303,13 +324,14 @@ impl Words {
         let other_words =
             self.without(&[FAILURE_WORDS, OPERATIONS, NUMBER_OF, "count total http per"]);
         let is_time = self.unit().is_some() && !self.has("per");
-        let is_of_operations = self.has(SHARES) || (other_words.is_empty() && !is_time);
-        if self.is_secondary() || self.has(SETTING_HINTS) || self.has("injected simulated") {
+        let is_of_operations = self.has(RATIO_WORDS) || (other_words.is_empty() && !is_time);
+        if self.is_target_or_derived() || self.has(SETTING_HINTS) || self.has("injected simulated")
+        {
             None
         } else if self.has(ERROR_COUNTS) || self.has(FAILURE_WORDS) && is_of_operations {
             Some(Meaning::Errors)
         } else {
-            (self.has("success") && self.has(SHARES)).then_some(Meaning::Successes)
+            (self.has("success") && self.has(RATIO_WORDS)).then_some(Meaning::Successes)
         }
     }
 
@@ -319,14 +341,14 @@ impl Words {
             let digits = word.trim_start_matches('p').trim_end_matches('%');
             let next = self.0.get(at + 1);
             let is_marked = digits.len() < word.len()
-                || next.is_some_and(|word| is_in("th % percentile pct", word));
+                || next.is_some_and(|word| list_contains("th % percentile pct", word));
             (is_marked && digits.parse::<u32>().is_ok()).then_some((at, digits))
         })
     }
 
     /// Returns the meaning of a rate or latency whose name has qualifiers.
     fn qualified_metric(&self) -> Option<Meaning> {
-        if self.is_secondary() || self.has(SCALES) {
+        if self.is_target_or_derived() || self.has(SCALES) {
             return None;
         } else if self.is_rate() || self.has_per_second("per") {
             let is_other_quantity = self.has(LATENCIES)
@@ -360,7 +382,7 @@ impl Words {
     }
 }
 
-/// A unit of latencies.
+/// A unit of latencies. Its discriminant is the power of ten that converts it to milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub(super) enum Unit {

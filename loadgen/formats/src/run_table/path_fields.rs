@@ -30,9 +30,9 @@ struct Token<'p> {
 /// Which numbers count up like trials, over all paths.
 #[derive(Clone, Copy)]
 pub(super) struct Numbering {
-    /// Those after a word such as `run`.
+    /// The numbers after a word such as `run`.
     pub(super) after_trial_word: bool,
-    /// The last one of each path.
+    /// The last number of each path.
     pub(super) at_end: bool,
 }
 

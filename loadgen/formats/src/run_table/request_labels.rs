@@ -4,19 +4,23 @@ use std::iter::zip;
 
 use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
-use super::column::{Basis, Column, means_no};
-use super::names::{Meaning, SHARES, is_missing};
-use super::survey::Tally;
+use super::column::{Basis, Column, means_no_error};
+use super::names::{Meaning, RATIO_WORDS, is_missing};
+use super::survey::ValueCounts;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
 use crate::csv_reader::normal_name;
 
 /// Finds the labels. Each column holds only its distinct values, from the first pass. Returns the
 /// positions of the pooled columns, the most likely setting first.
-pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices) -> Vec<usize> {
+pub(super) fn find(
+    columns: &mut [Column],
+    tallies: &[ValueCounts],
+    choices: &Choices,
+) -> Vec<usize> {
     let mut pooled = Vec::new();
     for (at, (column, tally)) in zip(columns, tallies).enumerate() {
         let is_trial_number = column.meaning == Meaning::Trial
-            && (column.basis == Basis::Chosen || labels::is_serial(column));
+            && (column.basis == Basis::Chosen || labels::has_serial_ids(column));
         // An injected delay has a few round values.
         if column.meaning == Meaning::Latency
             && column.basis != Basis::Chosen
@@ -61,9 +65,9 @@ pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices)
 
 /// Whether a column of errors can be reduced to `yes` and `no` without pooling all its outcomes.
 fn can_be_flag(column: &Column) -> bool {
-    let has_success = column.texts.iter().any(|text| means_no(text));
+    let has_success = column.texts.iter().any(|text| means_no_error(text));
     let would_pool = column.varies() && may_be_outcome(column) && !has_success;
-    !would_pool && !column.words().has(SHARES)
+    !would_pool && !column.words().has(RATIO_WORDS)
 }
 
 /// Whether `--where` asks for a cell that `yes` or `no` would replace.
@@ -97,11 +101,11 @@ fn has_error_numbers(column: &Column) -> bool {
     let has = |number: &str| column.texts.iter().any(|text| text == number);
     let may_be_counter = has("1") && has("2");
     !may_be_counter
-        && column.texts.iter().any(|text| means_no(text))
+        && column.texts.iter().any(|text| means_no_error(text))
         && column
             .texts
             .iter()
-            .all(|text| means_no(text) || is_code(text))
+            .all(|text| means_no_error(text) || is_code(text))
 }
 
 /// Clients write 0 or -1 if there was no response, and pandas writes 200.0 beside an empty cell.
@@ -113,7 +117,7 @@ fn is_status_code(text: &str) -> bool {
 }
 
 /// Whether an unknown column tells requests apart, as a setting or an operation does.
-fn is_setting(column: &Column, tally: &Tally) -> bool {
+fn is_setting(column: &Column, tally: &ValueCounts) -> bool {
     let distinct = tally.counts.len();
     let rows: usize = tally.counts.iter().sum();
     let words = column.words();
@@ -127,7 +131,7 @@ fn is_setting(column: &Column, tally: &Tally) -> bool {
     let has_few_values = distinct <= MAX_TRIALS && distinct < rows;
     let is_word = |text: &String| !is_number(text.trim_start_matches('-')) && !is_missing(text);
     // A measurement such as `retries` has few values too, but they are not equally frequent.
-    let is_planned =
+    let looks_chosen =
         rarest * distinct == rows || words.is_setting() || column.texts.iter().any(is_word);
-    is_in_blocks || has_few_values && is_planned && !labels::is_counter(column)
+    is_in_blocks || has_few_values && looks_chosen && !labels::is_counter(column)
 }

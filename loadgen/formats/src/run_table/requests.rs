@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::choices::Choices;
 use super::column::{Basis, Column};
-use super::decimal::Evidence;
+use super::decimal::MarkEvidence;
 use super::error::Refusal;
 use super::files::{Line, Source};
 use super::latencies::Latencies;
@@ -65,9 +65,9 @@ struct Grouping {
     /// Whether a column has the same value in all requests of a group.
     is_constant_in_group: Vec<bool>,
     /// The positions of the settings.
-    settings: Vec<usize>,
+    setting_positions: Vec<usize>,
     /// The positions of the latencies.
-    measured: Vec<usize>,
+    latency_positions: Vec<usize>,
     /// The decimal mark of each column in the current file.
     decimal_marks: Vec<DecimalMark>,
     groups: Vec<Group>,
@@ -123,8 +123,8 @@ pub(super) fn read(
 
 impl Grouping {
     fn new(mut columns: Vec<Column>) -> Result<Grouping, Refusal> {
-        let measured = positions(&columns, Meaning::is_latency);
-        if measured.is_empty() {
+        let latency_positions = positions(&columns, Meaning::is_latency);
+        if latency_positions.is_empty() {
             return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
         }
         let mut is_constant_in_group = Vec::new();
@@ -134,10 +134,10 @@ impl Grouping {
             column.lines.clear();
         }
         Ok(Grouping {
-            settings: positions(&columns, Meaning::is_setting),
+            setting_positions: positions(&columns, Meaning::is_setting),
             columns,
             is_constant_in_group,
-            measured,
+            latency_positions,
             decimal_marks: Vec::new(),
             groups: Vec::new(),
             group_by_key: HashMap::new(),
@@ -146,15 +146,15 @@ impl Grouping {
         })
     }
 
-    fn choose_marks(&mut self, source: &Source<'_>, evidence: &[Evidence]) {
-        let measured = self.measured.iter().map(|at| evidence[*at]);
-        let measured = measured.fold(Evidence::default(), Evidence::merge);
+    fn choose_marks(&mut self, source: &Source<'_>, evidence: &[MarkEvidence]) {
+        let in_latencies = self.latency_positions.iter().map(|at| evidence[*at]);
+        let in_latencies = in_latencies.fold(MarkEvidence::default(), MarkEvidence::merge);
         self.decimal_marks = evidence
             .iter()
-            .map(|in_column| in_column.decide(measured, source))
+            .map(|in_column| in_column.decide(in_latencies, source))
             .collect();
-        for &at in &self.settings {
-            self.decimal_marks[at] = self.decimal_marks[at].or(source.usual_mark());
+        for &at in &self.setting_positions {
+            self.decimal_marks[at] = self.decimal_marks[at].or(source.default_mark());
         }
     }
 
@@ -163,7 +163,7 @@ impl Grouping {
         let group = &mut self.groups[group_index];
         let mut has_latency = false;
         let mut has_failure_mark = false;
-        for (&at, latencies) in zip(&self.measured, &mut group.latencies) {
+        for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
             match self.columns[at].request_latency(row[at], line, self.decimal_marks[at])? {
                 Some(latency) => {
                     latencies.push(latency);
@@ -185,8 +185,8 @@ impl Grouping {
     /// Returns the position of a row's group, and adds the group if it is new.
     fn find_group(&mut self, row: &[&str], line: &Line) -> Result<usize, Refusal> {
         self.key.clear();
-        for &at in &self.settings {
-            let label = self.columns[at].normal_text(row[at], self.decimal_marks[at]);
+        for &at in &self.setting_positions {
+            let label = self.columns[at].normalized_text(row[at], self.decimal_marks[at]);
             self.key.extend_from_slice(label.as_bytes());
             self.key.push(END_OF_LABEL);
         }
@@ -196,7 +196,7 @@ impl Grouping {
         let group_index = self.groups.len();
         if group_index == MAX_CONFIGURATIONS {
             let names = self
-                .settings
+                .setting_positions
                 .iter()
                 .map(|at| self.columns[*at].name.clone());
             return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
@@ -205,7 +205,7 @@ impl Grouping {
         self.groups.push(Group {
             count: 0,
             without_latency: 0,
-            latencies: vec![Vec::new(); self.measured.len()],
+            latencies: vec![Vec::new(); self.latency_positions.len()],
         });
         let mut line = line.clone();
         for (at, column) in self.columns.iter_mut().enumerate() {
@@ -229,7 +229,7 @@ impl Grouping {
                 column.parse()?;
             }
         }
-        for (nth, &at) in self.measured.iter().enumerate() {
+        for (nth, &at) in self.latency_positions.iter().enumerate() {
             let mut mean = self.columns[at].clone();
             let sorted: Vec<Arc<Latencies>> = self
                 .groups

@@ -6,7 +6,7 @@ use std::iter::zip;
 use super::column::Column;
 
 /// Whether reading the labels as numbers would lose something that was typed.
-pub(super) fn has_names(column: &Column) -> bool {
+pub(super) fn has_number_like_names(column: &Column) -> bool {
     let mut spellings = HashMap::new();
     for (text, number) in zip(&column.texts, &column.numbers) {
         if let Some(number) = number

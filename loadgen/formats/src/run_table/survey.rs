@@ -6,7 +6,7 @@ use std::iter::zip;
 use super::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
 use super::choices::Choices;
 use super::column::Column;
-use super::decimal::Evidence;
+use super::decimal::MarkEvidence;
 use super::error::Refusal;
 use super::files::{Line, Skipped, Source};
 use super::metric_rows::SelectedMetric;
@@ -19,7 +19,7 @@ const FEW_VALUES: usize = 8;
 pub(super) struct Survey {
     /// Each column has its distinct values.
     pub(super) cells: Cells,
-    pub(super) tallies: Vec<Tally>,
+    pub(super) tallies: Vec<ValueCounts>,
     pub(super) files: Vec<SurveyedFile>,
     /// The metric whose rows are requests; `None` if all rows are.
     pub(super) metric: Option<SelectedMetric>,
@@ -29,7 +29,7 @@ pub(super) struct Survey {
 
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
-pub(super) struct Tally {
+pub(super) struct ValueCounts {
     positions: HashMap<String, usize>,
     /// The number of rows with each of the column's texts.
     pub(super) counts: Vec<usize>,
@@ -43,7 +43,7 @@ pub(super) struct SurveyedFile {
     /// The line of the last request. A client may append more during the second pass.
     pub(super) last_line: u64,
     /// One for each column. Only latencies are examined.
-    pub(super) evidence: Vec<Evidence>,
+    pub(super) evidence: Vec<MarkEvidence>,
 }
 
 impl Survey {
@@ -58,7 +58,7 @@ impl Survey {
             .collect();
         let mut survey = Survey {
             cells: Cells::new(sources, columns.to_vec()),
-            tallies: vec![Tally::default(); columns.len()],
+            tallies: vec![ValueCounts::default(); columns.len()],
             files: Vec::new(),
             metric,
             unterminated: Vec::new(),
@@ -68,7 +68,7 @@ impl Survey {
         for source in sources {
             let mut file = SurveyedFile {
                 last_line: 0,
-                evidence: vec![Evidence::default(); columns.len()],
+                evidence: vec![MarkEvidence::default(); columns.len()],
             };
             let mut cut_off = None;
             source.for_each_row(&mut skipped, |row, line| {
@@ -132,7 +132,7 @@ fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
     }
 }
 
-impl Tally {
+impl ValueCounts {
     /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
     fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
         let known = if column.texts.len() <= FEW_VALUES {

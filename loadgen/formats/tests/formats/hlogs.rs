@@ -211,7 +211,8 @@ fn a_repeated_or_late_time_is_a_problem() {
 fn a_last_line_without_a_line_break_is_kept_if_it_is_whole() {
     let line = format!("Tag=x,1.0,1.0,0.077,{}", encoded(77));
     let log = read(format!("{line}\n{line}"));
-    assert_eq!((log.intervals.len(), problems(&log)), (2, vec![]));
+    assert_eq!(log.intervals.len(), 2);
+    assert_eq!(problems(&log), [""; 0]);
     for cut in 1..line.len() {
         let log = read(format!("{line}\n{}", &line[..cut]));
         let whole = &log.intervals[0].histogram;

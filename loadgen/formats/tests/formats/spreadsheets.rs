@@ -7,7 +7,7 @@ use telegraft_formats::results::{
 };
 use telegraft_formats::settings::{Setting, Value};
 
-fn committed(run: &str) -> PathBuf {
+fn committed_results(run: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../../../results")
         .join(run)
@@ -38,12 +38,12 @@ fn read<T: Row>(names: &[String], rows: &[Vec<String>]) -> (usize, Vec<String>) 
         writer.write_record(row).unwrap();
     }
     writer.flush().unwrap();
-    let mut good = 0;
+    let mut accepted = 0;
     let problems = ResultDir::open(dir.path())
         .unwrap()
-        .for_each(|_, _: T| good += 1);
+        .for_each(|_, _: T| accepted += 1);
     (
-        good,
+        accepted,
         problems.unwrap().iter().map(ToString::to_string).collect(),
     )
 }
@@ -57,16 +57,16 @@ struct RowCounts {
 
 /// Applies `edit_cell` to each cell of a committed file, and reads the changed rows.
 fn changed_and_refused<T: Row>(run: &str, edit_cell: fn(&str) -> String) -> RowCounts {
-    let (names, rows) = table(&committed(run).join(T::FILE));
+    let (names, rows) = table(&committed_results(run).join(T::FILE));
     let save = |row: &Vec<String>| {
         let new: Vec<String> = row.iter().map(|cell| edit_cell(cell)).collect();
         (new != *row).then_some(new)
     };
     let changed: Vec<_> = rows.iter().filter_map(save).collect();
-    let (good, _) = read::<T>(&names, &changed);
+    let (accepted, _) = read::<T>(&names, &changed);
     RowCounts {
         changed: changed.len(),
-        refused: changed.len() - good,
+        refused: changed.len() - accepted,
     }
 }
 
@@ -108,7 +108,7 @@ fn rows_that_have_only_lost_their_zeros_are_read() {
 
 /// Sets these cells in a row whose `op` is `all`, and returns the problems of reading it.
 fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
-    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
+    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
     let index_of = |column: &str| names.iter().position(|name| name == column).unwrap();
     let mut row = rows
         .into_iter()
@@ -182,8 +182,8 @@ fn unusual_but_undamaged_runs_are_read() {
 
 #[test]
 fn throughput_is_checked_against_scheduled_operations_instead_of_successes() {
-    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
-    let is_good = |[ok, unfinished, ok_per_s]: [&str; 3]| {
+    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
+    let is_accepted = |[ok, unfinished, ok_per_s]: [&str; 3]| {
         let mut row = rows[0].clone();
         let cells = [
             ("ok", ok),
@@ -195,19 +195,19 @@ fn throughput_is_checked_against_scheduled_operations_instead_of_successes() {
         for (column, text) in cells {
             row[names.iter().position(|name| name == column).unwrap()] = text.to_owned();
         }
-        let (good, _) = read::<RunLine>(&names, &[row]);
-        good == 1
+        let (accepted, _) = read::<RunLine>(&names, &[row]);
+        accepted == 1
     };
     assert!(
-        is_good(["0", "900", "52.875"]),
+        is_accepted(["0", "900", "52.875"]),
         "all successes were due in the warm-up"
     );
     assert!(
-        is_good(["900", "0", "0.125"]),
+        is_accepted(["900", "0", "0.125"]),
         "nearly all came after the measured time"
     );
-    assert!(!is_good(["0", "900", "52875"]));
-    assert!(!is_good(["53", "0", "52875"]));
+    assert!(!is_accepted(["0", "900", "52875"]));
+    assert!(!is_accepted(["53", "0", "52875"]));
 }
 
 /// Whether `text` is a number that the setting accepts and writes back unchanged.
@@ -221,7 +221,7 @@ fn is_numeric_value(setting: Setting, text: &str) -> bool {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn every_numeric_column_is_read_with_a_decimal_comma() {
-    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
+    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
     let dir = tempfile::tempdir().unwrap();
     // Reads the first row with `text` in `column`, from a file with the decimal mark `mark`.
     let read = |column: &str, text: &str, mark: &str| {

@@ -29,7 +29,7 @@ const WORD_SIZE_MASK: u32 = 0xf0;
 
 /// Why a line is left out.
 #[derive(Debug, thiserror::Error)]
-enum Skipped {
+enum SkipReason {
     /// The line cannot be parsed.
     #[error(transparent)]
     Line(#[from] HlogLineError),
@@ -38,7 +38,7 @@ enum Skipped {
     HalfWritten,
     /// The file already has a different `StartTime` or `BaseTime`; the field says which.
     #[error("a second {0} is ignored")]
-    SecondTime(&'static str),
+    ConflictingTime(&'static str),
     /// A `StartTime` or `BaseTime` comes after the first interval.
     #[error("a {0} after the first interval is ignored")]
     LateTime(&'static str),
@@ -63,10 +63,10 @@ enum Skipped {
     TooLarge(usize),
 }
 
-impl From<Skipped> for Reason {
-    fn from(skipped: Skipped) -> Self {
+impl From<SkipReason> for Reason {
+    fn from(skipped: SkipReason) -> Self {
         match skipped {
-            Skipped::HalfWritten => Reason::HalfWrittenLine,
+            SkipReason::HalfWritten => Reason::HalfWrittenLine,
             other => other.to_string().into(),
         }
     }
@@ -133,7 +133,7 @@ impl Hlog {
                 Ok(Line::Interval(interval)) => times.interval(&interval).map(&mut each),
                 // Without a final line break, only a histogram can be verified as complete. Any
                 // other line may be cut off.
-                _ if !has_line_break => Err(Skipped::HalfWritten),
+                _ if !has_line_break => Err(SkipReason::HalfWritten),
                 Ok(Line::Version(version)) if !is_supported_version(version) => {
                     return Err(ResultsError::unreadable(
                         name,
@@ -152,7 +152,7 @@ impl Hlog {
                 let error = if has_line_break {
                     error
                 } else {
-                    Skipped::HalfWritten
+                    SkipReason::HalfWritten
                 };
                 problems.push(Problem {
                     file: name.to_owned(),
@@ -197,11 +197,11 @@ struct Origin {
 }
 
 impl CommentTimes {
-    fn set_start(&mut self, at: i128) -> Result<(), Skipped> {
+    fn set_start(&mut self, at: i128) -> Result<(), SkipReason> {
         Self::set(&mut self.start, self.origin, at, "StartTime")
     }
 
-    fn set_base(&mut self, at: i128) -> Result<(), Skipped> {
+    fn set_base(&mut self, at: i128) -> Result<(), SkipReason> {
         Self::set(&mut self.base, self.origin, at, "BaseTime")
     }
 
@@ -210,19 +210,19 @@ impl CommentTimes {
         origin: Option<Origin>,
         at: i128,
         name: &'static str,
-    ) -> Result<(), Skipped> {
+    ) -> Result<(), SkipReason> {
         if time.is_some_and(|known| known != at) {
-            return Err(Skipped::SecondTime(name));
+            return Err(SkipReason::ConflictingTime(name));
         }
         if time.is_none() && origin.is_some() {
-            return Err(Skipped::LateTime(name));
+            return Err(SkipReason::LateTime(name));
         }
         *time = Some(at);
         Ok(())
     }
 
     /// Decodes a line's histogram and computes when its interval started.
-    fn interval(&mut self, line: &Interval<'_>) -> Result<HlogInterval, Skipped> {
+    fn interval(&mut self, line: &Interval<'_>) -> Result<HlogInterval, SkipReason> {
         // A line with a bad histogram sets the origin too: the other intervals must not move.
         let origin = self
             .origin
@@ -231,7 +231,7 @@ impl CommentTimes {
         let since_start = (line.timestamp + origin.base - origin.start).max(0);
         Ok(HlogInterval {
             tag: line.tag.to_owned(),
-            start: duration(since_start).ok_or(Skipped::Timestamp)?,
+            start: duration(since_start).ok_or(SkipReason::Timestamp)?,
             length: Duration::from_nanos(line.length),
             histogram: decode(line.histogram)?,
         })
@@ -269,17 +269,17 @@ fn duration(nanos: i128) -> Option<Duration> {
     u64::try_from(nanos).ok().map(Duration::from_nanos)
 }
 
-fn decode(encoded: &str) -> Result<Histogram<u64>, Skipped> {
+fn decode(encoded: &str) -> Result<Histogram<u64>, SkipReason> {
     let bytes = STANDARD.decode(encoded)?;
     let read = Deserializer::new().deserialize(&mut bytes.as_slice());
     let histogram: Histogram<u64> =
         read.map_err(|error| match (&error, unsupported_encoding(&bytes)) {
-            (DeserializeError::InvalidCookie, Some(name)) => Skipped::Encoding(name),
-            _ => Skipped::Histogram(error),
+            (DeserializeError::InvalidCookie, Some(name)) => SkipReason::Encoding(name),
+            _ => SkipReason::Histogram(error),
         })?;
     let counts_bytes = histogram.distinct_values().saturating_mul(size_of::<u64>());
     if counts_bytes > MAX_COUNTS_BYTES {
-        Err(Skipped::TooLarge(counts_bytes))
+        Err(SkipReason::TooLarge(counts_bytes))
     } else {
         Ok(histogram)
     }

@@ -9,7 +9,7 @@ use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::results::keywords::{OrOther, ReplicaRole};
-use crate::results::sanity::{MANY_CORES, SanityCheck};
+use crate::results::sanity::{MAX_PLAUSIBLE_CORES, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `cluster.csv`: one replica in one second of a run.
@@ -94,7 +94,7 @@ impl Row for ClusterRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        vec![SanityCheck::Likely("cpu_cores", MANY_CORES)]
+        vec![SanityCheck::Likely("cpu_cores", MAX_PLAUSIBLE_CORES)]
     }
 }
 

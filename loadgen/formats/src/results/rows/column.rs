@@ -12,7 +12,7 @@ pub(super) enum Column {
 
 /// The columns in the order of the file. ⚠ A new one goes to the end, because other programs may
 /// read the columns by position.
-pub(super) const LATER_COLUMNS: &[Column] = &[
+pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Setting(Setting::Build),
     Column::Setting(Setting::Ids),
     Column::Setting(Setting::Batch),
@@ -69,7 +69,7 @@ mod tests {
     fn each_added_setting_and_each_measure_has_one_column() {
         let measures = Measurement::VARIANTS.iter().copied().map(Column::Measured);
         for column in Added::settings().map(Column::Setting).chain(measures) {
-            let count = LATER_COLUMNS
+            let count = EXTRA_COLUMNS
                 .iter()
                 .filter(|listed| **listed == column)
                 .count();

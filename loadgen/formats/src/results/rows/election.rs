@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
+use crate::results::sanity::{MAX_PLAUSIBLE_INTEGER, SanityCheck, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// The operation in `runs.csv` that has the times of [`ElectionRow::elected_ms`].
@@ -52,7 +52,7 @@ impl Row for ElectionRow {
         let written = self.first_write_ms.unwrap_or(f64::INFINITY);
         vec![
             SanityCheck::Likely("elected_ms", self.limit_ms.min(written)),
-            SanityCheck::Likely("uncertainty_ms", THREE_DIGITS),
+            SanityCheck::Likely("uncertainty_ms", MAX_PLAUSIBLE_INTEGER),
             SanityCheck::Likely("first_write_ms", WIDE_SLACK * elected),
         ]
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::results::keywords::{EventKind, OrOther};
-use crate::results::sanity::{SanityCheck, THREE_DIGITS};
+use crate::results::sanity::{MAX_PLAUSIBLE_INTEGER, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// The event after which no write of the run succeeded, although clients tried. `failover_ms` is
@@ -44,6 +44,6 @@ impl Row for EventRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        vec![SanityCheck::Likely("at_s", THREE_DIGITS)]
+        vec![SanityCheck::Likely("at_s", MAX_PLAUSIBLE_INTEGER)]
     }
 }

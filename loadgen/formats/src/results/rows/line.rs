@@ -9,7 +9,7 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::column::{Column, LATER_COLUMNS};
+use super::column::{Column, EXTRA_COLUMNS};
 use super::{Measurement, Measures, RunRow};
 use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
@@ -105,7 +105,7 @@ impl Row for RunLine {
         static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
             let row_columns = RunRow::columns().iter().copied();
             row_columns
-                .chain(LATER_COLUMNS.iter().map(Column::name))
+                .chain(EXTRA_COLUMNS.iter().map(Column::name))
                 .collect()
         });
         &COLUMNS
@@ -133,7 +133,7 @@ impl Row for RunLine {
 
 impl Serialize for RunLine {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let cells = LATER_COLUMNS.iter().map(|column| match *column {
+        let cells = EXTRA_COLUMNS.iter().map(|column| match *column {
             Column::Setting(setting) => self.added.text(setting).map(str::to_owned),
             // Write the value as text, so that a whole number gets no `.0`.
             Column::Measured(measure) => {
@@ -162,7 +162,7 @@ impl<'de> Visitor<'de> for RunLineVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<RunLine, A::Error> {
         let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
-        for column in LATER_COLUMNS {
+        for column in EXTRA_COLUMNS {
             match *column {
                 Column::Measured(measure) => line
                     .measures

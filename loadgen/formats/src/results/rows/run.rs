@@ -8,7 +8,9 @@ use crate::results::keywords::{
     ArrivalModel, AuditResult, DelayBy, LogStorage, Operation, OrOther, ReadConsistency,
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
-use crate::results::sanity::{MANY_CORES, SLACK, SanityCheck, THREE_DIGITS, WIDE_SLACK};
+use crate::results::sanity::{
+    MAX_PLAUSIBLE_CORES, MAX_PLAUSIBLE_INTEGER, SLACK, SanityCheck, WIDE_SLACK,
+};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 use crate::systems::{Promise, Promises, System};
 use crate::workload::{SEEN, Targets, Tls, Transport};
@@ -265,9 +267,9 @@ impl Row for RunRow {
             Certain("generator_busy", SLACK),
             Certain("machine_stolen", SLACK),
             Certain("machine_busy", SLACK),
-            Likely("generator_cpu_cores", MANY_CORES),
-            Likely("cluster_cpu_cores", MANY_CORES),
-            Likely("clock_offset_ms", THREE_DIGITS),
+            Likely("generator_cpu_cores", MAX_PLAUSIBLE_CORES),
+            Likely("cluster_cpu_cores", MAX_PLAUSIBLE_CORES),
+            Likely("clock_offset_ms", MAX_PLAUSIBLE_INTEGER),
         ];
         if self.op.as_str() == SEEN {
             // The rate of `seen` leaves out the end of the run, when clients have stopped polling.

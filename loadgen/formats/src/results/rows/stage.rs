@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
+use crate::results::sanity::{MAX_PLAUSIBLE_INTEGER, SanityCheck, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `stages.csv`: one stage of one replica over the measured time of a run.
@@ -63,7 +63,7 @@ impl Row for StageRow {
         let upper_bound = WIDE_SLACK * self.p50_us.unwrap_or(0) as f64;
         vec![SanityCheck::Likely(
             "mean_us",
-            upper_bound.max(THREE_DIGITS),
+            upper_bound.max(MAX_PLAUSIBLE_INTEGER),
         )]
     }
 }

@@ -68,6 +68,9 @@ impl Situation {
             return Some(format!("needs {MIN_FAILOVER_REPLICAS} replicas"));
         }
         let kind = self.kind();
-        (!kinds.contains(&kind)).then(|| format!("needs the fault {kind}"))
+        if !kinds.contains(&kind) {
+            return Some(format!("needs the fault {kind}"));
+        }
+        None
     }
 }

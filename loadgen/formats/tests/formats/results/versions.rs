@@ -111,7 +111,8 @@ fn intervals_of_an_early_version_can_be_read() {
         ..row
     };
     let read = dir.read_intervals().unwrap();
-    assert_eq!((read.rows, read.problems), (vec![(2, expected)], vec![]));
+    assert_eq!(read.rows, vec![(2, expected)]);
+    assert_eq!(read.problems, []);
 }
 
 #[test]

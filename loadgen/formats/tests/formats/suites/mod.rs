@@ -241,7 +241,8 @@ fn the_shipped_workloads_match_their_descriptions() {
     let read_only = built_in("read-only");
     assert_eq!(read_only.kinds(), [Kind::Read]);
     let read = read_only.operations.read.unwrap();
-    assert_eq!((read.page, read.limit), (ReadPage::Latest, 20));
+    assert_eq!(read.page, ReadPage::Latest);
+    assert_eq!(read.limit, 20);
     let prefill = read_only.population.prefill;
     assert!(prefill >= read.limit, "pages are full");
 
@@ -251,10 +252,8 @@ fn the_shipped_workloads_match_their_descriptions() {
     assert!(matches!(chat.population.room_sizes, Popularity::Zipf(_)));
     assert!(matches!(chat.message_bytes, Sizes::LogNormal { .. }));
     let polling = chat.polling.unwrap();
-    assert_eq!(
-        (polling.every, polling.users),
-        (Duration::from_secs(2), Some(400))
-    );
+    assert_eq!(polling.every, Duration::from_secs(2));
+    assert_eq!(polling.users, Some(400));
     assert!((polling.rate(&chat.population) - 200.0).abs() < 1e-9);
     assert!(chat.slo["send"].response_p99.is_some() && chat.slo["inbox"].response_p99.is_some());
 
@@ -278,21 +277,18 @@ fn the_shipped_workloads_match_their_descriptions() {
     // A suite with one workload can be loaded as this workload.
     let failover = built_in("failover");
     let fault = failover.faults[0];
-    assert_eq!(
-        (fault.action, fault.to),
-        (FaultAction::Kill, FaultTarget::Leader)
-    );
-    assert_eq!((fault.at, fault.lasts), (Duration::from_secs(2), None));
+    assert_eq!(fault.action, FaultAction::Kill);
+    assert_eq!(fault.to, FaultTarget::Leader);
+    assert_eq!(fault.at, Duration::from_secs(2));
+    assert_eq!(fault.lasts, None);
     assert_eq!(failover.max_errors, None, "faults make operations fail");
 
     let original = suite::load("original", &Overrides::default()).unwrap();
     assert_eq!(original.replicas, [3, 5]);
     for workload in &original.workloads {
         assert_eq!(workload.operations.sequence, [Kind::Read, Kind::Send]);
-        assert_eq!(
-            (workload.population.users, workload.connections()),
-            (100, 100)
-        );
+        assert_eq!(workload.population.users, 100);
+        assert_eq!(workload.connections(), 100);
         let rate = workload
             .name
             .strip_prefix("original-")
@@ -321,10 +317,9 @@ fn missing_values_have_the_documented_defaults() {
     assert_eq!(workload.arrival, closed);
     assert_eq!(workload.operations.send.unwrap().weight, 3);
     let read = workload.operations.read.unwrap();
-    assert_eq!(
-        (read.weight, read.page, read.limit),
-        (1, ReadPage::SinceLastSeen, 50)
-    );
+    assert_eq!(read.weight, 1);
+    assert_eq!(read.page, ReadPage::SinceLastSeen);
+    assert_eq!(read.limit, 50);
     assert_eq!(workload.population.popularity, Popularity::Uniform);
     assert_eq!(workload.population.prefill, 0);
 
@@ -384,20 +379,18 @@ fn a_suite_finds_workloads_in_its_directory() {
 #[test]
 fn a_workload_can_be_loaded_as_a_suite() {
     let suite = suite::load("chat", &Overrides::default()).unwrap();
-    assert_eq!((suite.name.as_str(), suite.workloads.len()), ("chat", 1));
+    assert_eq!(suite.name.as_str(), "chat");
+    assert_eq!(suite.workloads.len(), 1);
     assert_eq!(suite.workloads[0], built_in("chat"));
-    assert_eq!(
-        (suite.replicas.as_slice(), suite.trials),
-        ([3].as_slice(), 1)
-    );
-    assert_eq!((suite.warmup.as_secs(), suite.duration.as_secs()), (1, 10));
+    assert_eq!(suite.replicas.as_slice(), [3].as_slice());
+    assert_eq!(suite.trials, 1);
+    assert_eq!(suite.warmup.as_secs(), 1);
+    assert_eq!(suite.duration.as_secs(), 10);
     let dir = directory(SUITE, WORKLOAD);
     let path = dir.path().join("small.toml");
     let suite = suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
-    assert_eq!(
-        (suite.name.as_str(), suite.workloads[0].name.as_str()),
-        ("small", "small")
-    );
+    assert_eq!(suite.name.as_str(), "small");
+    assert_eq!(suite.workloads[0].name.as_str(), "small");
 }
 
 #[test]
@@ -429,10 +422,8 @@ fn the_path_of_a_recording_is_relative_to_its_workload() {
         connections: 0,
     };
     assert_eq!(workload.arrival, arrival);
-    assert_eq!(
-        (workload.population.users, workload.population.rooms),
-        (1, 1)
-    );
+    assert_eq!(workload.population.users, 1);
+    assert_eq!(workload.population.rooms, 1);
 }
 
 #[test]
@@ -466,11 +457,11 @@ fn unknown_names_and_contradictions_are_refused() {
     };
     let text = load_error("failover", &short);
     assert!(text.contains("has a fault at 2s"), "{text}");
-    let few = Overrides {
+    let too_few_replicas = Overrides {
         replicas: Some(vec![1]),
         ..Overrides::default()
     };
-    let text = load_error("failover", &few);
+    let text = load_error("failover", &too_few_replicas);
     assert!(text.contains("at least 3 replicas"), "{text}");
 }
 

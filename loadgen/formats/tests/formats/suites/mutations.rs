@@ -41,7 +41,7 @@ const FRAGMENTS: [&str; 24] = [
     "\"1h\"",
 ];
 
-fn broken(text: &str, rng: &mut StdRng) -> String {
+fn mutate(text: &str, rng: &mut StdRng) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for _ in 0..rng.random_range(1..4) {
         let index = rng.random_range(0..lines.len());
@@ -81,7 +81,7 @@ fn random_mistakes_are_errors_with_a_line() {
     for seed in 0..SEEDS {
         let mut rng = StdRng::seed_from_u64(seed);
         for text in shipped_files() {
-            let text = broken(&text, &mut rng);
+            let text = mutate(&text, &mut rng);
             fs::write(&path, &text).unwrap();
             for loaded in [
                 suite::load_workload(name, &Overrides::default()).map(drop),

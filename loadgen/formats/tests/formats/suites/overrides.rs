@@ -33,7 +33,8 @@ fn overrides_replace_settings() {
     assert_eq!(suite.replicas, [7]);
     assert_eq!(suite.duration, Duration::from_millis(1500));
     assert_eq!(suite.warmup, Duration::ZERO);
-    assert_eq!((suite.trials, suite.seed), (9, 77));
+    assert_eq!(suite.trials, 9);
+    assert_eq!(suite.seed, 77);
     assert_eq!(suite.durability, Durability::None);
     assert_eq!(suite.mailbox, Mailbox::Fifo);
     let workload = &suite.workloads[0];

@@ -64,7 +64,7 @@ fn read(text: &str, overrides: &Overrides) -> (Suite, Vec<Configuration>) {
 }
 
 /// Returns the ids of the runs, in order.
-fn ids(suite: &Suite) -> Vec<String> {
+fn run_ids(suite: &Suite) -> Vec<String> {
     let configurations = suite.configurations().unwrap();
     let runs = suite::in_turn(&configurations);
     runs.map(|(trial, configuration)| configuration.run_id(trial))
@@ -97,7 +97,10 @@ fn the_configurations_of_a_workload_are_interleaved_in_a_changing_order() {
         telegraft-7-read-only-otherwise-t3 null-read-only-otherwise-t3 telegraft-5-read-only-otherwise-t3
         telegraft-7-kill-otherwise-t3 telegraft-5-kill-otherwise-t3";
     // The null system has no replica to kill, so it does not run that workload.
-    assert_eq!(ids(&suite), expected.split_whitespace().collect::<Vec<_>>());
+    assert_eq!(
+        run_ids(&suite),
+        expected.split_whitespace().collect::<Vec<_>>()
+    );
 }
 
 #[test]
@@ -143,7 +146,8 @@ fn a_part_differs_from_the_suite_in_its_own_settings_only() {
     assert_eq!(workload.arrival, arrival);
     // A new rate does not remove the faults.
     let kill = named(&configurations, "telegraft-7-kill-otherwise");
-    assert_eq!((kill.workload.faults.len(), kill.replicas), (1, 7));
+    assert_eq!(kill.workload.faults.len(), 1);
+    assert_eq!(kill.replicas, 7);
     assert_eq!(kill.workload.arrival, arrival);
     // The part's settings do not change the same workload in the suite.
     assert_eq!(
@@ -167,12 +171,13 @@ fn a_part_inherits_the_settings_and_defaults_of_the_suite() {
     assert_eq!(part.systems, [System::Telegraft]);
     assert_eq!(part.replicas, [3]);
     assert_eq!(part.workloads, suite.workloads);
-    assert_eq!((part.trials, part.mailbox), (4, Mailbox::Fifo));
+    assert_eq!(part.trials, 4);
+    assert_eq!(part.mailbox, Mailbox::Fifo);
     assert_eq!(part.durability, Durability::Fsync);
-    assert_eq!(
-        (part.consistency, part.targets, part.clients, part.rate),
-        (None, None, None, None)
-    );
+    assert_eq!(part.consistency, None);
+    assert_eq!(part.targets, None);
+    assert_eq!(part.clients, None);
+    assert_eq!(part.rate, None);
 }
 
 #[test]
@@ -253,7 +258,8 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
         |overrides: &Overrides| suite::load_with_note(path.to_str().unwrap(), overrides).unwrap();
     let defaults = Overrides::default;
     let (suite, note) = load(&defaults());
-    assert_eq!((suite.also.len(), note), (3, None));
+    assert_eq!(suite.also.len(), 3);
+    assert_eq!(note, None);
     let cases = [
         (
             Overrides {
@@ -305,12 +311,12 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
 
 #[test]
 fn the_faults_of_a_part_must_fit_its_runs() {
-    let refused = |text: &str, overrides: &Overrides| {
+    let load_error = |text: &str, overrides: &Overrides| {
         let dir = directory(text, WORKLOAD);
         load_in(dir.path(), overrides).unwrap_err().to_string()
     };
-    let few = replaced(PARTS, "replicas = [5, 7]", "replicas = [5, 1]");
-    let error = refused(&few, &Overrides::default());
+    let too_few_replicas = replaced(PARTS, "replicas = [5, 7]", "replicas = [5, 1]");
+    let error = load_error(&too_few_replicas, &Overrides::default());
     assert!(
         error.contains("all.toml:30: workload kill stops a replica"),
         "{error}"
@@ -319,7 +325,7 @@ fn the_faults_of_a_part_must_fit_its_runs() {
         duration: Some(Duration::from_secs(1)),
         ..Overrides::default()
     };
-    let error = refused(PARTS, &short);
+    let error = load_error(PARTS, &short);
     assert!(
         error.starts_with("workload kill has a fault at 2s"),
         "{error}"
@@ -334,7 +340,7 @@ fn a_written_suite_has_the_same_runs() {
     fs::write(&path, suite::resolved_text(&suite, "0badcafe")).unwrap();
     let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
     assert_eq!(reloaded, suite);
-    assert_eq!(ids(&reloaded), ids(&suite));
+    assert_eq!(run_ids(&reloaded), run_ids(&suite));
 }
 
 #[test]
@@ -354,10 +360,8 @@ fn the_workload_of_a_suite_does_not_change_with_its_parts() {
     let dir = directory(&text, WORKLOAD);
     let path = dir.path().join("all.toml");
     let workload = suite::load_workload(path.to_str().unwrap(), &Overrides::default()).unwrap();
-    assert_eq!(
-        (workload.name.as_str(), workload.connections()),
-        ("small", 8)
-    );
+    assert_eq!(workload.name.as_str(), "small");
+    assert_eq!(workload.connections(), 8);
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn a_suite_with_its_own_sites_can_be_written_and_loaded() {
 }
 
 #[test]
-fn wrong_places_are_refused_with_their_line() {
+fn invalid_sites_and_placements_are_refused_with_their_line() {
     for (from, to, error) in [
         (
             "\"cloud\"",
@@ -122,17 +122,17 @@ fn wrong_places_are_refused_with_their_line() {
 
 /// Returns the placement of three replicas in a suite with these lines. It is read back from the
 /// resolved suite, as `--resume` does.
-fn stored_places(lines: &str) -> Result<Places, String> {
+fn stored_placement(lines: &str) -> Result<Places, String> {
     let suite = load(&format!("workloads = [\"small\"]\n{lines}"))?;
-    let mut added = Added::default();
+    let mut extra_settings = Added::default();
     for line in suite::resolved_text(&suite, "0badcafe").lines() {
         for setting in [Setting::RoundTrips, Setting::Placement, Setting::ClientSite] {
             if let Some(value) = line.strip_prefix(&format!("{} = ", setting.key())) {
-                added.set(setting, value.trim_matches(['[', '"', ']']).to_owned());
+                extra_settings.set(setting, value.trim_matches(['[', '"', ']']).to_owned());
             }
         }
     }
-    Ok(Places::of(&added, 3).unwrap().unwrap())
+    Ok(Places::of(&extra_settings, 3).unwrap().unwrap())
 }
 
 fn pairs(places: &Places) -> Vec<String> {
@@ -149,8 +149,8 @@ const PUBLISHED: &str = "\
 | **West Europe** | 81 | 200 | 1.5 | |
 ";
 
-fn places_from_matrix(settings: &str, matrix: &str) -> Result<Places, String> {
-    stored_places(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
+fn placement_from_matrix(settings: &str, matrix: &str) -> Result<Places, String> {
+    stored_placement(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn a_published_table_is_read_in_each_of_its_forms() {
 us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2.6s" }
 "São Paulo" = { us-east-1 = 112.5, "West Europe" = "150ms" }
 "West Europe" = { us-east-1 = 81, "São Paulo" = 200, "West Europe" = 1.5 }"#;
-    let places = stored_places(nested).unwrap();
+    let places = stored_placement(nested).unwrap();
     let means = [
         "us_east_1 Sao_Paulo 111.25ms",
         "us_east_1 West_Europe 80.5ms",
@@ -169,14 +169,14 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
     let warning = "the RTT is 200 ms from West_Europe to Sao_Paulo, and 150 ms from Sao_Paulo to West_Europe: \
                    both get the mean, 175 ms";
     assert_eq!(places.warnings().collect::<Vec<_>>(), [warning]);
-    assert_eq!(places_from_matrix("", PUBLISHED).as_ref(), Ok(&places));
+    assert_eq!(placement_from_matrix("", PUBLISHED).as_ref(), Ok(&places));
     let decomposed = PUBLISHED.replace('ã', "a\u{303}");
-    assert_eq!(places_from_matrix("", &decomposed).as_ref(), Ok(&places));
+    assert_eq!(placement_from_matrix("", &decomposed).as_ref(), Ok(&places));
     for separator in ["\t", ";", ","] {
         let convert_row = |row: &str| row[1..row.len() - 1].replace('|', separator) + "\r\n";
         let matrix: String = PUBLISHED.lines().map(convert_row).collect();
         assert_eq!(
-            places_from_matrix("", &matrix).as_ref(),
+            placement_from_matrix("", &matrix).as_ref(),
             Ok(&places),
             "{matrix}"
         );
@@ -186,7 +186,7 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
 #[test]
 fn unambiguous_numbers_and_table_shapes_are_read() {
     let times = |matrix: &str| {
-        let places = places_from_matrix("placement = 'a-b-c'", matrix)
+        let places = placement_from_matrix("placement = 'a-b-c'", matrix)
             .unwrap_or_else(|error| panic!("{matrix}: {error}"));
         let mut times: Vec<_> = places
             .pairs()
@@ -229,7 +229,7 @@ fn unambiguous_numbers_and_table_shapes_are_read() {
 }
 
 #[test]
-fn a_list_may_have_notes_further_columns_and_spaces() {
+fn an_rtt_list_may_have_comments_extra_columns_and_spaces() {
     let read = |text: &str| {
         format!(
             "{:?}",
@@ -326,7 +326,7 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ("a,b,lost\nb,a,2\n", "\"lost\" is not an RTT"),
         ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is not a pair"),
     ] {
-        let found = places_from_matrix("", matrix).unwrap_err();
+        let found = placement_from_matrix("", matrix).unwrap_err();
         assert!(found.contains(error), "{matrix}: {found}");
     }
 }
@@ -336,7 +336,7 @@ fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
     let tokyo = "Asia Pacific (Tokyo) ap-northeast-1";
     let ireland = "EU (Ireland) eu-west-1";
     let table = format!(",{tokyo},{ireland}\n{tokyo},,201\n{ireland},201,\n");
-    let places = places_from_matrix(
+    let places = placement_from_matrix(
         &format!("placement = '{ireland}+{tokyo}+ap_northeast_1'"),
         &table,
     );
@@ -344,7 +344,7 @@ fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
         pairs(&places.unwrap()),
         ["ap_northeast_1 EU_Ireland_eu_west_1 201ms"]
     );
-    let numbered = places_from_matrix("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
+    let numbered = placement_from_matrix("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
     assert_eq!(pairs(&numbered), ["1 2 10ms", "2 3 20ms", "3 1 30ms"]);
 }
 
@@ -376,17 +376,17 @@ fn a_run_line_stores_only_the_rtts_in_use_and_the_name_of_their_table() {
         (3, Some((Setting::Placement, "y-x-y")), "x-y-8ms"),
         (3, Some((Setting::Placement, "x-x-x")), "c-x-2ms"),
     ] {
-        let mut added = Added::default();
+        let mut extra_settings = Added::default();
         if let Some((setting, text)) = setting {
-            added.set(setting, text.to_owned());
+            extra_settings.set(setting, text.to_owned());
         }
-        added.set(Setting::RoundTrips, table.to_owned());
+        extra_settings.set(Setting::RoundTrips, table.to_owned());
         let row = RunRow {
             replicas,
             ..RunRow::default()
         };
-        let whole = Places::of(&added, replicas).unwrap().unwrap();
-        let line = RunLine::new(row, added);
+        let whole = Places::of(&extra_settings, replicas).unwrap().unwrap();
+        let line = RunLine::new(row, extra_settings);
         let (_, cell) = line
             .added_cells()
             .find(|&(column, _)| column == "round_trips")
@@ -400,7 +400,7 @@ fn a_run_line_stores_only_the_rtts_in_use_and_the_name_of_their_table() {
 
 #[test]
 fn a_placement_names_sites_with_hyphens() {
-    let placed = |sites: &str| places_from_matrix(&format!("placement = '{sites}'"), PUBLISHED);
+    let placed = |sites: &str| placement_from_matrix(&format!("placement = '{sites}'"), PUBLISHED);
     let places = placed("us-east-1+us-east-1+West Europe").unwrap();
     assert_eq!(
         pairs(&places),
@@ -413,7 +413,8 @@ fn a_placement_names_sites_with_hyphens() {
 
 #[test]
 fn placements_are_compared_only_by_the_sites_in_use() {
-    let with_table = |table: &str| stored_places(&format!("round_trips = {{ {table} }}")).unwrap();
+    let with_table =
+        |table: &str| stored_placement(&format!("round_trips = {{ {table} }}")).unwrap();
     let places = with_table("a = { b = 4, c = 9 }, b.c = 7");
     for (table, is_like) in [
         ("a = { c = 9, b = 4 }, c.b = 7", true),
@@ -465,16 +466,16 @@ fn a_longer_election_timeout_is_advised_only_if_all_systems_take_it() {
 
 /// Returns the placement of replicas with the built-in RTT table `world`.
 fn places(replicas: usize, settings: &[(Setting, &str)]) -> Places {
-    let mut added = Added::default();
-    added.set(Setting::RoundTrips, "world".to_owned());
+    let mut extra_settings = Added::default();
+    extra_settings.set(Setting::RoundTrips, "world".to_owned());
     for (setting, text) in settings {
-        added.set(*setting, (*text).to_owned());
+        extra_settings.set(*setting, (*text).to_owned());
     }
     let row = RunRow {
         replicas,
         ..RunRow::default()
     };
-    RunLine::new(row, added).places().unwrap()
+    RunLine::new(row, extra_settings).places().unwrap()
 }
 
 const UNIFORM_DELAYS: Even = Even {
@@ -488,7 +489,7 @@ fn a_send_waits_for_the_fastest_majority() {
     use Setting::{LeaderSite, Placement, SlowReplica, SlowSyncTime};
     let near = (Placement, "virginia-tokyo-ohio");
     let slow = (SlowSyncTime, "50ms");
-    for (replicas, settings, floor_ms) in [
+    for (replicas, settings, lower_bound_ms) in [
         (3, &[][..], 86 + 1),
         (5, &[], 73 + 1),
         (3, &[near], 11 + 1),
@@ -496,8 +497,12 @@ fn a_send_waits_for_the_fastest_majority() {
         (3, &[near, slow], 11 + 1),
         (3, &[near, slow, (SlowReplica, "3")], 11 + 50),
     ] {
-        let floor = places(replicas, settings).send_floor(Targets::Leader, UNIFORM_DELAYS);
-        assert_eq!(floor, Some(Duration::from_millis(floor_ms)), "{settings:?}");
+        let lower_bound = places(replicas, settings).send_floor(Targets::Leader, UNIFORM_DELAYS);
+        assert_eq!(
+            lower_bound,
+            Some(Duration::from_millis(lower_bound_ms)),
+            "{settings:?}"
+        );
     }
 }
 
@@ -520,10 +525,13 @@ fn a_remote_clients_lower_bound_depends_on_its_target_and_the_read_consistency()
             [86 + 11 + 11, 86 + 11 + 11, 86],
         ),
     ] {
-        let floor = |ms| Some(Duration::from_millis(ms));
-        assert_eq!(places.send_floor(targets, UNIFORM_DELAYS), floor(send_ms));
+        let lower_bound = |ms| Some(Duration::from_millis(ms));
+        assert_eq!(
+            places.send_floor(targets, UNIFORM_DELAYS),
+            lower_bound(send_ms)
+        );
         let reads = [Linearizable, Lease, Local]
             .map(|consistency| places.read_floor(consistency, targets, UNIFORM_DELAYS));
-        assert_eq!(reads, reads_ms.map(floor));
+        assert_eq!(reads, reads_ms.map(lower_bound));
     }
 }

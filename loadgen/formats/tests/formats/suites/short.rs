@@ -10,13 +10,13 @@ use super::{SUITE, WORKLOAD, directory, load_in, replaced};
 const SHORT: &str = "trials = 3\nduration = \"5s\"\n[short]\ntrials = 20\nwarmup = \"100ms\"\nduration = \"400ms\"\n";
 
 /// Returns the trials and the measured milliseconds of each configuration.
-fn lengths(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> {
+fn trials_and_millis(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> {
     let dir = directory(&format!("{SUITE}{SHORT}"), workload);
     let suite = load_in(dir.path(), overrides).unwrap();
     let configurations = suite.configurations().unwrap().into_iter();
-    let lengths = configurations
+    let trials_and_millis = configurations
         .map(|configuration| (configuration.trials, configuration.duration.as_millis()));
-    lengths.collect()
+    trials_and_millis.collect()
 }
 
 fn sweeping(settings: &[Assignment]) -> Overrides {
@@ -28,7 +28,7 @@ fn sweeping(settings: &[Assignment]) -> Overrides {
 #[test]
 fn only_closed_loops_that_reach_a_steady_state_quickly_get_short_trials() {
     let defaults = Overrides::default();
-    assert_eq!(lengths(WORKLOAD, &defaults), [(20, 400)]);
+    assert_eq!(trials_and_millis(WORKLOAD, &defaults), [(20, 400)]);
     for (from, to) in [
         ("clients = 8", "clients = 8\nthink = \"1ms\""),
         ("clients = 8", "clients = 257"),
@@ -40,7 +40,11 @@ fn only_closed_loops_that_reach_a_steady_state_quickly_get_short_trials() {
         ),
     ] {
         let workload = replaced(WORKLOAD, from, to);
-        assert_eq!(lengths(&workload, &defaults), [(3, 5_000)], "{to}");
+        assert_eq!(
+            trials_and_millis(&workload, &defaults),
+            [(3, 5_000)],
+            "{to}"
+        );
     }
 }
 
@@ -48,11 +52,11 @@ fn only_closed_loops_that_reach_a_steady_state_quickly_get_short_trials() {
 fn one_slow_configuration_gives_its_whole_workload_long_trials() {
     let rtt = |ms| Assignment::Rtt(Duration::from_millis(ms));
     assert_eq!(
-        lengths(WORKLOAD, &sweeping(&[rtt(0), rtt(10)])),
+        trials_and_millis(WORKLOAD, &sweeping(&[rtt(0), rtt(10)])),
         [(20, 400); 2]
     );
     assert_eq!(
-        lengths(WORKLOAD, &sweeping(&[rtt(0), rtt(11)])),
+        trials_and_millis(WORKLOAD, &sweeping(&[rtt(0), rtt(11)])),
         [(3, 5_000); 2]
     );
 }
@@ -63,10 +67,10 @@ fn lengths_from_the_user_replace_the_short_trials() {
         trials: Some(7),
         ..Overrides::default()
     };
-    assert_eq!(lengths(WORKLOAD, &overrides), [(7, 400)]);
+    assert_eq!(trials_and_millis(WORKLOAD, &overrides), [(7, 400)]);
     overrides.trials = None;
     overrides.duration = Some(Duration::from_secs(30));
-    assert_eq!(lengths(WORKLOAD, &overrides), [(3, 30_000)]);
+    assert_eq!(trials_and_millis(WORKLOAD, &overrides), [(3, 30_000)]);
 }
 
 #[test]

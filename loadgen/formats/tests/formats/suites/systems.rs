@@ -37,16 +37,19 @@ fn other_systems_can_have_a_slower_network_but_no_slower_disk() {
         conditions,
         ..Overrides::default()
     };
-    let far = etcd_with(ConditionOverrides {
+    let slow_network = etcd_with(ConditionOverrides {
         rtt: delay,
         ..ConditionOverrides::default()
     });
-    assert_eq!(runs_of("peers", &far).unwrap()[0], "etcd-3-send-only");
-    let slow = etcd_with(ConditionOverrides {
+    assert_eq!(
+        runs_of("peers", &slow_network).unwrap()[0],
+        "etcd-3-send-only"
+    );
+    let slow_disk = etcd_with(ConditionOverrides {
         sync_time: delay,
         ..ConditionOverrides::default()
     });
-    let error = runs_of("peers", &slow).unwrap_err();
+    let error = runs_of("peers", &slow_disk).unwrap_err();
     assert!(
         error.contains("etcd cannot simulate a slow disk"),
         "{error}"
