@@ -25,7 +25,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use harness::{
-    OtherProcesses, Plan, PlannedStall, RunOutcome, SleepProbe, lock_machine, run, scenario,
+    BackgroundLoad, Plan, PlannedStall, RunOutcome, SleepProbe, lock_machine, run, scenario,
     scheduled_steps,
 };
 use hdrhistogram::Histogram;
@@ -115,10 +115,10 @@ fn assert_begun_in_time(seconds: u64) {
     let mut failed_while_idle = false;
     for _ in 0..TRIES {
         let probe = SleepProbe::start();
-        let others = OtherProcesses::start();
+        let background_load = BackgroundLoad::start();
         let outcome = run_sends(seconds);
         let wake_up_delays = probe.finish();
-        let background_cores = others.cores();
+        let background_cores = background_load.cores();
         let lag = &outcome.measured.totals.timing.lag;
         reports.push(format!(
             "{}\n{}\nother processes use {background_cores:.2} cores",

@@ -22,10 +22,10 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-use super::channel::Channel;
+use super::channel::{Channel, EndReason};
 use super::host_replicas::HostReplicas;
 use super::protocol::{HostDescription, Preparation, Request, Reservation, Reserved, json};
-use super::survey::{reach, resolve};
+use super::survey::{measure_round_trips, resolve};
 use super::workspace::Workspace;
 use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
 use crate::launch::machine::Reading;
@@ -50,13 +50,13 @@ struct Agent {
     generate: Generate,
     execute_order: ExecuteOrder,
     workspace: Workspace,
-    command: Arc<Channel>,
+    channel: Arc<Channel>,
     runtime: Handle,
     /// The zero point of the agent's clock.
     started: Instant,
     stop: Stop,
-    role: OnceLock<Role>,
-    echoes: Mutex<JoinSet<()>>,
+    config: OnceLock<AgentConfig>,
+    echo_servers: Mutex<JoinSet<()>>,
     /// The binaries of other systems, such as etcd.
     programs: Mutex<BTreeMap<System, PathBuf>>,
     /// This host's part of the current cluster. The outer option is none once the agent has cleaned
@@ -64,13 +64,13 @@ struct Agent {
     host_replicas: Mutex<Option<Option<HostReplicas>>>,
     /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait
     /// for `host_replicas` while a replica stops.
-    dialers: Mutex<Option<FindDialer>>,
+    find_dialer: Mutex<Option<FindDialer>>,
 }
 
 /// The agent's configuration, as it came from the user's command.
-struct Role {
+struct AgentConfig {
     hosts: Arc<Hosts>,
-    own: HostIndex,
+    own_index: HostIndex,
     /// The address at which this host's replicas listen.
     address: Option<IpAddr>,
     /// The address at which other hosts reach the replicas, if this host is behind NAT.
@@ -95,36 +95,39 @@ pub(crate) async fn serve(
     execute_order: ExecuteOrder,
     interrupt: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    let (command, queued) = Channel::new();
+    let (channel, queued) = Channel::new();
     let agent = Arc::new(Agent {
         binary,
         build,
         generate,
         execute_order,
         workspace: Workspace::create(directory)?,
-        command,
+        channel,
         runtime: Handle::current(),
         started: Instant::now(),
         stop: Stop::default(),
-        role: OnceLock::new(),
-        echoes: Mutex::default(),
+        config: OnceLock::new(),
+        echo_servers: Mutex::default(),
         programs: Mutex::default(),
         host_replicas: Mutex::new(Some(None)),
-        dialers: Mutex::default(),
+        find_dialer: Mutex::default(),
     });
     let (serving, ended) = oneshot::channel::<()>();
     let handler = Arc::clone(&agent);
-    let command = Arc::clone(&agent.command);
+    let channel = Arc::clone(&agent.channel);
     thread::spawn(move || {
         let input = BufReader::new(io::stdin());
-        command.serve(queued, input, io::stdout(), move |request| {
+        channel.serve(queued, input, io::stdout(), move |request| {
             handler.handle_request(request)
         });
         drop(serving);
     });
     tokio::select! {
         _ = ended => {}
-        () = interrupt => drop(agent.command.end("the agent is shutting down".to_owned())),
+        () = interrupt => {
+            let reason = EndReason::Broken("the agent is shutting down".to_owned());
+            agent.channel.end(reason);
+        }
     }
     blocking(move || {
         agent.clean_up();
@@ -143,8 +146,8 @@ impl Agent {
         let _runtime_guard = self.runtime.enter();
         match request {
             Request::Prepare(preparation) => self.prepare(*preparation).map(json),
-            Request::Echo(replicas) => self.echo(replicas),
-            Request::Reach(addresses) => Ok(json(reach(&addresses))),
+            Request::Echo(replicas) => self.restart_echo_servers(replicas),
+            Request::MeasureRoundTrips(addresses) => Ok(json(measure_round_trips(&addresses))),
             Request::Find(system, programs, durabilities) => {
                 let found = find(system, &programs, &durabilities)
                     .ok_or("the system has no program")?
@@ -156,18 +159,18 @@ impl Agent {
                 // Under this lock, no file is written after the clean-up.
                 let slot = lock(&self.host_replicas);
                 slot.as_ref().ok_or("the agent has stopped")?;
-                self.role()?.hosts.write_files(&name, &batch).map(json)
+                self.config()?.hosts.write_files(&name, &batch).map(json)
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
             Request::Control(step) => self
                 .with_host_replicas(|host_replicas| host_replicas.control(step, &self.runtime))?
                 .map_err(error_text),
             Request::FindDialer { source, proxy } => {
-                let find = lock(&self.dialers).clone();
-                let role = self.role()?;
-                let is_behind_nat = role.public_address == Some(source.ip());
+                let find = lock(&self.find_dialer).clone();
+                let config = self.config()?;
+                let is_behind_nat = config.public_address == Some(source.ip());
                 let source = if is_behind_nat {
-                    with_ip(source, role.address)
+                    with_ip(source, config.address)
                 } else {
                     source
                 };
@@ -184,11 +187,11 @@ impl Agent {
             }
             Request::Store(piece) => piece.store(self.workspace.path()).map(json),
             Request::Generate(task) => {
-                let hosts = Arc::clone(&self.role()?.hosts);
+                let hosts = Arc::clone(&self.config()?.hosts);
                 (self.generate)(hosts, self.stop.clone(), self.workspace.path(), task)
             }
             Request::Order(order) => {
-                (self.execute_order)(&self.role()?.hosts, self.workspace.path(), order)
+                (self.execute_order)(&self.config()?.hosts, self.workspace.path(), order)
             }
             Request::Interrupt => {
                 self.stop.stop();
@@ -202,8 +205,8 @@ impl Agent {
         }
     }
 
-    fn role(&self) -> Result<&Role, String> {
-        self.role
+    fn config(&self) -> Result<&AgentConfig, String> {
+        self.config
             .get()
             .ok_or_else(|| error_text("the agent is not prepared"))
     }
@@ -221,7 +224,10 @@ impl Agent {
 
     fn prepare(&self, preparation: Preparation) -> Result<HostDescription, String> {
         let directory = self.workspace.path();
-        let is_generator = !preparation.roster.for_replicas().contains(&preparation.own);
+        let is_generator = !preparation
+            .roster
+            .for_replicas()
+            .contains(&preparation.own_index);
         let space = rustix::fs::statvfs(directory).map_err(error_text)?;
         let replicas = if is_generator {
             1
@@ -249,19 +255,19 @@ impl Agent {
             .certs
             .as_ref()
             .map(|files| install_certs(files, directory));
-        let routing = Routing::Relayed(Arc::clone(&self.command));
+        let routing = Routing::Relayed(Arc::clone(&self.channel));
         let hosts = Hosts::new(preparation.roster, routing, self.stop.clone());
         hosts.register_programs(preparation.programs, directory)?;
-        let role = Role {
+        let config = AgentConfig {
             hosts: Arc::new(hosts),
-            own: preparation.own,
+            own_index: preparation.own_index,
             address,
             public_address: preparation.public_address,
             base_port: preparation.base_port,
             certs: certs.transpose()?,
         };
-        self.role
-            .set(role)
+        self.config
+            .set(config)
             .map_err(|_| "the agent is prepared already")?;
         Ok(HostDescription {
             address: preparation.public_address.or(address),
@@ -269,13 +275,13 @@ impl Agent {
         })
     }
 
-    fn echo(&self, replicas: usize) -> Result<Value, String> {
-        let role = self.role()?;
-        let mut echoes = lock(&self.echoes);
-        self.runtime.block_on(echoes.shutdown());
-        let ip = role.address.ok_or("the generator is not listening")?;
-        let pairs = free_addresses(ip, role.base_port, replicas).map_err(error_text)?;
-        let public = |address| with_ip(address, role.public_address);
+    fn restart_echo_servers(&self, replicas: usize) -> Result<Value, String> {
+        let config = self.config()?;
+        let mut echo_servers = lock(&self.echo_servers);
+        self.runtime.block_on(echo_servers.shutdown());
+        let ip = config.address.ok_or("the generator is not listening")?;
+        let pairs = free_addresses(ip, config.base_port, replicas).map_err(error_text)?;
+        let public = |address| with_ip(address, config.public_address);
         let addresses = pairs.iter().map(|pair| pair.addresses().map(public));
         let addresses: Vec<_> = addresses.collect();
         for pair in pairs {
@@ -287,7 +293,7 @@ impl Agent {
             });
             let for_clients = for_clients?;
             let for_peers = for_peers?;
-            echoes.spawn(async move {
+            echo_servers.spawn(async move {
                 // No other cluster on this host may take the ports meanwhile.
                 let _reserved = pair;
                 tokio::join!(echo::serve(for_clients), echo::serve(for_peers));
@@ -299,35 +305,35 @@ impl Agent {
     fn reserve(&self, reservation: Reservation) -> Result<Reserved, String> {
         let mut spec = reservation.spec;
         let cluster_id = reservation.cluster_id;
-        let role = self.role()?;
-        spec.system = role.hosts.system(&reservation.system)?;
+        let config = self.config()?;
+        spec.system = config.hosts.system(&reservation.system)?;
         let program = lock(&self.programs).get(&spec.system).cloned();
         let data_dir = self.workspace.path().join(&cluster_id);
         let mut options = spec.options(&self.binary, program.as_deref(), &data_dir);
-        options.base_port = role.base_port;
-        let kept = self.workspace.kept(&cluster_id);
+        options.base_port = config.base_port;
+        let kept_dir = self.workspace.kept_dir(&cluster_id);
         let extras = Extras {
-            address: role.address,
-            public_address: role.public_address,
+            address: config.address,
+            public_address: config.public_address,
             cluster_id: Some(cluster_id),
-            ..spec.extras(role.certs.clone())
+            ..spec.extras(config.certs.clone())
         };
         let mut slot = lock(&self.host_replicas);
         let slot = slot.as_mut().ok_or("the agent has stopped")?;
         let host_replicas = HostReplicas::reserve(
             options,
             extras,
-            Arc::clone(&role.hosts),
-            role.own,
+            Arc::clone(&config.hosts),
+            config.own_index,
             reservation.placement,
-            kept.clone(),
+            kept_dir.clone(),
         );
         let host_replicas = slot.insert(host_replicas.map_err(error_text)?);
-        *lock(&self.dialers) = host_replicas.local.cluster.own_dialers();
+        *lock(&self.find_dialer) = host_replicas.local.cluster.own_dialers();
         Ok(Reserved {
             replicas: host_replicas.local.replicas(),
             now: self.started.elapsed(),
-            kept: kept.display().to_string(),
+            kept_dir: kept_dir.display().to_string(),
         })
     }
 
@@ -336,12 +342,12 @@ impl Agent {
     fn measure(&self, from: Duration, to: Duration) -> Result<ResourceUsage, String> {
         let before = self.sample_cpu_at(from)?;
         let after = self.sample_cpu_at(to)?;
-        let role = self.role()?;
+        let config = self.config()?;
         let mut hosts = Vec::new();
         if let (Some(before), Some(after)) = (before.machine, after.machine)
             && let Some(usage) = after.since(&before)
         {
-            hosts.push((role.hosts.roster.names[role.own].clone(), usage));
+            hosts.push((config.hosts.roster.names[config.own_index].clone(), usage));
         }
         let requested_s = (to - from).as_secs_f64();
         let measured_s = (after.taken_at - before.taken_at).as_secs_f64().max(1e-3);
@@ -391,13 +397,13 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
             .ok_or_else(|| format!("{given:?} is not an address of this host. If it is the host's NAT address, set it as public_address"));
     }
     // The name may not resolve, because it can be an SSH alias or the name of a pod.
-    let name = &preparation.roster.names[preparation.own];
+    let name = &preparation.roster.names[preparation.own_index];
     let ssh_server_ip = env::var("SSH_CONNECTION")
         .ok()
         .and_then(|words| words.split(' ').nth(2)?.parse().ok());
     let own_names = [name.as_str(), hostname].into_iter().flat_map(resolve);
-    let resolved = &preparation.resolved;
-    let mut candidates = resolved
+    let resolved_addresses = &preparation.resolved_addresses;
+    let mut candidates = resolved_addresses
         .iter()
         .copied()
         .chain(ssh_server_ip)
@@ -407,7 +413,8 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
     // Debian resolves a machine's own name to a loopback address. Such an address works only if all
     // hosts are the same machine.
     let first = candidates.peek().copied();
-    let is_local = resolved.first().is_some_and(IpAddr::is_loopback) && name.ends_with("localhost");
+    let is_local =
+        resolved_addresses.first().is_some_and(IpAddr::is_loopback) && name.ends_with("localhost");
     let found = candidates
         .find(|ip| is_local || !ip.is_loopback())
         .or(first);

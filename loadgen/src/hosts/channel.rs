@@ -41,6 +41,16 @@ pub(super) enum Message {
     Answer(u64, Reply),
 }
 
+/// Why a channel has ended.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum EndReason {
+    #[error("the job is over")]
+    JobOver,
+    /// The channel ended while the job still needed it.
+    #[error("{0}")]
+    Broken(String),
+}
+
 /// Why a request has failed.
 #[derive(Debug)]
 pub(super) enum ChannelError {
@@ -59,15 +69,14 @@ pub(super) struct Channel {
 /// A request that was sent, and whose response has not been taken yet.
 pub(super) struct Pending {
     reply_receiver: Receiver<Reply>,
-    limit: Duration,
+    timeout: Duration,
 }
 
 #[derive(Debug, Default)]
 struct Calls {
     next_id: u64,
     waiting: HashMap<u64, SyncSender<Reply>>,
-    /// Why the channel has ended.
-    ended: Option<String>,
+    end_reason: Option<EndReason>,
     /// When this process was last seen running, in seconds since the machine started.
     last_running_s: Option<i64>,
 }
@@ -83,9 +92,9 @@ impl Calls {
             .replace(now_s)
             .map_or(0, |then| now_s.abs_diff(then));
         if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
-            self.ended.get_or_insert(format!(
+            self.end_reason.get_or_insert(EndReason::Broken(format!(
                 "this command was suspended for {gap_s} s, as by Ctrl-Z or sleep, which is too long for the hosts' timeout"
-            ));
+            )));
         }
     }
 }
@@ -106,11 +115,11 @@ impl Channel {
         input: impl BufRead + Send + 'static,
         output: impl Write + Send + 'static,
         handler: impl Fn(Request) -> Reply + Send + Sync + 'static,
-    ) -> String {
-        let (received, incoming) = mpsc::sync_channel(QUEUE_CAPACITY);
+    ) -> EndReason {
+        let (incoming_sender, incoming) = mpsc::sync_channel(QUEUE_CAPACITY);
         let channel = Arc::clone(self);
         thread::spawn(move || channel.write(&queued, output));
-        thread::spawn(move || read(input, &received));
+        thread::spawn(move || read(input, &incoming_sender));
         let handler = Arc::new(handler);
         let mut last_received = Instant::now();
         let why = loop {
@@ -141,7 +150,7 @@ impl Channel {
                 Err(RecvTimeoutError::Disconnected) => break "its connection closed".to_owned(),
             }
         };
-        self.end(why)
+        self.end(EndReason::Broken(why))
     }
 
     /// Handles a request on a new thread. A panic becomes an error response.
@@ -172,15 +181,15 @@ impl Channel {
         let (reply, reply_receiver) = mpsc::sync_channel(1);
         let id = {
             let mut calls = lock(&self.calls);
-            if let Some(why) = &calls.ended {
-                return Err(ChannelError::Ended(why.clone()));
+            if let Some(why) = &calls.end_reason {
+                return Err(ChannelError::Ended(why.to_string()));
             }
             calls.next_id += 1;
             let id = calls.next_id;
             calls.waiting.insert(id, reply);
             id
         };
-        let limit = if request.is_long() {
+        let timeout = if request.is_long() {
             Duration::MAX
         } else {
             RESPONSE_TIMEOUT
@@ -189,7 +198,7 @@ impl Channel {
         drop(self.outgoing.send(Message::Ask(id, request)));
         Ok(Pending {
             reply_receiver,
-            limit,
+            timeout,
         })
     }
 
@@ -198,30 +207,32 @@ impl Channel {
         &self,
         Pending {
             reply_receiver,
-            limit,
+            timeout,
         }: &Pending,
     ) -> Result<Value, ChannelError> {
-        match reply_receiver.recv_timeout(*limit) {
+        match reply_receiver.recv_timeout(*timeout) {
             Ok(reply) => reply.map_err(ChannelError::Refused),
-            Err(_) => Err(ChannelError::Ended(
-                self.end(format!("it did not respond within {} s", limit.as_secs())),
-            )),
+            Err(_) => {
+                let why = format!("it did not respond within {} s", timeout.as_secs());
+                let reason = self.end(EndReason::Broken(why));
+                Err(ChannelError::Ended(reason.to_string()))
+            }
         }
     }
 
     /// Fails all open requests, and closes the output. Returns the reason that was given when the
     /// channel first ended.
-    pub(super) fn end(&self, why: String) -> String {
+    pub(super) fn end(&self, why: EndReason) -> EndReason {
         let mut calls = lock(&self.calls);
         calls.end_if_suspended();
         calls.waiting.clear();
         // This wakes the writer. If the queue is full, the writer is awake already.
         drop(self.outgoing.try_send(Message::Heartbeat));
-        calls.ended.get_or_insert(why).clone()
+        calls.end_reason.get_or_insert(why).clone()
     }
 
     pub(super) fn has_ended(&self) -> bool {
-        lock(&self.calls).ended.is_some()
+        lock(&self.calls).end_reason.is_some()
     }
 
     fn write(&self, queued: &Receiver<Message>, mut output: impl Write) -> io::Result<()> {
@@ -242,7 +253,7 @@ impl Channel {
 }
 
 /// Reads messages until the input ends or the receiver is dropped.
-fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
+fn read(mut input: impl BufRead, incoming_sender: &SyncSender<io::Result<Message>>) {
     loop {
         let mut line = Vec::new();
         let mut message = match (&mut input)
@@ -260,7 +271,7 @@ fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
         {
             message = Err(error);
         }
-        if received.send(message).is_err() {
+        if incoming_sender.send(message).is_err() {
             return;
         }
     }
@@ -276,8 +287,10 @@ mod tests {
             let (channel, _queued) = Channel::new();
             lock(&channel.calls).last_running_s =
                 Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);
-            let found = channel.end("it is silent".to_owned());
-            assert!(found.starts_with(why), "{found}");
+            let message = channel
+                .end(EndReason::Broken("it is silent".to_owned()))
+                .to_string();
+            assert!(message.starts_with(why), "{message}");
         }
     }
 }

@@ -109,7 +109,7 @@ impl RemoteCluster {
             let (reserved, clock) = result?;
             self.replicas.extend(reserved.replicas);
             self.clocks.insert(*host, clock);
-            self.kept_dir = reserved.kept;
+            self.kept_dir = reserved.kept_dir;
         }
         self.replicas.sort_by_key(|replica| replica.id);
         // Start replica 1 last: it begins the first election, which needs the other replicas.
@@ -225,8 +225,8 @@ fn control_all<T: Clone + Sync>(
     for (host, item) in items_with_host {
         by_host.entry(host).or_default().push(item);
     }
-    let asked: Vec<_> = by_host.keys().copied().collect();
-    hosts.ask_all::<()>(&asked, |host| {
+    let target_hosts: Vec<_> = by_host.keys().copied().collect();
+    hosts.ask_all::<()>(&target_hosts, |host| {
         Request::Control(step(by_host[&host].clone()))
     })?;
     Ok(())

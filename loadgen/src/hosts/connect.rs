@@ -23,8 +23,8 @@ use telegraft_formats::workload::printable;
 use telegraft_generator::stop::Stop;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::channel::{Channel, Message};
-use super::meter::Meter;
+use super::channel::{Channel, EndReason, Message};
+use super::meter::CopyProgress;
 use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Roster, Routing, in_parallel, lock};
 
@@ -69,13 +69,13 @@ struct Binary {
     hash: u128,
     /// The oldest GNU C library that the program runs with; none if it is linked statically.
     glibc: Option<[u32; 2]>,
-    meter: Meter,
+    progress: CopyProgress,
 }
 
 impl Binary {
     /// Fails if the job ends during the copy.
     fn send(&self, output: &mut impl Write, channel: &Channel) -> io::Result<()> {
-        self.meter.add_to_total(self.bytes.len() as u64);
+        self.progress.add_to_total(self.bytes.len() as u64);
         for chunk in self.bytes.chunks(CHUNK_BYTES) {
             if channel.has_ended() {
                 return Err(io::ErrorKind::Interrupted.into());
@@ -84,7 +84,7 @@ impl Binary {
             if output.write_all(chunk).is_err() {
                 break;
             }
-            self.meter.advance(chunk.len() as u64);
+            self.progress.advance(chunk.len() as u64);
         }
         Ok(())
     }
@@ -112,7 +112,7 @@ impl Hosts {
     ) -> Result<(), HostError> {
         let description = format!("telegraft ({})", HumanBytes(binary.len() as u64));
         let binary = Binary {
-            meter: Meter::new(description, quiet),
+            progress: CopyProgress::new(description, quiet),
             hash: xxh3_128(&binary),
             glibc: needed_glibc(&binary),
             bytes: binary,
@@ -170,19 +170,16 @@ impl Hosts {
         let channel = Arc::clone(&login.channel);
         thread::spawn(move || {
             let handler = Arc::clone(&hosts);
-            let why = channel.serve(queued, input, output, move |request| {
+            let end_reason = channel.serve(queued, input, output, move |request| {
                 handler.handle_request(request)
             });
-            if why != CLOSED {
-                hosts.stop_if_lost(&hosts.loss(host, why));
+            if let EndReason::Broken(why) = end_reason {
+                hosts.stop_if_lost(&hosts.lost_error(host, why));
             }
         });
         Ok(())
     }
 }
-
-/// Why a channel ends when its job is over.
-const CLOSED: &str = "the job is over";
 
 impl Login {
     fn new() -> Login {
@@ -282,7 +279,7 @@ impl Login {
         let is_lost = has_agent && self.channel.ask(Request::CleanUp).is_err();
         // Hide the messages that a launcher may print when it is ended.
         self.stderr.is_shown.store(false, Ordering::Relaxed);
-        self.channel.end(CLOSED.to_owned());
+        self.channel.end(EndReason::JobOver);
         self.end_process(if is_lost {
             Duration::ZERO
         } else {
@@ -431,7 +428,7 @@ fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
             env::consts::ARCH
         ));
     }
-    let installed = words.get(4).and_then(|text| version(text.as_bytes()));
+    let installed = words.get(4).and_then(|text| parse_version(text.as_bytes()));
     match (installed, needed) {
         (Some(installed @ [major, minor]), Some(needed)) if installed < needed => Err(format!(
             "it has glibc {major}.{minor}, but this binary needs {}.{}. {advice}",
@@ -445,11 +442,11 @@ fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
 fn needed_glibc(program: &[u8]) -> Option<[u32; 2]> {
     let names = program.split(|byte| *byte == 0);
     names
-        .filter_map(|name| version(name.strip_prefix(b"GLIBC_")?))
+        .filter_map(|name| parse_version(name.strip_prefix(b"GLIBC_")?))
         .max()
 }
 
-fn version(text: &[u8]) -> Option<[u32; 2]> {
+fn parse_version(text: &[u8]) -> Option<[u32; 2]> {
     let mut numbers = str::from_utf8(text).ok()?.split('.').map(str::parse);
     let major = numbers.next()?.ok()?;
     let minor = numbers.next()?.ok()?;
@@ -465,12 +462,12 @@ mod tests {
         let needed = needed_glibc(b"\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_2.9\0GLIBC_PRIVATE\0");
         assert_eq!(needed, Some([2, 34]));
         let own = format!("system Linux {}", env::consts::ARCH);
-        for fine in [
+        for compatible in [
             format!("{own} glibc 2.34"),
             format!("{own} glibc 2.41"),
             own.clone(),
         ] {
-            assert_eq!(check_system(&fine, needed), Ok(()));
+            assert_eq!(check_system(&compatible, needed), Ok(()));
         }
         let old = check_system(&format!("{own} glibc 2.28"), needed).unwrap_err();
         assert!(

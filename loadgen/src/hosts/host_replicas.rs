@@ -22,7 +22,7 @@ pub(super) struct HostReplicas {
     pub(super) local: Local,
     data_dir: PathBuf,
     /// Where the data goes if it is kept.
-    kept: PathBuf,
+    kept_dir: PathBuf,
     /// The address at which this host's replicas listen.
     own_address: Option<IpAddr>,
     /// The address of each replica, once the cluster starts.
@@ -30,16 +30,18 @@ pub(super) struct HostReplicas {
 }
 
 impl HostReplicas {
-    /// Reserves the addresses of the replicas that `placement` puts on the host `own`.
+    /// Reserves the addresses of the replicas that `placement` puts on the host `own_index`.
     pub(super) fn reserve(
         options: LocalOptions,
         extras: Extras,
         hosts: Arc<Hosts>,
-        own: HostIndex,
+        own_index: HostIndex,
         placement: Vec<HostIndex>,
-        kept: PathBuf,
+        kept_dir: PathBuf,
     ) -> Result<HostReplicas, LocalError> {
-        let ids = (1..).zip(&placement).filter(|(_, host)| **host == own);
+        let ids = (1..)
+            .zip(&placement)
+            .filter(|(_, host)| **host == own_index);
         let ids: Vec<NodeId> = ids.map(|(id, _)| id).collect();
         let data_dir = options.data_dir.clone();
         let addresses = Arc::new(OnceLock::new());
@@ -54,7 +56,7 @@ impl HostReplicas {
             own_address: extras.address,
             local: Local::new(LocalCluster::reserve_part(options, extras, &ids, find)?),
             data_dir,
-            kept,
+            kept_dir,
             addresses,
         })
     }
@@ -86,7 +88,7 @@ impl HostReplicas {
                 // The data of a replica that has ended will be moved, so the message must name the
                 // new path of its log.
                 let current_path = self.data_dir.display().to_string();
-                let kept_path = self.kept.display().to_string();
+                let kept_path = self.kept_dir.display().to_string();
                 let ended = local.ended().into_iter();
                 return Ok(json(HostState {
                     ended: ended
@@ -115,7 +117,7 @@ impl HostReplicas {
             local.kill_all()
         });
         let moved = if keep_data {
-            move_entries(&self.data_dir, &self.kept)
+            move_entries(&self.data_dir, &self.kept_dir)
         } else {
             Ok(())
         };

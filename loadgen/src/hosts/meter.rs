@@ -12,20 +12,26 @@ use super::lock;
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The progress of one copy, summed over all hosts.
-pub(super) struct Meter {
+pub(super) struct CopyProgress {
     description: String,
     quiet: bool,
-    /// The bar, and when the last line was printed; none until a host needs the copy.
-    shown: Mutex<Option<(ProgressBar, Instant)>>,
+    /// `None` until a host needs the copy.
+    indicator: Mutex<Option<Indicator>>,
 }
 
-impl Meter {
+struct Indicator {
+    bar: ProgressBar,
+    /// When the last line was printed.
+    last_printed: Instant,
+}
+
+impl CopyProgress {
     /// The first line reads "Copying `description` to the hosts."
-    pub(super) fn new(description: String, quiet: bool) -> Meter {
-        Meter {
+    pub(super) fn new(description: String, quiet: bool) -> CopyProgress {
+        CopyProgress {
             description,
             quiet,
-            shown: Mutex::default(),
+            indicator: Mutex::default(),
         }
     }
 
@@ -34,21 +40,24 @@ impl Meter {
         if self.quiet || bytes == 0 {
             return;
         }
-        let mut shown = lock(&self.shown);
-        let (bar, _) = shown.get_or_insert_with(|| {
+        let mut indicator = lock(&self.indicator);
+        let Indicator { bar, .. } = indicator.get_or_insert_with(|| {
             say!("Copying {} to the hosts.", self.description);
             let style = ProgressStyle::with_template("[{bar:10}] {percent} %, {bytes_per_sec}");
             let style = style.expect("the template is right").progress_chars("=> ");
             let bar = ProgressBar::new(0).with_style(style);
-            (bar.with_finish(ProgressFinish::AndClear), Instant::now())
+            Indicator {
+                bar: bar.with_finish(ProgressFinish::AndClear),
+                last_printed: Instant::now(),
+            }
         });
         bar.inc_length(bytes);
     }
 
     /// Adds to the bytes that were copied.
     pub(super) fn advance(&self, bytes: u64) {
-        let mut shown = lock(&self.shown);
-        let Some((bar, last_printed)) = shown.as_mut() else {
+        let mut indicator = lock(&self.indicator);
+        let Some(Indicator { bar, last_printed }) = indicator.as_mut() else {
             return;
         };
         bar.inc(bytes);

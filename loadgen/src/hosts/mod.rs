@@ -214,7 +214,7 @@ impl Hosts {
     fn channel_error(&self, host: HostIndex, error: ChannelError) -> HostError {
         match error {
             ChannelError::Refused(why) => self.failed(host, why),
-            ChannelError::Ended(why) => self.loss(host, why),
+            ChannelError::Ended(why) => self.lost_error(host, why),
         }
     }
 
@@ -225,7 +225,7 @@ impl Hosts {
         &logins[host]
     }
 
-    fn loss(&self, host: HostIndex, why: String) -> HostError {
+    fn lost_error(&self, host: HostIndex, why: String) -> HostError {
         let host = self.roster.names[host].clone();
         HostError::Lost { host, why }
     }

@@ -14,7 +14,7 @@ use telegraft_formats::results::Environment;
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::Programs;
 
-use super::programs::Description;
+use super::programs::ProgramDescription;
 use super::programs::copy::Batch;
 use super::transfer::Piece;
 use super::{HostIndex, Roster};
@@ -31,7 +31,7 @@ pub(crate) enum Request {
     Echo(usize),
     /// Measures the round trips to these addresses. The response has the result of each, in
     /// microseconds.
-    Reach(Vec<SocketAddr>),
+    MeasureRoundTrips(Vec<SocketAddr>),
     /// Finds the program of another system. The response is
     /// [`Installed`](telegraft_generator::driver::Installed).
     Find(System, Programs, Vec<Durability>),
@@ -75,9 +75,10 @@ impl Request {
     pub(super) fn is_long(&self) -> bool {
         match self {
             Request::Relay(_, request) => request.is_long(),
-            Request::Generate(_) | Request::Order(_) | Request::Measure(..) | Request::Reach(_) => {
-                true
-            }
+            Request::Generate(_)
+            | Request::Order(_)
+            | Request::Measure(..)
+            | Request::MeasureRoundTrips(_) => true,
             _ => false,
         }
     }
@@ -87,18 +88,18 @@ impl Request {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Preparation {
     pub(super) roster: Roster,
-    pub(super) own: HostIndex,
+    pub(super) own_index: HostIndex,
     /// The addresses that the user has given.
     pub(super) address: Option<String>,
     pub(super) public_address: Option<IpAddr>,
     /// The addresses that the host's name has on the user's machine.
-    pub(super) resolved: Vec<IpAddr>,
+    pub(super) resolved_addresses: Vec<IpAddr>,
     pub(super) base_port: Option<u16>,
     /// The most replicas that this host will run at once.
     pub(super) replicas: usize,
     pub(super) certs: Option<CertFiles>,
     /// The user's own programs.
-    pub(super) programs: Vec<Description>,
+    pub(super) programs: Vec<ProgramDescription>,
 }
 
 /// A host, as its agent sees it.
@@ -127,7 +128,7 @@ pub(super) struct Reserved {
     /// The agent's clock.
     pub(super) now: Duration,
     /// The directory that would get the replicas' data if that is kept.
-    pub(super) kept: String,
+    pub(super) kept_dir: String,
 }
 
 /// A step of the [`Launcher`](crate::launch::Launcher).

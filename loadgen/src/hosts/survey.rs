@@ -36,18 +36,18 @@ impl Hosts {
         let replica_hosts = self.roster.for_replicas();
         let replicas_per_host = replicas.div_ceil(replica_hosts.len());
         let all: Vec<HostIndex> = (0..names.len()).collect();
-        let prepare = |own: HostIndex| {
-            let address = list.hosts[own].address.clone();
+        let prepare = |own_index: HostIndex| {
+            let address = list.hosts[own_index].address.clone();
             Request::Prepare(Box::new(Preparation {
                 roster: self.roster.clone(),
-                own,
-                resolved: if address.is_none() {
-                    resolve(&names[own])
+                own_index,
+                resolved_addresses: if address.is_none() {
+                    resolve(&names[own_index])
                 } else {
                     Vec::new()
                 },
                 address,
-                public_address: list.hosts[own].public_address,
+                public_address: list.hosts[own_index].public_address,
                 base_port: list.base_port,
                 replicas: replicas_per_host,
                 certs: certs.cloned(),
@@ -123,8 +123,8 @@ impl Hosts {
     ) -> Result<BTreeMap<String, f64>, HostError> {
         let addresses: Vec<SocketAddr> = ports.iter().map(|(_, address)| *address).collect();
         let results = match from {
-            Some(host) => self.ask(host, Request::Reach(addresses))?,
-            None => reach(&addresses),
+            Some(host) => self.ask(host, Request::MeasureRoundTrips(addresses))?,
+            None => measure_round_trips(&addresses),
         };
         let mut round_trips = BTreeMap::new();
         let mut blocked = Vec::new();
@@ -177,7 +177,7 @@ pub(crate) fn note_distances(testbed: &Testbed) {
 }
 
 /// Returns the RTT to each of these echo servers, in microseconds.
-pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
+pub(super) fn measure_round_trips(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
     // A port that does not answer takes seconds to fail, so first try all ports in parallel. Then
     // measure them one at a time, so that the measurements do not disturb each other.
     let mut results = in_parallel(addresses, |address| echo::round_trip_us(*address));

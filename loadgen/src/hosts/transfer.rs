@@ -102,13 +102,13 @@ fn send(
     }
 }
 
-/// Lists the files below `directory/below`, by their paths from `directory`.
-fn list(directory: &Path, below: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(directory.join(below))? {
+/// Lists the files below `directory/subdirectory`, by their paths from `directory`.
+fn list_files(directory: &Path, subdirectory: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+    for entry in fs::read_dir(directory.join(subdirectory))? {
         let entry = entry?;
-        let path = below.join(entry.file_name());
+        let path = subdirectory.join(entry.file_name());
         if entry.file_type()?.is_dir() {
-            list(directory, &path, files)?;
+            list_files(directory, &path, files)?;
         } else {
             files.push(path);
         }
@@ -143,7 +143,7 @@ impl Hosts {
             Err(ChannelError::Refused(why) | ChannelError::Ended(why)) => Err(why),
         };
         let mut files = Vec::new();
-        list(directory, Path::new(""), &mut files).map_err(|error| error.to_string())?;
+        list_files(directory, Path::new(""), &mut files).map_err(|error| error.to_string())?;
         // ⚠ A run counts as finished once its rows are in `runs.csv`, so send that file last.
         files.sort_by_key(|path| path == Path::new(RunRow::FILE));
         for path in files {

@@ -68,7 +68,7 @@ impl Workspace {
 
     /// Returns the path for a cluster's kept data. It is outside the agent's directory, so it
     /// survives the clean-up.
-    pub(super) fn kept(&self, cluster_id: &str) -> PathBuf {
+    pub(super) fn kept_dir(&self, cluster_id: &str) -> PathBuf {
         self.path.with_file_name(format!("kept-{cluster_id}"))
     }
 
@@ -97,12 +97,12 @@ mod tests {
         let living = Workspace::create(parent.path()).unwrap();
         let killed = Workspace::create(parent.path()).unwrap();
         let left = killed.path().to_owned();
-        let kept = killed.kept("c");
-        fs::create_dir(&kept).unwrap();
+        let kept_dir = killed.kept_dir("c");
+        fs::create_dir(&kept_dir).unwrap();
         killed._lock.unlock().unwrap();
         Workspace::create(parent.path()).unwrap();
         assert_eq!(
-            [living.path(), &left, &kept].map(Path::exists),
+            [living.path(), &left, &kept_dir].map(Path::exists),
             [true, false, true]
         );
     }

@@ -193,14 +193,14 @@ impl SleepProbe {
 }
 
 /// Measures the background load: the CPU time of all other processes.
-pub struct OtherProcesses {
+pub struct BackgroundLoad {
     began: Instant,
     used_s: f64,
 }
 
-impl OtherProcesses {
+impl BackgroundLoad {
     pub fn start() -> Self {
-        OtherProcesses {
+        BackgroundLoad {
             began: Instant::now(),
             used_s: Self::used_s(),
         }

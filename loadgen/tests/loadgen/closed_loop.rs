@@ -22,7 +22,7 @@ fn scenario(workload: Workload) -> Scenario {
 }
 
 /// Returns a workload of one client that only sends.
-fn sends() -> Workload {
+fn send_only_workload() -> Workload {
     let mut workload = workload(1);
     workload.operations.read = None;
     workload.operations.inbox = None;
@@ -45,10 +45,10 @@ async fn each_operation_in_the_window_is_counted_once() {
     );
     assert_eq!(clients[0].world().users.len(), 6);
 
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_millis(1_200));
-    loadable.warmup = Duration::from_millis(100);
-    loadable.threads = 2;
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_millis(1_200));
+    load.warmup = Duration::from_millis(100);
+    load.threads = 2;
+    let (loaded, seconds) = load.run(clients).await;
 
     assert_eq!(loaded.clients.len(), 5);
     let sum = total(&seconds);
@@ -103,10 +103,10 @@ async fn each_operation_in_the_window_is_counted_once() {
 async fn a_stop_ends_a_load_early() {
     let scenario = scenario(workload(2));
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.threads = 2;
-    loadable.stop_after_a_second = true;
-    let (_, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.threads = 2;
+    load.stop_after_a_second = true;
+    let (_, seconds) = load.run(clients).await;
     assert!(seconds.len() < 600);
     let [send, read, inbox, ..] = total(&seconds);
     assert!(send.ok > 0 && read.ok > 0 && inbox.ok > 0);
@@ -117,11 +117,11 @@ async fn a_stop_ends_a_load_early() {
 async fn after_a_stop_before_the_window_nothing_is_counted() {
     let scenario = scenario(workload(2));
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.warmup = Duration::from_secs(3_600);
-    loadable.stop = Stop::default();
-    loadable.stop.stop();
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.warmup = Duration::from_secs(3_600);
+    load.stop = Stop::default();
+    load.stop.stop();
+    let (loaded, seconds) = load.run(clients).await;
     assert_eq!(loaded.clients.len(), 2);
     assert!(total(&seconds).iter().all(|counts| counts.due() == 0));
 }
@@ -129,11 +129,11 @@ async fn after_a_stop_before_the_window_nothing_is_counted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
     let server = Scripted::start(|_| Reply::Hang).await;
-    let scenario = scenario(sends());
+    let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.stop_after_a_second = true;
-    let (loaded, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.stop_after_a_second = true;
+    let (loaded, seconds) = load.run(clients).await;
     let [send, ..] = total(&seconds);
     assert_eq!((send.ok, send.unfinished, send.attempts), (0, 1, 1));
     let ledger = &loaded.clients[0].ledger;
@@ -144,12 +144,12 @@ async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
     let server = Scripted::start(|_| Reply::Hang).await;
-    let scenario = scenario(sends());
+    let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
-    loadable.warmup = Duration::from_millis(200);
-    loadable.stop_after_a_second = true;
-    let (_, seconds) = loadable.run(clients).await;
+    let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
+    load.warmup = Duration::from_millis(200);
+    load.stop_after_a_second = true;
+    let (_, seconds) = load.run(clients).await;
     let [send, ..] = total(&seconds);
     assert_eq!((send.ok, send.unfinished), (0, 1));
 }
@@ -173,10 +173,10 @@ async fn failures_are_counted_by_reason() {
         Reply::Answer(201, body)
     })
     .await;
-    let scenario = scenario(sends());
+    let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let loadable = TestLoad::new(&scenario, 7, Duration::from_millis(500));
-    let (_, seconds) = loadable.run(clients).await;
+    let load = TestLoad::new(&scenario, 7, Duration::from_millis(500));
+    let (_, seconds) = load.run(clients).await;
     let [send, ..] = total(&seconds);
     assert!(send.ok > 0 && send.failed > 0);
     assert_eq!(send.troubles[&Trouble::Status(404)], send.failed);

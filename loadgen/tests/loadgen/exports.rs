@@ -16,7 +16,7 @@ use telegraft_loadgen::jobs;
 use tempfile::TempDir;
 
 /// Writes an export, and returns the options that replay it.
-fn options(text: &str, columns: &str, busiest_s: Option<u64>) -> (TempDir, Overrides) {
+fn write_export(text: &str, columns: &str, busiest_s: Option<u64>) -> (TempDir, Overrides) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("export.csv");
     fs::write(&path, text).unwrap();
@@ -30,7 +30,7 @@ fn options(text: &str, columns: &str, busiest_s: Option<u64>) -> (TempDir, Overr
 }
 
 fn read_with(text: &str, columns: &str, busiest_s: Option<u64>) -> Result<Arc<Trace>, String> {
-    let (_dir, overrides) = options(text, columns, busiest_s);
+    let (_dir, overrides) = write_export(text, columns, busiest_s);
     let workload = suite::load_workload("", &overrides).unwrap();
     let trace = Scenario::read_trace(&workload).map_err(|error| error.to_string())?;
     Ok(trace.unwrap())
@@ -62,7 +62,7 @@ fn due_us(column: &str, times: &[&str]) -> Result<Vec<u64>, String> {
 }
 
 #[test]
-fn usual_columns_are_found_in_any_order_and_case() {
+fn common_column_names_are_found_in_any_order_and_case() {
     let text = "é".repeat(20);
     for header in [
         "text,channel,id,timestamp,user",
@@ -125,7 +125,7 @@ fn times_count_from_the_earliest() {
 
 /// Returns the time span of an export, as `--explain` prints it.
 fn span(text: &str, order: Option<DateOrder>) -> Result<String, String> {
-    let (_dir, mut overrides) = options(text, "", Some(600));
+    let (_dir, mut overrides) = write_export(text, "", Some(600));
     overrides.columns = order.map(|order| Columns::default().with_date_order(order));
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).map_err(|error| error.to_string())?;
@@ -134,7 +134,7 @@ fn span(text: &str, order: Option<DateOrder>) -> Result<String, String> {
     Ok(span.to_owned())
 }
 
-fn span_of(times: &[&str], order: Option<DateOrder>) -> Result<String, String> {
+fn span_of_times(times: &[&str], order: Option<DateOrder>) -> Result<String, String> {
     let rows = times.iter().map(|time| format!("{time}\tada\n"));
     span(&format!("time\tuser\n{}", rows.collect::<String>()), order)
 }
@@ -156,7 +156,11 @@ fn the_default_formats_of_programs_are_read() {
         "2025/04/02 3:05:01 PM UTC−03:30",
     ] {
         let expected = "2025-04-02 18:35:01 UTC to 2025-04-02 18:35:01 UTC.";
-        assert_eq!(span_of(&[time], None).as_deref(), Ok(expected), "{time}");
+        assert_eq!(
+            span_of_times(&[time], None).as_deref(),
+            Ok(expected),
+            "{time}"
+        );
     }
     for time in [
         "Wed Apr  2 18:35:01 CST 2025",
@@ -164,7 +168,7 @@ fn the_default_formats_of_programs_are_read() {
         "2025-04-02 8:35 +0200 PM",
         "2025/04/02 8:35 GMT+5:3",
     ] {
-        let error = span_of(&[time], None).unwrap_err();
+        let error = span_of_times(&[time], None).unwrap_err();
         assert!(error.contains("is not a time"), "{error}");
     }
 }
@@ -177,7 +181,7 @@ fn offsets_may_be_negative() {
 }
 
 #[test]
-fn numbers_that_may_be_ticks_are_refused_unless_a_row_settles_it() {
+fn possible_dotnet_ticks_are_rejected_unless_another_row_rules_them_out() {
     let error = due_us("time", &["638800869010000000", "638800869610000000"]).unwrap_err();
     let expected = ":2: column time: 638800869010000000 may be .NET ticks";
     assert!(error.contains(expected), "{error}");
@@ -189,7 +193,7 @@ fn numbers_that_may_be_ticks_are_refused_unless_a_row_settles_it() {
 
 /// Runs the command that follows `title` in the manual on these files, and returns the sends of its
 /// export.
-fn converted(title: &str, files: &[(&str, &str)]) -> Vec<String> {
+fn convert_as_documented(title: &str, files: &[(&str, &str)]) -> Vec<String> {
     let manual =
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/replay.md")).unwrap();
     let (_, section) = manual.split_once(&format!("\n{title}")).unwrap();
@@ -228,7 +232,7 @@ fn the_documented_commands_keep_all_messages_and_no_notices() {
         ("news/2026-03-01.json", news),
     ];
     assert_eq!(
-        converted("Slack, ", &days),
+        convert_as_documented("Slack, ", &days),
         ["0 ada general 32", "2000 bot news 32"]
     );
 
@@ -236,7 +240,7 @@ fn the_documented_commands_keep_all_messages_and_no_notices() {
         {"type": "GuildMemberJoin", "timestamp": "2026-03-01T12:00:00Z", "author": {"id": "bob"}, "content": "Joined"},
         {"type": "Reply", "timestamp": "2026-03-01T12:00:01Z", "author": {"id": "ada"}, "content": "hi"}]}"#;
     assert_eq!(
-        converted("Discord, ", &[("7.json", channel)]),
+        convert_as_documented("Discord, ", &[("7.json", channel)]),
         ["0 ada 7 32"]
     );
 
@@ -251,11 +255,11 @@ fn the_documented_commands_keep_all_messages_and_no_notices() {
         chat(2)
     );
     assert_eq!(
-        converted("Telegram ", &[("result.json", &all)]),
+        convert_as_documented("Telegram ", &[("result.json", &all)]),
         ["0 ada 1 32", "1000 ada 2 32"]
     );
     assert_eq!(
-        converted("Telegram ", &[("result.json", &chat(1))]),
+        convert_as_documented("Telegram ", &[("result.json", &chat(1))]),
         ["0 ada 1 32"]
     );
 }
@@ -279,15 +283,15 @@ fn a_later_row_settles_the_order_of_day_and_month() {
     ] {
         for joiner in [" ", ", ", " at ", " à ", " klo ", " - "] {
             let times = rows.map(|row| row.replace('|', joiner));
-            let found = span_of(&[&times[0], &times[1]], None);
+            let found = span_of_times(&[&times[0], &times[1]], None);
             assert_eq!(found.as_deref(), Ok(expected), "{times:?}");
         }
         let text = format!("date|time|user\n{}|ada\n{}|bob\n", rows[0], rows[1]);
         let found = span(&text.replace('|', "\t"), None);
         assert_eq!(found.as_deref(), Ok(expected), "{rows:?}");
     }
-    let zones = span_of(&["4/2/25 0:30 UTC+03:00", "4/30/25 23:30 -0100"], None);
-    let hours = span_of(&["4/2/25 0:30 UTC+3", "4/30/25 23:30 GMT-1"], None);
+    let zones = span_of_times(&["4/2/25 0:30 UTC+03:00", "4/30/25 23:30 -0100"], None);
+    let hours = span_of_times(&["4/2/25 0:30 UTC+3", "4/30/25 23:30 GMT-1"], None);
     assert_eq!(hours, zones);
     let expected = "2025-04-01 21:30:00 UTC to 2025-05-01 00:30:00 UTC.";
     assert_eq!(zones.unwrap(), expected);
@@ -308,7 +312,7 @@ fn a_skipped_row_settles_the_order_and_is_never_an_error() {
 #[test]
 fn ambiguous_dates_need_the_date_order_option() {
     let times = ["03/04/05 12:00", "03/04/06 12:00"];
-    let error = span_of(&times, None).unwrap_err();
+    let error = span_of_times(&times, None).unwrap_err();
     assert_eq!(
         error.split_once("export.csv:").unwrap().1,
         "2: column time: the date of \"03/04/05 12:00\" is ambiguous, and no other row shows the order: choose \
@@ -320,7 +324,11 @@ fn ambiguous_dates_need_the_date_order_option() {
         (DateOrder::Mdy, "2005-03-04 "),
         (DateOrder::Ymd, "2003-04-05 "),
     ] {
-        assert!(span_of(&times, Some(order)).unwrap().starts_with(first));
+        assert!(
+            span_of_times(&times, Some(order))
+                .unwrap()
+                .starts_with(first)
+        );
     }
     for (times, reason) in [
         (["01/01/2026 9:00", "03.04.2026 9:00"], "is ambiguous"),
@@ -334,12 +342,12 @@ fn ambiguous_dates_need_the_date_order_option() {
         (["13/03/24 9:00", "2024-12-03T09:00:00"], "than line 2"),
         (["2026-03-01 9:00", "2026-061 12:00"], "is not a time"),
     ] {
-        let error = span_of(&times, None).unwrap_err();
+        let error = span_of_times(&times, None).unwrap_err();
         assert!(error.contains(reason), "{error}");
     }
-    let error = span_of(&["13/03/2026 9:00"], Some(DateOrder::Mdy)).unwrap_err();
+    let error = span_of_times(&["13/03/2026 9:00"], Some(DateOrder::Mdy)).unwrap_err();
     assert!(error.contains("does not fit --date-order mdy"), "{error}");
-    let same_in_both_orders = span_of(&["01/01/2026 9:00", "02/02/2026 9:00"], None);
+    let same_in_both_orders = span_of_times(&["01/01/2026 9:00", "02/02/2026 9:00"], None);
     assert_eq!(
         same_in_both_orders.unwrap(),
         "2026-01-01 09:00:00 to 2026-02-02 09:00:00."
@@ -348,7 +356,7 @@ fn ambiguous_dates_need_the_date_order_option() {
 
 #[test]
 fn the_order_of_dates_replaces_a_workloads_order_and_keeps_its_columns() {
-    let (dir, _) = options("at,user\n1/2/2026 9:00,ada\n1/3/2026 9:00,bob\n", "", None);
+    let (dir, _) = write_export("at,user\n1/2/2026 9:00,ada\n1/3/2026 9:00,bob\n", "", None);
     let path = dir.path().join("days.toml");
     let text = "[arrival]\nmodel = 'trace'\nfile = 'export.csv'\ncolumns.time = 'at'\ndate_order = 'mdy'\n";
     fs::write(&path, text).unwrap();
@@ -483,7 +491,7 @@ fn columns_can_be_chosen_and_left_out() {
 }
 
 #[test]
-fn one_refusal_names_every_problem_of_the_columns() {
+fn one_error_lists_all_column_problems() {
     for (header, columns, expected) in [
         (
             "created,who",
@@ -529,15 +537,14 @@ fn the_busiest_window_has_only_its_own_users_and_rooms() {
             "599000 bob lobby 45"
         ]
     );
-    assert_eq!(
-        (trace.users.len(), trace.rooms.len(), trace.raised),
-        (2, 2, 1)
-    );
+    assert_eq!(trace.users.len(), 2);
+    assert_eq!(trace.rooms.len(), 2);
+    assert_eq!(trace.raised, 1, "one message is padded to fit its id");
 }
 
 #[test]
 fn the_explanation_says_what_was_understood() {
-    let (_dir, overrides) = options(LONG_EXPORT, "", Some(600));
+    let (_dir, overrides) = write_export(LONG_EXPORT, "", Some(600));
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).unwrap();
     assert_eq!(
@@ -558,7 +565,7 @@ fn the_explanation_says_what_was_understood() {
 
 #[test]
 fn a_workload_chooses_columns_a_window_and_a_default_size() {
-    let (dir, _) = options(&LONG_EXPORT.replace("sent", "Sent On"), "", None);
+    let (dir, _) = write_export(&LONG_EXPORT.replace("sent", "Sent On"), "", None);
     let path = dir.path().join("march.toml");
     let text = "message_bytes = 500\n[arrival]\nmodel = \"trace\"\nfile = \"export.csv\"\n\
                 columns = { time = \"Sent On\", text = \"\" }\nbusiest = \"5m\"\n";

@@ -24,7 +24,7 @@ fn starting_at(start_per_s: f64) -> Options {
 }
 
 /// Returns a valid probe that meets the SLO or misses it.
-fn probed(rate: f64, meets: bool) -> ProbeRow {
+fn valid_probe(rate: f64, meets: bool) -> ProbeRow {
     ProbeRow {
         schema_version: SCHEMA_VERSION,
         nth: 0,
@@ -48,11 +48,11 @@ fn probed(rate: f64, meets: bool) -> ProbeRow {
 }
 
 /// Returns a probe at a rate that the generator could not keep up with.
-fn saturated(rate: f64) -> ProbeRow {
+fn saturated_probe(rate: f64) -> ProbeRow {
     ProbeRow {
         valid: false,
         why: "generator-saturated".to_owned(),
-        ..probed(rate, false)
+        ..valid_probe(rate, false)
     }
 }
 
@@ -86,7 +86,9 @@ fn find(options: Options, mut probe: impl FnMut(f64, usize) -> ProbeRow) -> Foun
 fn a_fixed_capacity_is_found_from_any_first_rate() {
     for capacity in [1.7, 42.0, 999.0, 4_210.0, 65_536.0, 1_234_567.0] {
         for start in [1.0, 100.0, 4_200.0, 5_000_000.0] {
-            let found = find(starting_at(start), |rate, _| probed(rate, rate <= capacity));
+            let found = find(starting_at(start), |rate, _| {
+                valid_probe(rate, rate <= capacity)
+            });
             let ratio = found.max_rate / capacity;
             assert!(
                 (0.98..=1.0).contains(&ratio),
@@ -103,7 +105,7 @@ fn a_fixed_capacity_is_found_from_any_first_rate() {
 #[test]
 fn a_typical_search_takes_about_25_probes() {
     let found = find(starting_at(1_000.0), |rate, _| {
-        probed(rate, rate <= 6_300.0)
+        valid_probe(rate, rate <= 6_300.0)
     });
     assert!(
         (15..=28).contains(&found.probes.len()),
@@ -120,7 +122,7 @@ fn a_finer_precision_is_reached() {
         ..starting_at(1_000.0)
     };
     for capacity in [1_000.4, 1_999.0, 7_777.0, 99_990.0] {
-        let found = find(options, |rate, _| probed(rate, rate <= capacity));
+        let found = find(options, |rate, _| valid_probe(rate, rate <= capacity));
         let ratio = found.max_rate / capacity;
         assert!((0.995..=1.0).contains(&ratio), "{capacity}: {found}");
         assert_eq!(found.estimates.len(), 5);
@@ -134,7 +136,7 @@ fn noise_is_averaged_out() {
         // The capacity varies by up to five per cent from probe to probe.
         let found = find(starting_at(500.0), |rate, _| {
             let capacity = 8_000.0 * rng.random_range(0.95..1.05);
-            probed(rate, rate <= capacity)
+            valid_probe(rate, rate <= capacity)
         });
         let ratio = found.max_rate / 8_000.0;
         assert!((0.93..=1.05).contains(&ratio), "seed {seed}: {found}");
@@ -145,20 +147,23 @@ fn noise_is_averaged_out() {
 #[test]
 fn one_wrong_probe_does_not_change_the_result() {
     let undisturbed = find(starting_at(1_000.0), |rate, _| {
-        probed(rate, rate <= 9_000.0)
+        valid_probe(rate, rate <= 9_000.0)
     });
-    for wrong in 1..=undisturbed.probes.len() {
+    for disturbed_probe in 1..=undisturbed.probes.len() {
         let found = find(starting_at(1_000.0), |rate, nth| {
-            probed(rate, rate <= 9_000.0 && nth != wrong)
+            valid_probe(rate, rate <= 9_000.0 && nth != disturbed_probe)
         });
         let ratio = found.max_rate / 9_000.0;
-        assert!((0.95..=1.0).contains(&ratio), "probe {wrong}: {found}");
+        assert!(
+            (0.95..=1.0).contains(&ratio),
+            "probe {disturbed_probe}: {found}"
+        );
     }
 }
 
 #[test]
 fn a_system_that_never_meets_the_slo_has_no_rate() {
-    let found = find(starting_at(1_000.0), |rate, _| probed(rate, false));
+    let found = find(starting_at(1_000.0), |rate, _| valid_probe(rate, false));
     assert_eq!((found.max_rate, found.limited_by), (0.0, Limit::MinRate));
     assert_eq!(found.estimates, [0.0]);
     assert!(!found.unstable);
@@ -169,7 +174,7 @@ fn a_system_that_never_meets_the_slo_has_no_rate() {
 
 #[test]
 fn a_system_that_always_meets_the_slo_ends_the_search_at_the_highest_rate() {
-    let found = find(starting_at(1_000.0), |rate, _| probed(rate, true));
+    let found = find(starting_at(1_000.0), |rate, _| valid_probe(rate, true));
     assert_eq!(found.limited_by, Limit::MaxRate);
     assert_eq!(found.estimates, [MAX_RATE_PER_S; 3]);
     assert!(
@@ -185,9 +190,9 @@ fn a_rate_limited_by_the_generator_is_a_lower_bound() {
     for (capacity, generator) in [(50_000.0, 20_000.0), (20_000.0, 50_000.0)] {
         let found = find(starting_at(1_000.0), |rate, _| {
             if rate > generator {
-                saturated(rate)
+                saturated_probe(rate)
             } else {
-                probed(rate, rate <= capacity)
+                valid_probe(rate, rate <= capacity)
             }
         });
         let ratio = found.max_rate / 20_000.0;
@@ -204,16 +209,16 @@ fn a_rate_is_probed_again_after_the_generator_failed_once() {
     let found = find(starting_at(1_000.0), |rate, nth| {
         tried.push(rate);
         if nth == 2 {
-            saturated(rate)
+            saturated_probe(rate)
         } else {
-            probed(rate, rate <= 5_000.0)
+            valid_probe(rate, rate <= 5_000.0)
         }
     });
     assert_eq!(tried[1], tried[2]);
     assert_eq!(found.limited_by, Limit::Slo);
     assert!(found.max_rate > 4_900.0, "{found}");
 
-    let always_saturated = find(starting_at(8.0), |rate, _| saturated(rate));
+    let always_saturated = find(starting_at(8.0), |rate, _| saturated_probe(rate));
     assert_eq!(
         (always_saturated.max_rate, always_saturated.limited_by),
         (0.0, Limit::Generator)
@@ -232,7 +237,7 @@ fn a_system_whose_capacity_changes_is_unstable() {
             repeats: 1,
             ..starting_at(1_000.0)
         },
-        |rate, _| probed(rate, rate <= 6_000.0),
+        |rate, _| valid_probe(rate, rate <= 6_000.0),
     );
     let probes_before_change = first.probes.len();
     for (later_factor, stable) in [(1.6, false), (0.5, false), (1.05, true)] {
@@ -242,7 +247,7 @@ fn a_system_whose_capacity_changes_is_unstable() {
             } else {
                 later_factor
             };
-            probed(rate, rate <= 6_000.0 * factor)
+            valid_probe(rate, rate <= 6_000.0 * factor)
         });
         assert_eq!(found.unstable, !stable, "{found}");
         let ratio = found.max_rate / (6_000.0 * later_factor);
@@ -270,8 +275,8 @@ fn the_number_of_probes_is_bounded() {
     for seed in 0..50 {
         let mut rng = StdRng::seed_from_u64(seed);
         let found = find(options, |rate, _| match rng.random_range(0..3) {
-            0 => saturated(rate),
-            draw => probed(rate, draw == 1),
+            0 => saturated_probe(rate),
+            draw => valid_probe(rate, draw == 1),
         });
         at_the_bound += usize::from(found.probes.len() == MAX_PROBES);
         assert!(!found.estimates.is_empty(), "seed {seed}");
@@ -285,7 +290,7 @@ fn a_failed_probe_ends_the_search() {
     let probe = |rate: f64, nth: usize| {
         last = nth;
         ready(if nth < 3 {
-            Ok(probed(rate, true))
+            Ok(valid_probe(rate, true))
         } else {
             Err("no cluster")
         })
@@ -298,7 +303,7 @@ fn a_failed_probe_ends_the_search() {
 fn options_have_bounds() {
     let valid = starting_at(1_000.0);
     assert_eq!(valid.check(), Ok(()));
-    for (wrong, part) in [
+    for (invalid, expected) in [
         (starting_at(0.0), "--start-rate is 0,"),
         (starting_at(f64::NAN), "--start-rate is NaN"),
         (starting_at(1e9), "must be from 1 to 10000000"),
@@ -317,8 +322,8 @@ fn options_have_bounds() {
             "must be from 1 to 10",
         ),
     ] {
-        let error = wrong.check().unwrap_err().to_string();
-        assert!(error.contains(part), "{error}");
+        let error = invalid.check().unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
     }
 }
 
@@ -330,9 +335,9 @@ fn the_table_is_sorted_by_rate_and_the_rows_by_time() {
         ..starting_at(100.0)
     };
     let found = find(options, |rate, _| match rate {
-        ..250.0 => probed(rate, true),
-        ..350.0 => probed(rate, false),
-        _ => saturated(rate),
+        ..250.0 => valid_probe(rate, true),
+        ..350.0 => valid_probe(rate, false),
+        _ => saturated_probe(rate),
     });
     assert_eq!(
         table(&found.probes),
@@ -365,8 +370,8 @@ fn the_probes_alone_give_each_estimate_of_a_noisy_system() {
             ..starting_at(500.0)
         };
         let mut found = find(options, |rate, _| match rng.random_range(0..6) {
-            0 => saturated(rate),
-            _ => probed(rate, rate <= capacity * rng.random_range(0.5..2.0)),
+            0 => saturated_probe(rate),
+            _ => valid_probe(rate, rate <= capacity * rng.random_range(0.5..2.0)),
         });
         found.estimates.sort_by(f64::total_cmp);
         let reconstructed = searches::ranked(&found.probes);

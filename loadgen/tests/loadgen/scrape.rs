@@ -101,9 +101,9 @@ type Responses = Option<(NodeStatus, String)>;
 /// Starts a replica that answers the nth scrape with the result of `respond`.
 async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripted {
     let mut rounds = 0;
-    Scripted::start(move |seen: &ReceivedRequest| {
+    Scripted::start(move |request: &ReceivedRequest| {
         let round = rounds;
-        let is_metrics = seen.path == "/metrics";
+        let is_metrics = request.path == "/metrics";
         let responses = respond(round);
         if is_metrics || responses.is_none() {
             rounds += 1;
@@ -119,15 +119,15 @@ async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripte
 
 /// A running scraper. Only the test advances the time: a blocking task keeps the runtime from
 /// advancing it while it waits for a socket.
-struct Running {
+struct RunningScraper {
     leader: watch::Receiver<Option<u64>>,
     stop: oneshot::Sender<()>,
     task: JoinHandle<Scraped>,
     _clock_guard: std::sync::mpsc::Sender<()>,
 }
 
-impl Running {
-    fn start(urls: &[String]) -> Running {
+impl RunningScraper {
+    fn start(urls: &[String]) -> RunningScraper {
         let (clock_guard, released) = std::sync::mpsc::channel();
         drop(tokio::task::spawn_blocking(move || released.recv()));
         let scraper = Scraper::new("run-t1".to_owned(), urls).unwrap();
@@ -136,7 +136,7 @@ impl Running {
         let until = async {
             let _ = stopped.await;
         };
-        Running {
+        RunningScraper {
             leader,
             stop,
             task: tokio::spawn(scraper.run(Instant::now(), until)),
@@ -145,17 +145,17 @@ impl Running {
     }
 
     /// Waits for the next scrape, and returns its leader.
-    async fn scraped(&mut self) -> Option<u64> {
+    async fn next_scrape(&mut self) -> Option<u64> {
         self.leader.changed().await.unwrap();
         *self.leader.borrow_and_update()
     }
 
     /// Waits for the first scrape and for one more in each of these seconds. Returns their leaders.
-    async fn seconds(&mut self, count: usize) -> Vec<Option<u64>> {
-        let mut leaders = vec![self.scraped().await];
+    async fn run_for_seconds(&mut self, count: usize) -> Vec<Option<u64>> {
+        let mut leaders = vec![self.next_scrape().await];
         for _ in 0..count {
             advance(SECOND).await;
-            leaders.push(self.scraped().await);
+            leaders.push(self.next_scrape().await);
         }
         leaders
     }
@@ -220,8 +220,8 @@ async fn each_replica_has_a_row_for_each_second() {
     });
     let first = first.await;
     let second = second.await;
-    let mut running = Running::start(&[first.url.clone(), format!("{}/", second.url)]);
-    assert_eq!(running.seconds(2).await, [Some(1); 3]);
+    let mut running = RunningScraper::start(&[first.url.clone(), format!("{}/", second.url)]);
+    assert_eq!(running.run_for_seconds(2).await, [Some(1); 3]);
     let rows = running.rows().await;
 
     let expected = ClusterRow {
@@ -310,8 +310,8 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
     let restarted = restarted.await;
     let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
     let urls = [flaky.url.clone(), restarted.url.clone(), unreachable_url];
-    let mut running = Running::start(&urls);
-    let leaders = running.seconds(5).await;
+    let mut running = RunningScraper::start(&urls);
+    let leaders = running.run_for_seconds(5).await;
     assert_eq!(leaders, [Some(7), Some(7), None, Some(7), Some(7), Some(7)]);
     let rows = running.rows().await;
 
@@ -409,8 +409,8 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
     let restarted = restarted.await;
     let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
     let urls = [&steady, &late, &restarted].map(|server| server.url.clone());
-    let mut running = Running::start(&[urls.as_slice(), &[unreachable_url]].concat());
-    running.seconds(3).await;
+    let mut running = RunningScraper::start(&[urls.as_slice(), &[unreachable_url]].concat());
+    running.run_for_seconds(3).await;
     let scraped = running.finish().await;
 
     // (90 × 0.4 ms + 10 × 1.2 ms) / 100, equal in each second.
@@ -466,8 +466,8 @@ async fn a_change_of_leader_is_one_event_with_the_time_of_its_scrape() {
     });
     let first = first.await;
     let second = second.await;
-    let mut running = Running::start(&[first.url.clone(), second.url.clone()]);
-    running.seconds(5).await;
+    let mut running = RunningScraper::start(&[first.url.clone(), second.url.clone()]);
+    running.run_for_seconds(5).await;
     let events = running.finish().await.events;
     let seen: Vec<_> = events
         .iter()
@@ -496,7 +496,7 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
     let hangs = Arc::new(Semaphore::new(0));
     let asked = Arc::clone(&hangs);
     let mut requests = 0;
-    let server = Scripted::start(move |seen| {
+    let server = Scripted::start(move |request| {
         requests += 1;
         if requests == 4 {
             asked.add_permits(1);
@@ -504,24 +504,24 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
         }
         Reply::Answer(
             200,
-            match seen.path.as_str() {
+            match request.path.as_str() {
                 "/metrics" => Counters::after(0).text(),
                 _ => serde_json::to_string(&status(1, "leader", 1, Some(1), 9)).unwrap(),
             },
         )
     })
     .await;
-    let mut running = Running::start(from_ref(&server.url));
-    assert_eq!(running.scraped().await, Some(1));
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    assert_eq!(running.next_scrape().await, Some(1));
     advance(SECOND).await;
     // The replica answers the status request but not the metrics request.
     hangs.acquire().await.unwrap().forget();
     advance(TIMEOUT).await;
-    assert_eq!(running.scraped().await, None);
+    assert_eq!(running.next_scrape().await, None);
     advance(SECOND - TIMEOUT).await;
-    assert_eq!(running.scraped().await, Some(1));
+    assert_eq!(running.next_scrape().await, Some(1));
     advance(SECOND).await;
-    assert_eq!(running.scraped().await, Some(1));
+    assert_eq!(running.next_scrape().await, Some(1));
     let rows = running.rows().await;
     let roles: Vec<&str> = rows.iter().map(|row| row.role.as_str()).collect();
     assert_eq!(roles, ["unreachable", "leader", "leader"]);
@@ -538,12 +538,12 @@ async fn seconds_without_a_scrape_at_their_end_have_no_row() {
         Some((status(1, "leader", 1, Some(1), 9), counters.text()))
     })
     .await;
-    let mut running = Running::start(from_ref(&server.url));
-    running.seconds(1).await;
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    running.run_for_seconds(1).await;
     advance(SECOND * 5 / 2).await;
-    running.scraped().await;
+    running.next_scrape().await;
     advance(SECOND / 2).await;
-    running.scraped().await;
+    running.next_scrape().await;
     let rows = running.rows().await;
     let seconds: Vec<_> = rows.iter().map(|row| (row.second, rates(row))).collect();
     // The last two scrapes are half a second apart.
@@ -563,10 +563,10 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
         replica(move |round| Some(responses(round)))
     };
     let server = start_leader().await;
-    let mut running = Running::start(from_ref(&server.url));
-    running.scraped().await;
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    running.next_scrape().await;
     advance(SECOND - Duration::from_millis(10)).await;
-    let Running {
+    let RunningScraper {
         stop,
         mut task,
         _clock_guard,
@@ -584,8 +584,8 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     drop(_clock_guard);
 
     let server = start_leader().await;
-    let mut running = Running::start(from_ref(&server.url));
-    running.scraped().await;
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    running.next_scrape().await;
     advance(SECOND / 2).await;
     assert_eq!(running.rows().await, [], "half a second is none");
 
@@ -599,20 +599,24 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
 }
 
 /// Returns the row of a replica that always gives these responses, each a status code and a body.
-async fn row_of(case: &str, status: (u16, &str), metrics: (u16, &str)) -> ClusterRow {
+async fn scrape_fixed_responses(
+    case: &str,
+    status: (u16, &str),
+    metrics: (u16, &str),
+) -> ClusterRow {
     let to_owned = |(code, body): (u16, &str)| (code, body.to_owned());
     let status = to_owned(status);
     let metrics = to_owned(metrics);
-    let server = Scripted::start(move |seen| {
-        let (code, body) = match seen.path.as_str() {
+    let server = Scripted::start(move |request| {
+        let (code, body) = match request.path.as_str() {
             "/metrics" => metrics.clone(),
             _ => status.clone(),
         };
         Reply::Answer(code, body)
     })
     .await;
-    let mut running = Running::start(from_ref(&server.url));
-    running.seconds(1).await;
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    running.run_for_seconds(1).await;
     let mut rows = running.rows().await;
     assert_eq!(rows.len(), 1, "{case}");
     rows.remove(0)
@@ -635,7 +639,7 @@ async fn a_replica_with_bad_responses_counts_as_unreachable() {
         ("too long a status", (200, huge.as_str()), metrics),
         ("too many metrics", status, (200, huge.as_str())),
     ] {
-        let row = row_of(case, status, metrics).await;
+        let row = scrape_fixed_responses(case, status, metrics).await;
         assert_eq!(row.role, ReplicaRole::Unreachable, "{case}");
         assert_eq!((row.replica, row.term), (1, None), "{case}");
     }
@@ -648,12 +652,12 @@ async fn a_replica_with_bad_responses_counts_as_unreachable() {
          telegraft_stage_seconds_bucket{stage=\"queue\",le=\"x\"} 1\n\
          telegraft_stage_seconds_bucket{stage=\"apply\",le=\"+Inf\"} NaN\n",
     ] {
-        let row = row_of(text, status, (200, text)).await;
+        let row = scrape_fixed_responses(text, status, (200, text)).await;
         assert_eq!((row.role.as_str(), row.term), ("leader", Some(1)), "{text}");
         assert_eq!((rates(&row), row.anon_bytes), (NO_RATES, None), "{text}");
         assert_eq!(percentiles(&row), [None; 8], "{text}");
     }
-    let row = row_of("all is well", status, metrics).await;
+    let row = scrape_fixed_responses("all is well", status, metrics).await;
     assert_eq!((rates(&row), row.lag_entries), ([Some(0.0); 3], Some(0)));
 
     assert!(Scraper::new("run-t1".to_owned(), &[]).is_err());
@@ -680,8 +684,8 @@ async fn a_replica_that_joins_gets_rows_with_its_lag() {
         responses(status, round)
     })
     .await;
-    let mut running = Running::start(from_ref(&leader.url));
-    running.seconds(3).await;
+    let mut running = RunningScraper::start(from_ref(&leader.url));
+    running.run_for_seconds(3).await;
     let rows = running.rows().await;
     let lags: Vec<_> = rows
         .iter()
@@ -713,8 +717,8 @@ async fn refusals_are_counted_by_their_reason() {
         Some((status(4, "leader", 1, Some(4), 9), text))
     })
     .await;
-    let mut running = Running::start(from_ref(&server.url));
-    running.seconds(2).await;
+    let mut running = RunningScraper::start(from_ref(&server.url));
+    running.run_for_seconds(2).await;
     let scraped = running.finish().await;
     let rows = scraped.refusals.iter();
     let found: Vec<_> = rows

@@ -9,7 +9,7 @@ use std::path::Path;
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 
-use super::selection::{Entry, MAX_BYTES, Refusal, Selection, printable_path};
+use super::selection::{Entry, MAX_BYTES, Selection, SelectionError, printable_path};
 use crate::hosts::transfer::join_inside;
 
 /// The most bytes of files in a request. All hosts share the user's uplink, and an agent gives up
@@ -106,7 +106,7 @@ pub(super) fn batches(
                 piece.map_err(|error| format!("cannot read {}: {error}", printable_path(path)))?;
             total_bytes += piece.len() as u64;
             if total_bytes > MAX_BYTES {
-                return Err(Refusal::TooLarge(printable_path(path)).to_string());
+                return Err(SelectionError::TooLarge(printable_path(path)).to_string());
             }
             batch.items.push(Item::Piece {
                 path: path.into(),

@@ -24,7 +24,7 @@ use telegraft_formats::systems::{OPTIONAL_PARTS, Promises, System, SystemFile};
 use telegraft_formats::workload::counted;
 
 use super::channel::QUEUE_CAPACITY;
-use super::meter::Meter;
+use super::meter::CopyProgress;
 use super::protocol::Request;
 use super::survey::collect_responses;
 use super::transfer::join_inside;
@@ -48,7 +48,7 @@ pub(crate) struct Upload {
 
 /// A [`SystemFile`] without its directory, which differs on each host.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Description {
+pub(crate) struct ProgramDescription {
     name: String,
     /// The path on the user's machine, for messages.
     path: String,
@@ -94,7 +94,7 @@ impl Upload {
         let mut text = String::new();
         for upload in uploads {
             text += &format!("\nTo upload to the hosts: {}\n", upload.title());
-            for line in upload.selection.lines() {
+            for line in upload.selection.printable_paths() {
                 text += &format!("  {line}\n");
             }
             for omission in upload.selection.omissions() {
@@ -111,8 +111,8 @@ impl Upload {
         format!("{files} of {} ({bytes})", self.file.name)
     }
 
-    pub(super) fn description(&self) -> Description {
-        Description {
+    pub(super) fn description(&self) -> ProgramDescription {
+        ProgramDescription {
             name: self.file.name.clone(),
             path: self.file.path.display().to_string(),
             text: self.file.text.clone(),
@@ -134,8 +134,10 @@ pub(crate) fn file_newer_than(program: &SystemFile, reference: &Path) -> Option<
     Some(selection::printable_path(&newer))
 }
 
-impl Description {
-    /// Returns the system that runs in `parent/<name>`. It stays in memory until the process ends.
+impl ProgramDescription {
+    /// Returns the system that runs in `parent/<name>`. Its file is leaked, because the public
+    /// [`System`] is `Copy` and holds a `&'static SystemFile`. An agent registers its programs
+    /// once.
     fn into_system(self, parent: &Path) -> Result<System, String> {
         let directory = join_inside(parent, Path::new(&self.name))?;
         fs::create_dir_all(&directory)
@@ -159,7 +161,7 @@ impl Hosts {
     /// Makes the user's programs known to the agent that has this `workspace`.
     pub(super) fn register_programs(
         &self,
-        programs: Vec<Description>,
+        programs: Vec<ProgramDescription>,
         workspace: &Path,
     ) -> Result<(), String> {
         let parent = workspace.join(DIRECTORY);
@@ -195,16 +197,21 @@ impl Hosts {
                     say!("{omission}");
                 }
             }
-            let meter = Meter::new(upload.title(), quiet);
-            meter.add_to_total(upload.selection.bytes() * replica_hosts.len() as u64);
-            let stream = |host: &HostIndex| self.stream(*host, upload, &meter);
-            collect_responses(in_parallel(&replica_hosts, stream))?;
+            let progress = CopyProgress::new(upload.title(), quiet);
+            progress.add_to_total(upload.selection.bytes() * replica_hosts.len() as u64);
+            let upload_to_host = |host: &HostIndex| self.upload_to_host(*host, upload, &progress);
+            collect_responses(in_parallel(&replica_hosts, upload_to_host))?;
         }
         Ok(())
     }
 
     /// Sends the files to one host, with a sliding window of batches in flight.
-    fn stream(&self, host: HostIndex, upload: &Upload, meter: &Meter) -> Result<(), HostError> {
+    fn upload_to_host(
+        &self,
+        host: HostIndex,
+        upload: &Upload,
+        progress: &CopyProgress,
+    ) -> Result<(), HostError> {
         let channel = &self.login(host).channel;
         let host_error = |error| self.channel_error(host, error);
         let mut batches = copy::batches(&upload.file.directory, &upload.selection);
@@ -221,7 +228,7 @@ impl Hosts {
                 return Ok(());
             };
             channel.wait(&pending).map_err(host_error)?;
-            meter.advance(bytes);
+            progress.advance(bytes);
             let is_slow = sent_at.elapsed() > TARGET_DELAY;
             window = if is_slow { window - 1 } else { window + 1 };
             // The window stays below the channel's queue, so that no request blocks on a dead link.

@@ -66,7 +66,7 @@ enum Omission {
 
 /// Why the files of a program cannot be uploaded.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum SelectionError {
     #[error("`files` lists {0}, which cannot be uploaded: {1}")]
     Listed(String, String),
     #[error("cannot read {0}: {1}")]
@@ -78,7 +78,7 @@ pub(super) enum Refusal {
 }
 
 impl Selection {
-    pub(super) fn new(file: &SystemFile) -> Result<Selection, Refusal> {
+    pub(super) fn new(file: &SystemFile) -> Result<Selection, SelectionError> {
         let root = &file.directory;
         let mut selection = Selection {
             command: Vec::new(),
@@ -102,7 +102,7 @@ impl Selection {
             selection.command.push(remote_word);
         }
         for name in file.listed_files() {
-            let refused = |why: Omission| Refusal::Listed(printable(&name), why.to_string());
+            let refused = |why: Omission| SelectionError::Listed(printable(&name), why.to_string());
             let (path, metadata) = look_up(root, Path::new(&name)).map_err(refused)?;
             selection.add_tree(root, path, metadata)?;
         }
@@ -110,7 +110,7 @@ impl Selection {
     }
 
     /// Adds the file or directory that a word of the command names. Returns whether it is uploaded.
-    fn add_named(&mut self, root: &Path, name: &Path) -> Result<bool, Refusal> {
+    fn add_named(&mut self, root: &Path, name: &Path) -> Result<bool, SelectionError> {
         // In a class path, `lib/*` stands for the JAR files in `lib`.
         let jar_directory = if name.ends_with("*") {
             name.parent()
@@ -149,7 +149,7 @@ impl Selection {
         root: &Path,
         directory: &Path,
         extension: &OsStr,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), SelectionError> {
         for entry in list(root, directory)? {
             let (path, metadata) = entry?;
             if path.extension() == Some(extension) && !metadata.is_dir() {
@@ -160,7 +160,12 @@ impl Selection {
     }
 
     /// Adds a file, or a directory with everything below it.
-    fn add_tree(&mut self, root: &Path, path: PathBuf, metadata: Metadata) -> Result<(), Refusal> {
+    fn add_tree(
+        &mut self,
+        root: &Path,
+        path: PathBuf,
+        metadata: Metadata,
+    ) -> Result<(), SelectionError> {
         let mut directories = Vec::new();
         if metadata.is_dir() {
             directories.push(path.clone());
@@ -181,7 +186,7 @@ impl Selection {
         Ok(())
     }
 
-    fn add(&mut self, path: PathBuf, metadata: &Metadata) -> Result<(), Refusal> {
+    fn add(&mut self, path: PathBuf, metadata: &Metadata) -> Result<(), SelectionError> {
         let name = printable_path(&path);
         if let Some(omission) = reason_to_omit(&path, metadata) {
             self.omitted.insert(path, omission);
@@ -194,9 +199,9 @@ impl Selection {
             self.bytes = self.bytes.saturating_add(metadata.len());
         }
         if self.bytes > MAX_BYTES {
-            Err(Refusal::TooLarge(name))
+            Err(SelectionError::TooLarge(name))
         } else if self.entries.len() + self.omitted.len() > MAX_ENTRIES {
-            Err(Refusal::TooMany(name))
+            Err(SelectionError::TooMany(name))
         } else {
             Ok(())
         }
@@ -212,7 +217,7 @@ impl Selection {
     }
 
     /// Returns the path of each file, safe to print.
-    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+    pub(super) fn printable_paths(&self) -> impl Iterator<Item = String> {
         self.files().map(|path| printable_path(path))
     }
 
@@ -301,8 +306,9 @@ fn has_shebang(path: &Path) -> bool {
 fn list(
     root: &Path,
     directory: &Path,
-) -> Result<impl Iterator<Item = Result<(PathBuf, Metadata), Refusal>>, Refusal> {
-    let unreadable = move |error| Refusal::Unreadable(printable_path(&root.join(directory)), error);
+) -> Result<impl Iterator<Item = Result<(PathBuf, Metadata), SelectionError>>, SelectionError> {
+    let unreadable =
+        move |error| SelectionError::Unreadable(printable_path(&root.join(directory)), error);
     let entries = fs::read_dir(root.join(directory)).map_err(unreadable)?;
     let entries =
         entries.filter(|entry| !matches!(entry, Ok(entry) if entry.file_name() == PYTHON_CACHE));
@@ -342,7 +348,7 @@ pub(super) mod tests {
         root: &Path,
         command: &str,
         files: &str,
-    ) -> Result<Selection, Refusal> {
+    ) -> Result<Selection, SelectionError> {
         Selection::new(&SystemFile {
             directory: root.to_owned(),
             command: command.split(' ').map(str::to_owned).collect(),
@@ -377,7 +383,10 @@ pub(super) mod tests {
             ("sh classes/up/secret.py", "", "", "classes/up/secret.py"),
         ] {
             let selection = select(&root, command, files).unwrap();
-            assert_eq!(selection.lines().collect::<Vec<_>>().join(" "), chosen);
+            assert_eq!(
+                selection.printable_paths().collect::<Vec<_>>().join(" "),
+                chosen
+            );
             let paths = selection.omitted.keys().map(|path| printable_path(path));
             assert_eq!(paths.collect::<Vec<_>>().join(" "), omitted, "{command}");
         }
@@ -391,7 +400,7 @@ pub(super) mod tests {
         let selection = select(&root, &command, "").unwrap();
         assert_eq!(selection.command[..2], ["/bin/chat", "-c=./a.json"]);
         assert!(Path::new(&selection.command[2]).is_absolute());
-        assert_eq!(selection.lines().collect::<Vec<_>>(), ["a.json"]);
+        assert_eq!(selection.printable_paths().collect::<Vec<_>>(), ["a.json"]);
         assert!(selection.omitted.contains_key(Path::new(".")));
     }
 

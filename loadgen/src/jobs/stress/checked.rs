@@ -3,8 +3,8 @@
 use telegraft_formats::systems::{Promise, Promises};
 use telegraft_history::{Consistency, Kind, Verdict};
 
-use super::pages::offers;
-use super::successes::UnderFaults;
+use super::pages::supports_consistency;
+use super::successes::SuccessesUnderFaults;
 
 /// Returns what is missing in a history, one sentence each: the kinds of operations of which none
 /// succeeded, and digests if none were compared.
@@ -17,7 +17,7 @@ pub(super) fn unchecked(check: &Verdict, replicas: usize, promises: Promises) ->
     };
     require_success("send", Kind::Send, None);
     for consistency in Consistency::ALL {
-        if offers(promises, consistency) {
+        if supports_consistency(promises, consistency) {
             let name = format!("{} read", consistency.name());
             require_success(&name, Kind::Read, Some(consistency));
         }
@@ -43,7 +43,9 @@ fn has_succeeded(check: &Verdict, kind: Kind, consistency: Option<Consistency>) 
 
 /// Returns a sentence for sends and one for reads, if none has succeeded between the first fault
 /// and the end of the load.
-pub(super) fn unchecked_under_faults(successes: UnderFaults) -> impl Iterator<Item = String> {
+pub(super) fn unchecked_under_faults(
+    successes: SuccessesUnderFaults,
+) -> impl Iterator<Item = String> {
     let kinds = [("send", successes.send), ("read", successes.read)].into_iter();
     kinds.filter(|(_, has_succeeded)| !has_succeeded).map(|(name, _)| {
         format!("no {name} succeeded between the first fault and the end of the load, so {name}s were not tested under faults")

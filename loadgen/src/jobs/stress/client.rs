@@ -27,7 +27,7 @@ use telegraft_generator::plan::draw::Draws;
 use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};
 
-use self::late_retries::Acknowledged;
+use self::late_retries::AcknowledgedWrite;
 pub(super) use self::probe::{PROBE_LIMITS, Probe};
 use super::pages;
 use super::single_attempt_limits;
@@ -36,21 +36,21 @@ use super::world::{Room, StressWorld};
 use crate::hosts::lock;
 
 /// The random stream of the clients' choices.
-const STREAM: u64 = 0xc11e;
+const RNG_STREAM: u64 = 0xc11e;
 /// The longest pause between two operations of a client; the mean is half of it. With 30 clients,
 /// about 500 operations begin in a second. That is enough for every kind of race, and the history
 /// of a long run is still small enough to be checked.
-const MAX_THINK: Duration = Duration::from_millis(100);
+const MAX_THINK_TIME: Duration = Duration::from_millis(100);
 /// The percentage of writes that repeat an old write. That write is seconds old, so another replica
 /// may lead by now.
 const REPEATED_PERCENT: u64 = 5;
 /// The largest deduplication window that a client skips past. The bound keeps sequence numbers
 /// small enough for a server in any programming language.
-const MAX_SKIPPED: u64 = 1 << 16;
+const MAX_SKIPPED_WINDOW: u64 = 1 << 16;
 /// The largest page size in a read of a room. An inbox's page may be twice as large.
 const MAX_PAGE_SIZE: u64 = 40;
-/// The longest body of a usual message in addition to [`MIN_BODY_BYTES`], in bytes. Short bodies
-/// keep the replicas' logs small.
+/// The longest body of an ordinary message in addition to [`MIN_BODY_BYTES`], in bytes. Short
+/// bodies keep the replicas' logs small.
 const MAX_PADDING_BYTES: usize = 200;
 /// The size of a typical body, in bytes.
 pub(super) const TYPICAL_BYTES: usize = MIN_BODY_BYTES + MAX_PADDING_BYTES / 2;
@@ -63,7 +63,7 @@ const WRITE_LIMITS: Limits = Limits {
     attempt: Duration::from_millis(2_500),
 };
 /// The timeouts of a write that is retried while earlier attempts are still in flight.
-const STORM_LIMITS: Limits = Limits {
+const RETRY_STORM_LIMITS: Limits = Limits {
     operation: Duration::from_secs(4),
     attempt: Duration::from_millis(25),
 };
@@ -82,7 +82,7 @@ enum SendMode {
     /// followed by another try, with a new message.
     Retried,
     /// With a key and a retry every few milliseconds.
-    Storm,
+    RetryStorm,
     /// With a key, and given up soon, so that its outcome is often unknown.
     Impatient,
     /// Without a key, once.
@@ -98,7 +98,7 @@ impl SendMode {
     fn limits(self) -> Limits {
         match self {
             SendMode::Retried | SendMode::BelowWindow(_) => WRITE_LIMITS,
-            SendMode::Storm => STORM_LIMITS,
+            SendMode::RetryStorm => RETRY_STORM_LIMITS,
             SendMode::Impatient => IMPATIENT_LIMITS,
             SendMode::Unkeyed => SINGLE_ATTEMPT_LIMITS,
             SendMode::Probe => PROBE_LIMITS,
@@ -111,6 +111,33 @@ struct OpenSend {
     op: Op,
     body: Bytes,
     began: Instant,
+}
+
+/// A send after its last attempt.
+struct FinishedSend {
+    /// The message of the last attempt.
+    send: OpenSend,
+    /// The id of the replica that got the last attempt.
+    replica: u64,
+    /// `None` if the run was stopped first.
+    response: Option<Result<Bytes, Failed>>,
+    /// When the first attempt began.
+    began: Instant,
+    tries: Tries,
+}
+
+/// The result of an acknowledged write.
+struct Receipt {
+    log_index: u64,
+    /// Only a write with an idempotency key can be repeated.
+    repeatable: Option<AcknowledgedWrite>,
+}
+
+/// A client's last acknowledged write, for read-your-writes checks.
+#[derive(Clone, Copy, Debug)]
+struct LastWrite {
+    room_index: usize,
+    log_index: u64,
 }
 
 /// A client of a stress run.
@@ -126,17 +153,16 @@ pub(super) struct StressClient {
     /// Its session, if the system has sessions.
     session: Option<Keys>,
     /// The sequence number of its next write with a key.
-    sequence: u64,
+    next_sequence: u64,
     /// A sequence number that was skipped, and that is below the session's window by now.
-    skipped: Option<u64>,
+    skipped_sequence: Option<u64>,
     /// An acknowledged write that the client will repeat.
-    acknowledged: Option<Acknowledged>,
+    write_to_repeat: Option<AcknowledgedWrite>,
     /// The number of messages that it began to send.
-    messages: u32,
+    message_count: u32,
     /// The cursors of inboxes, by user id.
     cursors: BTreeMap<u64, u64>,
-    /// The room of its last write, and the write's log index.
-    written: Option<(usize, u64)>,
+    last_write: Option<LastWrite>,
     is_probe: bool,
 }
 
@@ -152,18 +178,18 @@ impl StressClient {
             caller.transport = Transport::WebSocket;
         }
         StressClient {
-            draws: Draws::new(world.seed, STREAM, u64::from(number)),
-            process: world.journal.process(),
+            draws: Draws::new(world.seed, RNG_STREAM, u64::from(number)),
+            process: world.journal.new_process(),
             caller,
             world,
             number,
             session,
-            sequence: 1,
-            skipped: None,
-            acknowledged: None,
-            messages: 0,
+            next_sequence: 1,
+            skipped_sequence: None,
+            write_to_repeat: None,
+            message_count: 0,
             cursors: BTreeMap::new(),
-            written: None,
+            last_write: None,
             is_probe: false,
         }
     }
@@ -171,44 +197,54 @@ impl StressClient {
     /// Does operations until the load is over.
     pub(super) async fn run(mut self) {
         loop {
-            let think = self.think_time();
+            let think_time = self.think_time();
             let mut is_write_burst = false;
             tokio::select! {
-                () = sleep(think) => {}
+                () = sleep(think_time) => {}
                 () = self.world.live.wait_for_write_burst() => is_write_burst = true,
                 () = self.world.stop.stopped() => {}
             }
             if self.world.is_over() {
                 return;
             }
-            match self.draws.below(100) {
-                0..50 if self.world.live.take_large_message() => self.send_ballast().await,
-                _ if is_write_burst => self.send().await,
-                0..45 => self.send().await,
-                45..80 => self.read().await,
-                _ if !self.world.promises.has(Promise::Inbox) => self.read().await,
-                _ => self.inbox().await,
-            }
+            self.run_operation(is_write_burst).await;
+        }
+    }
+
+    /// Runs a random operation: 45 % sends, 35 % room reads and 20 % inbox reads. While a disk is
+    /// being filled, half of the operations send ballast. A write burst has no reads.
+    async fn run_operation(&mut self, is_write_burst: bool) {
+        let percent = self.draws.below(100);
+        if percent < 50 && self.world.live.take_ballast_message() {
+            self.send_ballast().await;
+        } else if is_write_burst || percent < 45 {
+            self.send().await;
+        } else if percent < 80 || !self.world.promises.has(Promise::Inbox) {
+            self.read().await;
+        } else {
+            self.read_inbox().await;
         }
     }
 
     /// Draws the pause before an operation.
     fn think_time(&mut self) -> Duration {
-        let micros = u64::try_from(MAX_THINK.as_micros()).unwrap_or(u64::MAX);
+        let micros = u64::try_from(MAX_THINK_TIME.as_micros()).unwrap_or(u64::MAX);
         Duration::from_micros(self.draws.below(micros))
     }
 
     /// Draws a user and one of its rooms. Returns the room's index and the user's id.
-    fn room_and_author(&mut self) -> (usize, u64) {
-        let user = &self.world.users[self.draws.place(self.world.users.len())];
-        (user.rooms[self.draws.place(user.rooms.len())], user.id)
+    fn draw_room_and_author(&mut self) -> (usize, u64) {
+        let user = &self.world.users[self.draws.index_below(self.world.users.len())];
+        (
+            user.rooms[self.draws.index_below(user.rooms.len())],
+            user.id,
+        )
     }
 
     /// Sends a large message to the ballast room, to fill the disks.
     async fn send_ballast(&mut self) {
         let world = Arc::clone(&self.world);
         self.write(
-            None,
             &world.ballast_room,
             world.ballast_author,
             BALLAST_BYTES,
@@ -220,94 +256,162 @@ impl StressClient {
     /// Sends a message in a random way, or repeats an old one.
     async fn send(&mut self) {
         if self.draws.below(100) < REPEATED_PERCENT
-            && let Some(original) = self.acknowledged.take()
+            && let Some(original) = self.write_to_repeat.take()
         {
             return self.repeat(&original).await;
         }
         let world = Arc::clone(&self.world);
-        let (room_index, author) = self.room_and_author();
-        let bytes = MIN_BODY_BYTES + self.draws.place(MAX_PADDING_BYTES);
-        let window = self.session.and_then(|session| session.window);
-        let mode = match (self.skipped.take(), self.draws.below(100), window) {
-            (Some(sequence), ..) => SendMode::BelowWindow(sequence),
-            (None, 0..20, _) => SendMode::Unkeyed,
-            (None, 20..32, _) if self.session.is_some() => SendMode::Storm,
-            (None, 32..40, _) => SendMode::Impatient,
-            (None, 40..43, Some(window @ ..=MAX_SKIPPED)) => {
-                // The next write moves the session's window past the skipped number.
-                self.skipped = Some(self.sequence);
-                self.sequence += window + 1;
-                SendMode::Retried
-            }
-            _ => SendMode::Retried,
+        let (room_index, author) = self.draw_room_and_author();
+        let padding_bytes = self.draws.index_below(MAX_PADDING_BYTES);
+        let bytes = MIN_BODY_BYTES + padding_bytes;
+        let mode = self.next_send_mode();
+        let room = &world.rooms[room_index];
+        let Some(receipt) = self.write(room, author, bytes, mode).await else {
+            // The deduplication window may not have moved past the skipped number.
+            self.skipped_sequence = None;
+            return;
         };
-        let sent = self
-            .write(
-                Some(room_index),
-                &world.rooms[room_index],
-                author,
-                bytes,
-                mode,
-            )
-            .await;
-        if !sent {
-            // The window may not have moved.
-            self.skipped = None;
+        self.last_write = Some(LastWrite {
+            room_index,
+            log_index: receipt.log_index,
+        });
+        // Keep the first acknowledged write until it is repeated, so that it is old by then.
+        if self.write_to_repeat.is_none() {
+            self.write_to_repeat = receipt.repeatable;
         }
     }
 
-    /// Sends a message. Returns whether it was acknowledged.
+    /// Draws how to send the next message. A sequence number that the last send skipped is used
+    /// now.
+    fn next_send_mode(&mut self) -> SendMode {
+        let percent = self.draws.below(100);
+        if let Some(sequence) = self.skipped_sequence.take() {
+            return SendMode::BelowWindow(sequence);
+        }
+        match percent {
+            0..20 => SendMode::Unkeyed,
+            20..32 if self.session.is_some() => SendMode::RetryStorm,
+            32..40 => SendMode::Impatient,
+            40..43 => {
+                self.skip_deduplication_window();
+                SendMode::Retried
+            }
+            _ => SendMode::Retried,
+        }
+    }
+
+    /// Skips so many sequence numbers that the next write moves the session's deduplication window
+    /// past the first of them.
+    fn skip_deduplication_window(&mut self) {
+        if let Some(session) = self.session
+            && let Some(window) = session.window
+            && window <= MAX_SKIPPED_WINDOW
+        {
+            self.skipped_sequence = Some(self.next_sequence);
+            self.next_sequence += window + 1;
+        }
+    }
+
+    /// Takes the sequence number for a write's idempotency key, if the write has a key.
+    fn take_sequence(&mut self, mode: SendMode) -> Option<u64> {
+        match mode {
+            SendMode::BelowWindow(sequence) => Some(sequence),
+            SendMode::Retried | SendMode::RetryStorm | SendMode::Impatient
+                if self.session.is_some() =>
+            {
+                self.next_sequence += 1;
+                Some(self.next_sequence - 1)
+            }
+            _ => None,
+        }
+    }
+
+    /// Sends a message, and records the outcome. Returns a receipt if it was acknowledged.
     async fn write(
         &mut self,
-        room_index: Option<usize>,
         room: &Room,
         author: u64,
         bytes: usize,
         mode: SendMode,
-    ) -> bool {
-        let world = Arc::clone(&self.world);
-        let journal = &world.journal;
-        let sequence = match mode {
-            _ if self.session.is_none() => None,
-            SendMode::Unkeyed | SendMode::Probe => None,
-            SendMode::BelowWindow(sequence) => Some(sequence),
-            SendMode::Retried | SendMode::Storm | SendMode::Impatient => {
-                self.sequence += 1;
-                Some(self.sequence - 1)
-            }
+    ) -> Option<Receipt> {
+        let sequence = self.take_sequence(mode);
+        let finished = self
+            .send_with_retries(room, author, bytes, mode, sequence)
+            .await;
+        let completion = self.complete_send(&finished, room, mode);
+        let Completion::Sent { seq, log_index, .. } = completion else {
+            return None;
         };
+        if let SendMode::BelowWindow(sequence) = mode {
+            let session = self.session_id();
+            self.world.live.add_violation(|| {
+                format!(
+                    "session {session} accepted the write {sequence}, which is below its deduplication window"
+                )
+            });
+        }
+        self.publish_acknowledgement(&finished, room, seq);
+        let repeatable = match (sequence, finished.response) {
+            (Some(sequence), Some(Ok(response))) => Some(AcknowledgedWrite {
+                sequence,
+                room_id: room.id,
+                body: finished.send.body,
+                response,
+            }),
+            _ => None,
+        };
+        Some(Receipt {
+            log_index,
+            repeatable,
+        })
+    }
+
+    /// Attempts a send as often as `mode` allows. The caller must complete it in the history.
+    async fn send_with_retries(
+        &mut self,
+        room: &Room,
+        author: u64,
+        bytes: usize,
+        mode: SendMode,
+        sequence: Option<u64>,
+    ) -> FinishedSend {
+        let world = Arc::clone(&self.world);
         let session_key = sequence.map(|sequence| key(self.session_id(), sequence));
+        let has_key = sequence.is_some();
         let mut retry = Retry::new(mode.limits().extended(self.caller.routes.margin));
         let mut tries = Tries::default();
         let began = Instant::now();
         let mut replica_index = self.next_replica();
         let mut send = self.open_send(room, author, bytes);
-        let answer = loop {
+        let response = loop {
             let request = Request::send(room.id, send.body.clone(), session_key);
-            let refusal = tokio::select! {
+            let result = tokio::select! {
                 biased;
-                answer = self.caller.attempt(&request, replica_index, &retry, &mut tries) => match answer {
-                    Ok(answer) => break Some(Ok(answer)),
-                    Err(refusal) => refusal,
-                },
+                result = self.caller.attempt(&request, replica_index, &retry, &mut tries) => result,
                 () = world.stop.stopped() => break None,
             };
-            // This also keeps the next operation away from a leader that has failed.
+            let attempt = match result {
+                Ok(response) => break Some(Ok(response)),
+                Err(attempt) => attempt,
+            };
+            // Update the routes even without a retry, so that the next operation avoids a failed
+            // leader.
             let routes = &self.caller.routes;
-            let next = routes.after_failure(replica_index, refusal.names_leader);
-            let trouble = refusal.failed.trouble;
-            let retry_may_duplicate = refusal.failed.maybe && sequence.is_none();
+            let next_replica = routes.after_failure(replica_index, attempt.names_leader);
+            let trouble = attempt.failed.trouble;
+            let may_have_applied = attempt.failed.maybe;
+            let retry_may_duplicate = may_have_applied && !has_key;
             if matches!(mode, SendMode::Unkeyed | SendMode::Probe) || retry_may_duplicate {
-                break Some(Err(refusal.failed));
+                break Some(Err(attempt.failed));
             }
-            if let Err(failed) = retry.pause(refusal.failed).await {
+            if let Err(failed) = retry.pause(attempt.failed).await {
                 break Some(Err(failed));
             }
-            if sequence.is_none() {
-                // The next try has a new message. If the refused one appears, the history then
-                // shows the refusal as the cause, and no duplicate.
+            if !has_key {
+                // Retry with a new message. If the cluster has applied the rejected message after
+                // all, the history checker then reports the false rejection, and not a duplicate.
                 let replica = replica_index as u64 + 1;
-                journal.complete_send(
+                world.journal.complete_send(
                     self.process,
                     &send.op,
                     &Completion::Fail,
@@ -316,62 +420,61 @@ impl StressClient {
                 );
                 send = self.open_send(room, author, bytes);
             }
-            replica_index = next;
+            replica_index = next_replica;
         };
-        // There is no answer if the run was stopped.
-        let sent = answer
-            .as_ref()
-            .map(|result| pages::sent(result, room.id, &world.live));
-        let completion = sent.unwrap_or(Completion::Unknown);
-        let failed = answer.as_ref().and_then(|result| result.as_ref().err());
-        if let Some(failed) = failed {
-            self.judge_refusal(&send.op, failed, mode);
+        FinishedSend {
+            send,
+            replica: replica_index as u64 + 1,
+            response,
+            began,
+            tries,
         }
-        let replica = replica_index as u64 + 1;
-        let trouble = failed.map(|failed| failed.trouble);
-        journal.complete_send(self.process, &send.op, &completion, replica, trouble);
-        // The cluster must reject this write, so the rejection is no failed operation.
-        let is_rightly_rejected = matches!(
-            (mode, trouble),
-            (SendMode::BelowWindow(_), Some(Trouble::Status(409)))
-        );
-        if !(is_rightly_rejected && matches!(completion, Completion::Fail)) {
-            self.count(Kind::Send, &completion, began, &tries);
-        }
-        let (Completion::Sent { seq, log_index, .. }, Op::Send { id, .. }) = (completion, &send.op)
-        else {
-            return false;
+    }
+
+    /// Records the outcome of a send in the history and in the measurements.
+    fn complete_send(
+        &mut self,
+        finished: &FinishedSend,
+        room: &Room,
+        mode: SendMode,
+    ) -> Completion {
+        let op = &finished.send.op;
+        let completion = match &finished.response {
+            Some(response) => pages::send_completion(response, room.id, &self.world.live),
+            None => Completion::Unknown,
         };
-        if let SendMode::BelowWindow(sequence) = mode {
-            let session = self.session_id();
-            world.live.add_violation(|| {
-                format!(
-                    "session {session} accepted the write {sequence}, which is below its deduplication window"
-                )
-            });
+        let mut trouble = None;
+        if let Some(Err(failed)) = &finished.response {
+            self.check_error_status(op, failed, mode);
+            trouble = Some(failed.trouble);
         }
-        room.learn(seq);
-        if let Some(room_index) = room_index {
-            self.written = Some((room_index, log_index));
+        let journal = &self.world.journal;
+        journal.complete_send(self.process, op, &completion, finished.replica, trouble);
+        // The cluster must reject a write below the window, so that is not measured as a failure.
+        let is_expected_rejection = matches!(mode, SendMode::BelowWindow(_))
+            && trouble == Some(Trouble::Status(409))
+            && completion == Completion::Fail;
+        if !is_expected_rejection {
+            self.record_outcome(Kind::Send, &completion, finished.began, &finished.tries);
         }
+        completion
+    }
+
+    /// Tells the other clients, the listeners and the nemesis that a message has got `seq`.
+    fn publish_acknowledgement(&self, finished: &FinishedSend, room: &Room, seq: u64) {
+        room.raise_highest_seq(seq);
         let acknowledgement = Acknowledgement {
-            began: send.began,
+            began: finished.send.began,
             room: room.id,
             seq,
         };
-        world.live.successes().note_send(replica, acknowledgement);
-        // If two acknowledgements share a seq, the history checker reports it.
-        room.note(seq, id);
-        if let (Some(sequence), Some(Ok(answer)), Some(_)) = (sequence, answer, room_index) {
-            // Keep the first acknowledged write until it is repeated, so that it is old by then.
-            self.acknowledged.get_or_insert(Acknowledged {
-                sequence,
-                room_id: room.id,
-                body: send.body,
-                answer,
-            });
+        let live = &self.world.live;
+        live.successes()
+            .note_send(finished.replica, acknowledgement);
+        if let Op::Send { id, .. } = &finished.send.op {
+            // If two acknowledgements share a seq, the history checker reports it.
+            room.record_message_id(seq, id);
         }
-        true
     }
 
     /// Makes the client's next message, and writes into the history that its send begins.
@@ -379,10 +482,10 @@ impl StressClient {
         let nonce = &self.world.nonce;
         let message = MessageId {
             client: self.number,
-            number: self.messages,
+            number: self.message_count,
         };
-        self.messages += 1;
-        let (op, body) = pages::send(nonce, message, room.id, author, bytes);
+        self.message_count += 1;
+        let (op, body) = pages::build_send(nonce, message, room.id, author, bytes);
         self.world.journal.invoke(self.process, &op);
         OpenSend {
             op,
@@ -391,15 +494,15 @@ impl StressClient {
         }
     }
 
-    /// Notes a refusal that no replica may give: the room, the user and the session exist.
-    fn judge_refusal(&self, op: &Op, failed: &Failed, mode: SendMode) {
+    /// Records an unexpected client error as a violation: the room, the user and the session exist.
+    fn check_error_status(&self, op: &Op, failed: &Failed, mode: SendMode) {
         let Trouble::Status(status) = failed.trouble else {
             return;
         };
         let live = &self.world.live;
         match (status, mode) {
             (409, SendMode::BelowWindow(_)) => {
-                live.below_window.fetch_add(1, Ordering::Relaxed);
+                live.rejected_below_window.fetch_add(1, Ordering::Relaxed);
             }
             (408 | 500.., _) => {}
             _ => live.add_violation(|| format!("{op:?} was rejected: {failed}")),
@@ -408,7 +511,13 @@ impl StressClient {
 
     /// Records the outcome of an operation in the measurements. After an unknown one, the client is
     /// a new process.
-    fn count(&mut self, kind: Kind, completion: &Completion, began: Instant, tries: &Tries) {
+    fn record_outcome(
+        &mut self,
+        kind: Kind,
+        completion: &Completion,
+        began: Instant,
+        tries: &Tries,
+    ) {
         let world = &self.world;
         let done = Instant::now();
         let (outcome, counter) = match completion {
@@ -417,7 +526,7 @@ impl StressClient {
             _ => (Ending::Ok, Some(&world.live.ok)),
         };
         if outcome == Ending::Unknown {
-            self.process = world.journal.process();
+            self.process = world.journal.new_process();
         }
         if tries.troubles.last() == Some(&Trouble::Timeout) {
             world.live.successes().last_timeout = Some(done);

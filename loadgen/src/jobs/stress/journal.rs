@@ -28,7 +28,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Journal {
     began: Instant,
     file: Mutex<HistoryLines>,
-    processes: AtomicU64,
+    next_process: AtomicU64,
     /// Ends the run when the file cannot be written.
     stop: Stop,
 }
@@ -37,7 +37,7 @@ pub(super) struct Journal {
 struct HistoryLines {
     /// None after the end, and after an error.
     writer: Option<Writer<BufWriter<File>>>,
-    failed: Option<io::Error>,
+    first_error: Option<io::Error>,
     flushed_at: Instant,
 }
 
@@ -54,17 +54,17 @@ impl Journal {
             began,
             file: Mutex::new(HistoryLines {
                 writer: Some(Writer::with_retention(buffer, retain_messages)),
-                failed: None,
+                first_error: None,
                 flushed_at: began,
             }),
-            processes: AtomicU64::new(0),
+            next_process: AtomicU64::new(0),
             stop,
         })
     }
 
     /// Returns a new process number.
-    pub(super) fn process(&self) -> u64 {
-        self.processes.fetch_add(1, Ordering::Relaxed)
+    pub(super) fn new_process(&self) -> u64 {
+        self.next_process.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Writes that an operation begins.
@@ -124,7 +124,7 @@ impl Journal {
     /// The first error of any write.
     pub(super) fn flush(&self) -> io::Result<()> {
         self.write(|writer, _| writer.flush());
-        lock(&self.file).failed.take().map_or(Ok(()), Err)
+        lock(&self.file).first_error.take().map_or(Ok(()), Err)
     }
 
     /// Syncs the file to disk and closes it.
@@ -133,7 +133,7 @@ impl Journal {
     /// The first error of any write.
     pub(super) fn finish(&self) -> io::Result<()> {
         let mut lines = lock(&self.file);
-        if let Some(error) = lines.failed.take() {
+        if let Some(error) = lines.first_error.take() {
             return Err(error);
         }
         match lines.writer.take() {
@@ -155,7 +155,7 @@ impl Journal {
             lines.flushed_at = Instant::now();
         }
         if let Err(error) = written {
-            lines.failed = Some(error);
+            lines.first_error = Some(error);
             lines.writer = None;
             self.stop.stop();
         }

@@ -24,11 +24,17 @@ pub(super) struct Leaders {
     /// The first confirmed leader of each term.
     confirmed: BTreeMap<u64, NodeId>,
     first_term: Option<u64>,
-    /// A program without terms shows the same number for ever.
+    /// Whether the term has ever changed. A program without terms always reports the same one.
     has_terms: bool,
     has_reported: bool,
-    /// The incarnation and the term in each replica's last status.
-    terms: BTreeMap<NodeId, (u64, u64)>,
+    /// The term in each replica's last status.
+    terms: BTreeMap<NodeId, ObservedTerm>,
+}
+
+#[derive(Debug)]
+struct ObservedTerm {
+    incarnation: u64,
+    term: u64,
 }
 
 /// An unbroken series of polls in which a replica has led one term.
@@ -80,8 +86,9 @@ impl Leaders {
         incarnation: u64,
         term: u64,
     ) -> Option<String> {
-        let (earlier_incarnation, earlier_term) = self.terms.insert(id, (incarnation, term))?;
-        if earlier_incarnation != incarnation || term >= earlier_term {
+        let earlier = self.terms.insert(id, ObservedTerm { incarnation, term })?;
+        let earlier_term = earlier.term;
+        if earlier.incarnation != incarnation || term >= earlier_term {
             return None;
         }
         Some(format!(

@@ -13,11 +13,11 @@ use telegraft_formats::workload::counted;
 use telegraft_generator::engine::LoadError;
 
 use super::journal::Journal;
-use super::load::Running;
+use super::load::ActiveRun;
 use super::plan::{OnHosts, Plan};
 use super::progress::StressProgress;
 use super::summary::KeptDirectories;
-use super::verdict::{self, Facts};
+use super::verdict::{self, RunFacts};
 use super::{Job, StressError, StressResult, files, rows, summary};
 use crate::jobs::{JobContext, JobError, generator};
 use crate::launch::pauses::Pauses;
@@ -135,7 +135,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     let mut cluster = started?;
     let pauses =
         Pauses::watch().map_err(|error| JobError::in_run(&run_id)(LoadError::Thread(error)))?;
-    let running = Running {
+    let running = ActiveRun {
         plan: &plan,
         context,
         journal,
@@ -150,8 +150,8 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         }
     };
     let is_data_wanted = !check.is_consistent()
-        || !output.live.wrong().is_empty()
-        || !output.state.deaths.is_empty()
+        || !output.live.violations().is_empty()
+        || !output.nemesis.crashes.is_empty()
         || !output.failures.is_empty();
     let hosts = cluster.hosts();
     let mut kept = hosts.is_empty().then(|| KeptDirectories {
@@ -179,7 +179,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     if let Err(error) = cluster.stop().await {
         output.failures.push(format!("stopping: {error}"));
     }
-    let facts = Facts {
+    let facts = RunFacts {
         plan: &plan,
         run_id: &run_id,
         durability,
@@ -188,10 +188,10 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     };
     let verdict = facts.verdict(check);
     verdict::write(results, &verdict)?;
-    let mut events = [output.events.as_slice(), &output.leaders].concat();
+    let mut events = [output.events.as_slice(), &output.leader_changes].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
-    results.append_cluster(&output.seconds)?;
+    results.append_cluster(&output.cluster_rows)?;
     let paused = pauses.between(output.window.from, output.window.to);
     // Write the rows last, so that a run with rows has all its files.
     rows::write(results, &facts, &verdict, paused)?;
@@ -200,7 +200,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         // Nothing needs the replicas' data any more.
         let _ = fs::remove_dir_all(&context.data_dir);
     }
-    let elections = output.leaders.len();
+    let elections = output.leader_changes.len();
     let mut summary = summary::text(
         &verdict,
         &plan,

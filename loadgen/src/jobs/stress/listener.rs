@@ -23,7 +23,7 @@ use super::world::{Room, StressWorld};
 use super::{ReadError, pages};
 
 /// The random stream of the listeners' choices.
-const STREAM: u64 = 0x115e;
+const RNG_STREAM: u64 = 0x115e;
 /// The longest stay at one replica, in milliseconds.
 const MAX_STAY_MS: u64 = 6_000;
 /// The pause before the next replica.
@@ -43,7 +43,7 @@ pub(super) struct Listener {
     caller: Caller,
     draws: Draws,
     /// The seq of the last message that the listener has received.
-    after: u64,
+    last_seq: u64,
     no_more_messages: Stop,
 }
 
@@ -55,11 +55,11 @@ impl Listener {
         no_more_messages: Stop,
     ) -> Self {
         Listener {
-            draws: Draws::new(world.seed, STREAM, number as u64),
+            draws: Draws::new(world.seed, RNG_STREAM, number as u64),
             world,
             number,
             caller,
-            after: 0,
+            last_seq: 0,
             no_more_messages,
         }
     }
@@ -67,17 +67,17 @@ impl Listener {
     /// Listens until it has the room's last message.
     pub(super) async fn run(mut self) {
         while !self.is_at_end() {
-            let replica = self.draws.place(self.caller.routes.count());
+            let replica = self.draws.index_below(self.caller.routes.count());
             if let Err(failure) = self.listen_at(replica).await
                 && let Some(through) = pages::dropped_through(&failure)
             {
-                if !self.world.drops_messages || through <= self.after {
+                if !self.world.drops_messages || through <= self.last_seq {
                     self.report_violation(
                         replica,
-                        &format!("{}, after seq {}", failure.failed, self.after),
+                        &format!("{}, after seq {}", failure.failed, self.last_seq),
                     );
                 }
-                self.after = self.after.max(through);
+                self.last_seq = self.last_seq.max(through);
             }
             sleep(PAUSE).await;
         }
@@ -88,7 +88,7 @@ impl Listener {
     }
 
     fn parse(&self, replica: ReplicaIndex, page: &Bytes) -> Result<Completion, ReadError> {
-        pages::read(
+        pages::parse_room_page(
             page,
             &self.world.nonce,
             &self.world.live,
@@ -99,16 +99,17 @@ impl Listener {
 
     fn is_at_end(&self) -> bool {
         self.no_more_messages.is_stopped()
-            && self.after >= self.room().known.load(Ordering::Relaxed)
+            && self.last_seq >= self.room().highest_seq.load(Ordering::Relaxed)
     }
 
     /// Subscribes at a replica, and takes its pages for a while.
     async fn listen_at(&mut self, replica: ReplicaIndex) -> Result<(), FailedTry> {
         let until = Instant::now() + Duration::from_millis(self.draws.below(MAX_STAY_MS));
-        let consistency = [Consistency::Linearizable, Consistency::Local][self.draws.place(2)];
+        let consistency =
+            [Consistency::Linearizable, Consistency::Local][self.draws.index_below(2)];
         let request = json!({
             "room_id": self.room().id,
-            "after": self.after,
+            "after": self.last_seq,
             "limit": 1 + self.draws.below(20),
             "consistency": consistency,
         });
@@ -125,7 +126,7 @@ impl Listener {
         };
         let (mut subscription, first_page) = subscribed?;
         // A subscription from seq 0 starts at the oldest retained message.
-        let may_skip = self.after == 0 && self.world.drops_messages;
+        let may_skip = self.last_seq == 0 && self.world.drops_messages;
         self.check_page(replica, &first_page, may_skip);
         let mut undelivered = 0;
         while !self.is_at_end() && (Instant::now() < until || undelivered > 0) {
@@ -137,7 +138,7 @@ impl Listener {
             } else if undelivered < MAX_UNDELIVERED {
                 undelivered += 1;
             } else {
-                let next = self.after + 1;
+                let next = self.last_seq + 1;
                 self.report_violation(
                     replica,
                     &format!("reads show seq {next}, and the subscription does not deliver it"),
@@ -154,7 +155,7 @@ impl Listener {
 
     /// Whether the replica has applied the message that must come next.
     async fn has_next_message(&self, replica: ReplicaIndex) -> bool {
-        let path = pages::read_path(self.room().id, self.after, 1, Consistency::Local, 0);
+        let path = pages::read_path(self.room().id, self.last_seq, 1, Consistency::Local, 0);
         let request = Request::get(&path);
         let mut tries = Tries::default();
         let Ok(page) = self.caller.once(&request, replica, &mut tries).await else {
@@ -169,10 +170,10 @@ impl Listener {
             return self.report_violation(replica, "cannot parse a page");
         };
         for (seq, id) in values {
-            let after = std::mem::replace(&mut self.after, seq);
+            let after = std::mem::replace(&mut self.last_seq, seq);
             if seq != after + 1 && !may_skip {
                 self.report_violation(replica, &format!("seq {seq} follows seq {after}"));
-            } else if let Some(other) = self.room().note(seq, &id) {
+            } else if let Some(other) = self.room().record_message_id(seq, &id) {
                 self.report_violation(
                     replica,
                     &format!("seq {seq} is {id:?}, and was {other:?} for a client or subscriber"),

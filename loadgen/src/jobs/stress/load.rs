@@ -48,7 +48,7 @@ const CLIENTS_PER_LISTENER: usize = 4;
 
 /// The outcome of the load.
 pub(super) struct StressOutput {
-    pub(super) state: NemesisState,
+    pub(super) nemesis: NemesisState,
     /// Whether the run was interrupted before the check of its history.
     pub(super) is_interrupted: bool,
     /// The faults and their ends, in order.
@@ -65,11 +65,11 @@ pub(super) struct StressOutput {
     pub(super) cuts_counted: bool,
     pub(super) live: Arc<LiveState>,
     /// The changes of the leader.
-    pub(super) leaders: Vec<EventRow>,
+    pub(super) leader_changes: Vec<EventRow>,
     /// The state of each replica in each second.
-    pub(super) seconds: Vec<ClusterRow>,
+    pub(super) cluster_rows: Vec<ClusterRow>,
     /// How long the replicas took to recover after the faults.
-    pub(super) heal: Option<Duration>,
+    pub(super) recovery_time: Option<Duration>,
     /// What failed, apart from consistency violations.
     pub(super) failures: Vec<String>,
 }
@@ -78,20 +78,20 @@ pub(super) struct StressOutput {
 struct Recovery {
     failures: Vec<RunFailure>,
     /// How long the replicas took to catch up, if they did.
-    heal: Option<Duration>,
+    recovery_time: Option<Duration>,
     cluster_cpu_s: f64,
     generator_cpu_s: f64,
 }
 
 /// A run that has begun, with the handles that all its steps use.
-pub(super) struct Running<'a> {
+pub(super) struct ActiveRun<'a> {
     pub(super) plan: &'a Plan,
     pub(super) context: &'a JobContext,
     pub(super) journal: Arc<Journal>,
     pub(super) progress: &'a StressProgress,
 }
 
-impl Running<'_> {
+impl ActiveRun<'_> {
     /// Loads the cluster, and checks the history.
     pub(super) async fn load_and_check(
         &self,
@@ -106,21 +106,21 @@ impl Running<'_> {
         self.progress.phase("checking the history");
         let check = verdict::check(path);
         // ⚠ Wrong responses must reach the verdict, or a resume would repeat the run.
-        let history = if output.is_interrupted || !output.live.wrong().is_empty() {
+        let history_verdict = if output.is_interrupted || !output.live.violations().is_empty() {
             check.await?
         } else {
             // An interruption during the check ends the run without a verdict.
             let checked = self.context.stop.unless_stopped(check).await;
             checked.unwrap_or_else(|| Err(StressError::Unchecked(path.clone())))?
         };
-        Ok((output, history))
+        Ok((output, history_verdict))
     }
 
     /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas
     /// have recovered, and reads everything. Returns `None` if the run was interrupted before the
     /// load.
     async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
-        let Running {
+        let ActiveRun {
             plan,
             context,
             journal,
@@ -172,7 +172,7 @@ impl Running<'_> {
             live: Arc::clone(&live),
             recorder: Arc::clone(&recorder),
             stop: Stop::clone(stop),
-            load_ends: Stop::default(),
+            load_ended: Stop::default(),
         });
         let mut clients = start_clients(&world, &readers.connections, &urls, &accounts.sessions)?;
         start_probes(&world, &readers, job.clients, &mut clients);
@@ -194,7 +194,7 @@ impl Running<'_> {
             live: Arc::clone(&live),
             readers: readers.clone(),
             stop: Stop::clone(stop),
-            from: window.from,
+            load_start: window.from,
             load_end: window.to,
             slowness: plan.job.added.slowness(),
             state: NemesisState::default(),
@@ -204,7 +204,7 @@ impl Running<'_> {
             let mut failures = Vec::new();
             failures.extend(nemesis.execute(plan).await.err());
             failures.append(&mut nemesis.state.stalls);
-            world.load_ends.stop();
+            world.load_ended.stop();
             failures.extend(nemesis.heal().await.err());
             let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
             // A client that waits for a replica that was down gets its response soon.
@@ -227,13 +227,13 @@ impl Running<'_> {
             };
             let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
             let (generator_cpu_s, healed) = tokio::join!(last_operations, healing);
-            let heal = healed.unwrap_or_else(|failure| {
+            let recovery_time = healed.unwrap_or_else(|failure| {
                 failures.push(failure);
                 None
             });
             Recovery {
                 failures,
-                heal,
+                recovery_time,
                 cluster_cpu_s,
                 generator_cpu_s,
             }
@@ -265,14 +265,18 @@ impl Running<'_> {
         );
         let Recovery {
             mut failures,
-            heal,
+            recovery_time,
             cluster_cpu_s,
             generator_cpu_s,
         } = recovery;
-        let (leaders, seconds) = watched.pop().expect("it has one task");
+        let (leader_changes, cluster_rows) = watched.pop().expect("it has one task");
         let collected = collected?;
-        let heal = if stop.is_stopped() { None } else { heal };
-        if heal.is_some() {
+        let recovery_time = if stop.is_stopped() {
+            None
+        } else {
+            recovery_time
+        };
+        if recovery_time.is_some() {
             let reading = async {
                 // The clients' last operations may have come after the recovery, so wait for these,
                 // too.
@@ -304,7 +308,7 @@ impl Running<'_> {
             is_interrupted: stop.is_stopped(),
             links,
             cuts_counted: cluster.counts_cuts(),
-            state: nemesis.state,
+            nemesis: nemesis.state,
             events: nemesis.injector.events,
             cluster_cpu_s,
             collected,
@@ -312,9 +316,9 @@ impl Running<'_> {
             began,
             generator_cpu_s,
             live: Arc::clone(&live),
-            leaders,
-            seconds,
-            heal,
+            leader_changes,
+            cluster_rows,
+            recovery_time,
             failures,
         }))
     }

@@ -22,7 +22,7 @@ use super::RunFailure;
 use super::live::LiveState;
 use super::plan::Plan;
 use super::settle::Readers;
-use super::successes::UnderFaults;
+use super::successes::SuccessesUnderFaults;
 use crate::faults::kind::{Action, ReplicaSelector};
 use crate::faults::schedule::{ScheduledFault, fits};
 use crate::faults::targets::{Target, TargetPicker};
@@ -47,7 +47,7 @@ const MAX_LOAD_EXTENSION: Duration = Duration::from_secs(20);
 const REFUSING_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The run is aborted after this many crashes. A replica that cannot start would crash again and
 /// again.
-const MAX_DEATHS: usize = 10;
+const MAX_CRASHES: usize = 10;
 
 /// Injects the faults of a run.
 pub(super) struct Nemesis<'a> {
@@ -57,7 +57,7 @@ pub(super) struct Nemesis<'a> {
     pub(super) readers: Readers,
     pub(super) stop: Stop,
     /// When the load began.
-    pub(super) from: Instant,
+    pub(super) load_start: Instant,
     /// The planned end of the load. The load lasts longer if a kind of fault has not been injected
     /// by then.
     pub(super) load_end: Instant,
@@ -83,7 +83,7 @@ pub(super) struct NemesisState {
     /// When the first fault was in force.
     first_fault: Option<Instant>,
     /// What has succeeded from then to the end of the load; none if no fault began.
-    pub(super) under_faults: Option<UnderFaults>,
+    pub(super) under_faults: Option<SuccessesUnderFaults>,
     /// The situations of the fixed sequence that were tried.
     pub(super) tested: Reached,
     /// The replica that a fault has removed from the members.
@@ -91,7 +91,7 @@ pub(super) struct NemesisState {
     /// The number of faults of each kind, and how many had an effect.
     pub(super) tallies: Tallies,
     /// The last output of each replica that crashed.
-    pub(super) deaths: Vec<String>,
+    pub(super) crashes: Vec<String>,
     /// The stalls that fail the run.
     pub(super) stalls: Vec<RunFailure>,
     /// Faults that did not begin, because no replica was left to hit or the load was over, and
@@ -123,7 +123,7 @@ struct ActiveFault {
     /// When it is to end.
     until: Instant,
     /// The counts of all links when it began.
-    before: LinkCounts,
+    link_counts_before: LinkCounts,
     /// For a full disk: each target's disk-full counter when the fault began.
     disk_fulls: BTreeMap<NodeId, CounterReading>,
     /// Whether it is known to have had an effect.
@@ -139,7 +139,7 @@ impl Nemesis<'_> {
     pub(super) async fn execute(&mut self, plan: &Plan) -> Result<(), RunFailure> {
         let tallies = plan.kinds.iter().map(|kind| (*kind, Tally::default()));
         self.state.tallies = tallies.collect();
-        let mut start = self.from;
+        let mut start = self.load_start;
         if !plan.sequence.situations.is_empty() {
             self.run_sequence(&plan.sequence, plan.seed).await?;
             start = Instant::now();
@@ -301,13 +301,13 @@ impl Nemesis<'_> {
         // Sample the CPU times, because a crashed process is counted with its last sample.
         self.injector.cluster.cpu_s();
         if let Some(removed) = &mut self.state.removed {
-            removed.update();
+            removed.reap_task();
         }
         for (id, message) in self.injector.cluster.ended() {
             self.injector.record(EventKind::Died, id, "by itself");
-            self.state.deaths.push(message);
-            if self.state.deaths.len() >= MAX_DEATHS {
-                return Err(RunFailure::Deaths(MAX_DEATHS));
+            self.state.crashes.push(message);
+            if self.state.crashes.len() >= MAX_CRASHES {
+                return Err(RunFailure::Deaths(MAX_CRASHES));
             }
             self.injector.start(id).await?;
         }

@@ -13,7 +13,7 @@ use super::ReadError;
 use super::live::LiveState;
 
 /// The length to which an altered body is cut in the history, in characters.
-const MAX_SHOWN: usize = 64;
+const MAX_ALTERED_CHARS: usize = 64;
 
 /// Returns the id of a message in the history. The message's body begins with it.
 fn id(nonce: &str, message: MessageId) -> String {
@@ -22,7 +22,7 @@ fn id(nonce: &str, message: MessageId) -> String {
 
 /// Returns the operation that sends `message` with a text of `bytes` bytes, and the body of its
 /// request.
-pub(super) fn send(
+pub(super) fn build_send(
     nonce: &str,
     message: MessageId,
     room: u64,
@@ -39,7 +39,11 @@ pub(super) fn send(
 }
 
 /// Returns the outcome of a send to `room`, and records an invalid response as a violation.
-pub(super) fn sent(response: &Result<Bytes, Failed>, room: u64, live: &LiveState) -> Completion {
+pub(super) fn send_completion(
+    response: &Result<Bytes, Failed>,
+    room: u64,
+    live: &LiveState,
+) -> Completion {
     match response
         .as_deref()
         .map(serde_json::from_slice::<MessageSent>)
@@ -79,12 +83,12 @@ fn id_from_body(text: &str, nonce: &str) -> String {
             return id(nonce, message);
         }
     }
-    let shown: String = text.chars().take(MAX_SHOWN).collect();
+    let shown: String = text.chars().take(MAX_ALTERED_CHARS).collect();
     format!("altered: {shown}")
 }
 
 /// Whether a system has reads with this consistency.
-pub(super) fn offers(promises: Promises, consistency: Consistency) -> bool {
+pub(super) fn supports_consistency(promises: Promises, consistency: Consistency) -> bool {
     promises.has(match consistency {
         Consistency::Linearizable => Promise::FreshReads,
         Consistency::Lease => Promise::Lease,
@@ -125,11 +129,11 @@ pub(super) enum ReadOutcome {
 }
 
 /// Returns the last dropped seq or cursor, if a read was refused because of dropped messages.
-pub(super) fn dropped_through(refusal: &FailedTry) -> Option<u64> {
-    if refusal.failed.trouble != Trouble::Status(410) {
+pub(super) fn dropped_through(attempt: &FailedTry) -> Option<u64> {
+    if attempt.failed.trouble != Trouble::Status(410) {
         return None;
     }
-    let problem: Problem = serde_json::from_slice(&refusal.body).ok()?;
+    let problem: Problem = serde_json::from_slice(&attempt.body).ok()?;
     match problem.first_seq {
         Some(first) => first.checked_sub(1),
         None => problem.cursor?.parse().ok(),
@@ -144,13 +148,13 @@ pub(super) fn parse(
     live: &LiveState,
 ) -> Result<Completion, ReadError> {
     match *op {
-        Op::Read { room, replica, .. } => read(page, nonce, live, room, replica),
-        _ => inbox(page, nonce),
+        Op::Read { room, replica, .. } => parse_room_page(page, nonce, live, room, replica),
+        _ => parse_inbox_page(page, nonce),
     }
 }
 
 /// Parses a page of a room, and compares its timestamps with those of earlier pages.
-pub(super) fn read(
+pub(super) fn parse_room_page(
     bytes: &Bytes,
     nonce: &str,
     live: &LiveState,
@@ -158,7 +162,7 @@ pub(super) fn read(
     replica: u64,
 ) -> Result<Completion, ReadError> {
     let page: MessagePage<'_> = serde_json::from_slice(bytes)?;
-    live.compare_stamps(room, replica, &page.messages);
+    live.compare_timestamps(room, replica, &page.messages);
     let values = page.messages.iter();
     let values = values.map(|message| (message.seq, id_from_body(&message.body, nonce)));
     Ok(Completion::Read {
@@ -168,7 +172,7 @@ pub(super) fn read(
 }
 
 /// Parses a page of an inbox.
-fn inbox(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
+fn parse_inbox_page(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
     let page: InboxPage<'_> = serde_json::from_slice(bytes)?;
     let cursor = page.cursor.parse();
     let cursor = cursor.map_err(|_| ReadError::Cursor(page.cursor.clone()))?;

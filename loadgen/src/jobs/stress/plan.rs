@@ -38,7 +38,7 @@ const PREALLOCATED_DISK_BYTES: u64 = 32 << 20;
 const DISK_BYTES_PER_CLIENT_S: u64 = 8 << 10;
 /// The number of large messages that clients send to a cluster with a full disk. They need more
 /// space than the two segments that a replica has allocated in advance, so the replica notices.
-pub(super) const FLOOD_MESSAGES: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
+pub(super) const BALLAST_MESSAGES: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
 /// The disk space for these messages, for each fault, in bytes: twice what they need.
 const DISK_BYTES_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 
@@ -115,7 +115,7 @@ impl Plan {
             replicas: job.replicas,
             kinds: kinds.clone(),
         };
-        let mut schedule = Schedule::draw(&options, &sequence.other_kinds, sequence.longest)
+        let mut schedule = Schedule::draw(&options, &sequence.other_kinds, sequence.time_limit)
             .map_err(|short| {
                 UsageError::TooShort(TooShort {
                     duration: job.duration,
@@ -124,7 +124,7 @@ impl Plan {
                 })
             })?;
         schedule.stretch(slowness);
-        sequence.longest *= slowness;
+        sequence.time_limit *= slowness;
         if job.namespaces
             && kinds.contains(&FaultKind::Partition)
             && let Err(why) = can_count_cuts()
@@ -259,7 +259,7 @@ impl Plan {
         if self.sequence.situations.is_empty() {
             return format!("{text}{}\n", self.schedule);
         }
-        let longest = duration_text(self.sequence.longest);
+        let longest = duration_text(self.sequence.time_limit);
         text.push_str(&format!(
             "These situations (scripted fault scenarios) come first, and may take about {longest}:\n"
         ));

@@ -45,8 +45,11 @@ pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Reader
 /// ends.
 async fn read_rooms(world: &StressWorld, readers: &Readers, leader: u64) -> bool {
     let messages_per_room = MAX_MESSAGES / world.rooms.len() as u64;
-    for Room { id, known, .. } in &world.rooms {
-        let after = known
+    for Room {
+        id, highest_seq, ..
+    } in &world.rooms
+    {
+        let after = highest_seq
             .load(Ordering::Relaxed)
             .saturating_sub(messages_per_room);
         if world.is_over()

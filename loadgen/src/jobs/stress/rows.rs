@@ -21,7 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::config;
 use super::plan::Plan;
-use super::verdict::Facts;
+use super::verdict::RunFacts;
 use crate::hosts::lock;
 use crate::jobs::run::sum_of_kinds;
 
@@ -92,7 +92,7 @@ struct HashedStressSettings<'a> {
 /// When a file cannot be written.
 pub(super) fn write(
     results: &ResultDir,
-    facts: &Facts<'_>,
+    facts: &RunFacts<'_>,
     verdict: &StressVerdict,
     paused: Duration,
 ) -> Result<(), ResultsError> {
@@ -117,7 +117,7 @@ pub(super) fn write(
     results.append_lines(&lines)
 }
 
-impl Facts<'_> {
+impl RunFacts<'_> {
     fn row(&self, op: Operation, counts: &Counts, verdict: &StressVerdict) -> RunRow {
         let job = &self.plan.job;
         let seconds = self.output.window.length().as_secs_f64().max(1e-3);

@@ -20,17 +20,17 @@ pub(super) const LONGEST_SITUATION: Duration = Duration::from_secs(24);
 pub(super) trait Actions {
     /// How often all replicas are killed. A program that persists asynchronously may survive a
     /// single kill by chance.
-    const KILLS: usize;
+    const CLUSTER_KILLS: usize;
 
     fn all(&self) -> Vec<NodeId>;
     /// Waits until the cluster is stable. Returns the leader and the followers.
     async fn roles(&mut self) -> ScriptResult<(NodeId, Vec<NodeId>)>;
     /// Starts writes that reach a follower, and keeps the follower's replies from the leader.
-    async fn deafen(&mut self, leader: NodeId) -> ScriptResult;
+    async fn block_replies_to(&mut self, leader: NodeId) -> ScriptResult;
     /// Partitions these replicas from the others, and heals earlier partitions.
     async fn cut_off(&mut self, ids: &[NodeId]) -> ScriptResult;
     /// Starts writes that the leader cannot commit.
-    async fn strand_writes(&mut self, leader: NodeId) -> ScriptResult;
+    async fn start_uncommittable_writes(&mut self, leader: NodeId) -> ScriptResult;
     /// Lets the leader commit more entries than one AppendEntries usually has.
     async fn send_many(&mut self, leader: NodeId) -> ScriptResult;
     async fn pause_leader(&mut self, leader: NodeId) -> ScriptResult;
@@ -41,7 +41,7 @@ pub(super) trait Actions {
     async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId>;
     /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the
     /// read.
-    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult;
+    async fn read_from_old_leader(&mut self, old: NodeId) -> ScriptResult;
 
     /// Returns the other replicas.
     fn without(&self, ids: &[NodeId]) -> Vec<NodeId> {
@@ -57,16 +57,16 @@ pub(super) trait Actions {
         match situation {
             // The successor must commit the first writes, and the later ones reach nobody.
             Situation::IsolatedLeader => {
-                self.deafen(leader).await?;
+                self.block_replies_to(leader).await?;
                 self.cut_off(&[leader]).await?;
-                self.strand_writes(leader).await?;
+                self.start_uncommittable_writes(leader).await?;
                 self.serve(&followers).await?;
-                self.ask_old_leader(leader).await
+                self.read_from_old_leader(leader).await
             }
             Situation::PausedLeader => {
                 self.pause_leader(leader).await?;
                 self.serve(&followers).await?;
-                self.ask_old_leader(leader).await
+                self.read_from_old_leader(leader).await
             }
             Situation::LaggingFollower => {
                 self.cut_off(&followers[..1]).await?;
@@ -79,7 +79,7 @@ pub(super) trait Actions {
             }
             Situation::KilledCluster => {
                 let all = self.all();
-                for _ in 0..Self::KILLS {
+                for _ in 0..Self::CLUSTER_KILLS {
                     self.kill_after_sends(leader, &all).await?;
                     self.start(&all).await?;
                     leader = self.serve(&all).await?;
@@ -115,7 +115,7 @@ pub(super) struct FixedSequence {
     pub(super) other_kinds: Vec<FaultKind>,
     /// The time limit of the sequence, including the lead-in before its first fault. It leaves
     /// enough of the load for `other_kinds`.
-    pub(super) longest: Duration,
+    pub(super) time_limit: Duration,
 }
 
 impl FixedSequence {
@@ -128,14 +128,14 @@ impl FixedSequence {
             [] => TAIL,
             others => shortest(others),
         };
-        let longest = match u32::try_from(situations.len()).expect("there are five") {
+        let time_limit = match u32::try_from(situations.len()).expect("there are five") {
             0 => Duration::ZERO,
             count => (duration.saturating_sub(reserve)).min(LEAD_IN + LONGEST_SITUATION * count),
         };
         FixedSequence {
             situations,
             other_kinds,
-            longest,
+            time_limit,
         }
     }
 }
@@ -151,13 +151,13 @@ mod tests {
         let whole = FixedSequence::new(3, &[Kill, Pause, Partition, Delay], minute);
         assert_eq!(whole.situations, Situation::ALL);
         assert_eq!(whole.other_kinds, [Delay]);
-        assert_eq!(whole.longest + shortest(&[Delay]), minute);
+        assert_eq!(whole.time_limit + shortest(&[Delay]), minute);
 
         let alone = FixedSequence::new(1, &[Kill, Pause], minute);
         assert_eq!(alone.situations, [Situation::KilledCluster]);
         assert_eq!(alone.other_kinds, [Pause]);
         assert_eq!(
-            FixedSequence::new(3, &[Delay], minute).longest,
+            FixedSequence::new(3, &[Delay], minute).time_limit,
             Duration::ZERO
         );
     }

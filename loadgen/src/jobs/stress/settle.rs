@@ -51,7 +51,7 @@ pub(super) struct Readers {
     /// The ids of the rooms with small messages.
     pub(super) rooms: Vec<u64>,
     /// The id of the room with large messages.
-    pub(super) ballast: u64,
+    pub(super) ballast_room: u64,
     /// The ids of the users whose inboxes are read.
     pub(super) users: Vec<u64>,
 }
@@ -101,7 +101,7 @@ impl Readers {
             live: Arc::default(),
             nonce: nonce.to_owned(),
             rooms: accounts.rooms.clone(),
-            ballast: accounts.ballast_room,
+            ballast_room: accounts.ballast_room,
             users: accounts.users.iter().map(|user| user.id).collect(),
         })
     }
@@ -243,7 +243,7 @@ impl Readers {
     ) -> bool {
         let replica_index = usize::try_from(replica - 1).expect("replicas are few");
         let reader = self.reader(replica_index, Consistency::Linearizable, limits);
-        reader.room(room, after, PAGE_SIZE, 0).await.is_ok()
+        reader.read_room(room, after, PAGE_SIZE, 0).await.is_ok()
     }
 
     fn reader(
@@ -256,7 +256,7 @@ impl Readers {
         caller.limits = limits.extended(caller.routes.margin);
         ReplicaReader {
             readers: self,
-            process: self.journal.process(),
+            process: self.journal.new_process(),
             caller,
             replica_index,
             consistency,
@@ -272,8 +272,8 @@ impl Readers {
     ) -> Result<(), RunFailure> {
         let reader = self.reader(replica_index, consistency, PAGE_LIMITS);
         let rooms = self.rooms.iter().map(|room| (*room, PAGE_SIZE));
-        for (room, limit) in rooms.chain([(self.ballast, BALLAST_PAGE_SIZE)]) {
-            reader.room(room, 0, limit, min_index).await?;
+        for (room, limit) in rooms.chain([(self.ballast_room, BALLAST_PAGE_SIZE)]) {
+            reader.read_room(room, 0, limit, min_index).await?;
         }
         if !self.promises.has(Promise::Inbox) {
             return Ok(());
@@ -284,7 +284,7 @@ impl Readers {
             // An inbox repeats the messages of rooms for each member. So a linearizable read from
             // one replica is enough, and local reads are made from all replicas.
             if !splits_inboxes || user_index % self.routes.count() == replica_index {
-                reader.inbox(*user).await?;
+                reader.read_inbox(*user).await?;
             }
         }
         Ok(())
@@ -302,7 +302,7 @@ struct ReplicaReader<'a> {
 
 impl ReplicaReader<'_> {
     /// Reads a room page by page.
-    async fn room(
+    async fn read_room(
         &self,
         room: u64,
         mut after: u64,
@@ -337,7 +337,7 @@ impl ReplicaReader<'_> {
     }
 
     /// Reads an inbox page by page.
-    async fn inbox(&self, user: u64) -> Result<(), RunFailure> {
+    async fn read_inbox(&self, user: u64) -> Result<(), RunFailure> {
         let mut after = 0;
         loop {
             let op = Op::Inbox {
@@ -374,10 +374,10 @@ impl ReplicaReader<'_> {
             journal.dropped(self.process, op, through);
             return Ok(ReadOutcome::Dropped { through });
         }
-        if let Err(refusal) = &response {
-            live.read_failed(op.kind(), refusal.failed.trouble);
+        if let Err(attempt) = &response {
+            live.read_failed(op.kind(), attempt.failed.trouble);
         }
-        let response = response.map_err(|refusal| ReadError::Request(refusal.failed));
+        let response = response.map_err(|attempt| ReadError::Request(attempt.failed));
         let page = response.and_then(|bytes| pages::parse(op, &bytes, &self.readers.nonce, live));
         journal.complete(self.process, op, page.as_ref().unwrap_or(&Completion::Fail));
         page.map(ReadOutcome::Completed)

@@ -13,20 +13,20 @@ const MAX_REMEMBERED: usize = 1 << 14;
 
 /// The `sent_at` of the messages that pages have shown.
 #[derive(Debug, Default)]
-pub(super) struct Stamps {
+pub(super) struct Timestamps {
     /// The first timestamp seen for each message, by seq and room.
-    first: BTreeMap<(u64, u64), Stamp>,
+    first: BTreeMap<(u64, u64), Timestamp>,
     has_differed: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Stamp {
+struct Timestamp {
     body_hash: u64,
     sent_at: u64,
     replica: NodeId,
 }
 
-impl Stamps {
+impl Timestamps {
     /// Notes a page. Describes the run's first difference; all others would have the same cause.
     pub(super) fn compare(
         &mut self,
@@ -38,7 +38,7 @@ impl Stamps {
             return None;
         }
         for message in page {
-            let current = Stamp {
+            let current = Timestamp {
                 body_hash: xxh3_64(message.body.as_bytes()),
                 sent_at: message.sent_at,
                 replica,
@@ -57,7 +57,7 @@ impl Stamps {
     }
 }
 
-fn difference(room: u64, seq: u64, first: Stamp, second: Stamp) -> String {
+fn difference(room: u64, seq: u64, first: Timestamp, second: Timestamp) -> String {
     format!(
         "Seq {seq} of room {room} has sent_at {} at replica {}, and later {} at replica {}.\n  \
          The rule: All replicas have the same state after the same log entry.\n  \

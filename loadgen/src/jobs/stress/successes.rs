@@ -17,7 +17,7 @@ pub(super) struct Acknowledgement {
 
 /// Whether a send and a read have succeeded that began after the first fault.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct UnderFaults {
+pub(super) struct SuccessesUnderFaults {
     pub(super) send: bool,
     pub(super) read: bool,
 }
@@ -30,33 +30,36 @@ pub(super) struct Successes {
     /// When an operation last timed out. The cluster may only be slow then.
     pub(super) last_timeout: Option<Instant>,
     /// For each replica, the acknowledged send that began last.
-    newest: BTreeMap<NodeId, Acknowledgement>,
+    newest_sends: BTreeMap<NodeId, Acknowledgement>,
     /// When the last answered read has begun. Local reads and inboxes do not count.
-    read: Option<Instant>,
+    last_read: Option<Instant>,
     /// For each replica, when the last complete reading of all rooms has begun.
-    reread: BTreeMap<NodeId, Instant>,
+    last_rereads: BTreeMap<NodeId, Instant>,
 }
 
 impl Successes {
     pub(super) fn note_send(&mut self, replica: NodeId, send: Acknowledgement) {
         self.sends += 1;
-        let newest = self.newest.entry(replica).or_insert(send);
+        let newest = self.newest_sends.entry(replica).or_insert(send);
         if send.began > newest.began {
             *newest = send;
         }
     }
 
     pub(super) fn note_read(&mut self, began: Instant) {
-        self.read = self.read.max(Some(began));
+        self.last_read = self.last_read.max(Some(began));
     }
 
     pub(super) fn note_reread(&mut self, replica: NodeId, began: Instant) {
-        self.reread.insert(replica, began);
+        self.last_rereads.insert(replica, began);
     }
 
     /// Returns the newest send that was acknowledged by a replica outside `except`.
     pub(super) fn newest_send(&self, except: &[NodeId]) -> Option<Acknowledgement> {
-        let others = self.newest.iter().filter(|(id, _)| !except.contains(id));
+        let others = self
+            .newest_sends
+            .iter()
+            .filter(|(id, _)| !except.contains(id));
         others.map(|(_, send)| *send).max_by_key(|send| send.began)
     }
 
@@ -69,19 +72,19 @@ impl Successes {
 
     /// Whether all rooms were read after `since`, from a replica that is not among `except`.
     pub(super) fn has_reread(&self, since: Instant, except: &[NodeId]) -> bool {
-        let mut readings = self.reread.iter();
+        let mut readings = self.last_rereads.iter();
         readings.any(|(id, began)| *began > since && !except.contains(id))
     }
 
     /// Whether all rooms were ever read from this replica as the leader.
     pub(super) fn has_led(&self, replica: NodeId) -> bool {
-        self.reread.contains_key(&replica)
+        self.last_rereads.contains_key(&replica)
     }
 
-    pub(super) fn under_faults(&self, first_fault: Instant) -> UnderFaults {
-        UnderFaults {
+    pub(super) fn under_faults(&self, first_fault: Instant) -> SuccessesUnderFaults {
+        SuccessesUnderFaults {
             send: self.has_sent(first_fault, &[]),
-            read: self.read > Some(first_fault),
+            read: self.last_read > Some(first_fault),
         }
     }
 }

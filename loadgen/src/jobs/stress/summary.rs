@@ -12,10 +12,10 @@ use super::plan::Plan;
 use super::situations;
 use super::verdict::MAX_DRAWN;
 
-/// The highest number of violations that are printed, each of another rule. The verdict's file has
+/// The maximum number of violations that are printed, each of another rule. The verdict's file has
 /// more.
 const MAX_VIOLATIONS: usize = 3;
-/// The highest number of other reasons that are printed.
+/// The maximum number of other reasons that are printed.
 const MAX_REASONS: usize = 10;
 
 /// The directories with the replicas' logs and data, which stay if the run went wrong.
@@ -35,11 +35,11 @@ pub(super) fn text(
     kept: Option<&KeptDirectories>,
 ) -> String {
     let mut lines = vec![headline(verdict, plan)];
-    let behind_ms = verdict.check.staleness.milliseconds.max;
-    if verdict.judgement == Judgement::Consistent && behind_ms > 0 {
+    let max_staleness_ms = verdict.check.staleness.milliseconds.max;
+    if verdict.judgement == Judgement::Consistent && max_staleness_ms > 0 {
         lines.push(format!(
             "No acknowledged message was lost and no linearizable read was stale.\nLocal reads were stale by \
-             up to {behind_ms} ms."
+             up to {max_staleness_ms} ms."
         ));
     }
     push_reasons(verdict, &mut lines);
@@ -87,7 +87,7 @@ pub(super) fn text(
         };
         lines.push(field("Elections", &text));
     }
-    lines.extend(links(verdict, plan));
+    lines.extend(links_line(verdict, plan));
     if let Some(ms) = verdict.heal_ms {
         let text = format!("{:.2} s after the load and the last fault", ms / 1e3);
         lines.push(field("Healed", &text));
@@ -118,7 +118,7 @@ pub(super) fn text(
 }
 
 /// Returns the line about the links, if anything has passed them or was cut.
-fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
+fn links_line(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
     let totals = &verdict.link_totals;
     let frames = totals.frames;
     let delayed = totals.delayed;
@@ -158,8 +158,7 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     for reason in first_per_rule.chain(other_reasons.iter().take(MAX_REASONS)) {
         let mut shown = Vec::new();
         for line in reason.lines() {
-            let is_cause = line.trim_start().starts_with(USUAL_CAUSE);
-            if !is_cause || causes.insert(line) {
+            if !is_cause_line(line) || causes.insert(line) {
                 shown.push(line);
             }
         }
@@ -173,6 +172,12 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
         let counts: Vec<String> = counts.map(|(rule, n)| format!("{n} {rule}")).collect();
         lines.push(format!("  All violations: {}", counts.join(", ")));
     }
+}
+
+/// Whether this line of a violation states its usual cause. A [`telegraft_history::Violation`] has
+/// the cause only in its text, where [`USUAL_CAUSE`] marks it.
+pub(super) fn is_cause_line(line: &str) -> bool {
+    line.trim_start().starts_with(USUAL_CAUSE)
 }
 
 /// Adds a line for each situation of the fixed sequence.

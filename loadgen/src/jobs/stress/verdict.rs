@@ -19,7 +19,7 @@ use super::{StressError, config};
 pub(super) const MAX_DRAWN: usize = 20;
 
 /// The values from which the verdict and the rows are made, apart from the history.
-pub(super) struct Facts<'a> {
+pub(super) struct RunFacts<'a> {
     pub(super) plan: &'a Plan,
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
@@ -28,22 +28,22 @@ pub(super) struct Facts<'a> {
     pub(super) output: &'a StressOutput,
 }
 
-impl Facts<'_> {
+impl RunFacts<'_> {
     /// Makes the verdict from these values and the check of the history.
     pub(super) fn verdict(&self, check: telegraft_history::Verdict) -> StressVerdict {
         let output = self.output;
-        let wrong_responses = output.live.wrong();
+        let wrong_responses = output.live.violations();
         let mut ineffective = Vec::new();
         let mut untested = Vec::new();
         if !output.is_interrupted {
             let job = &self.plan.job;
-            let under_faults = output.state.under_faults;
-            ineffective = missing(&output.state.tallies);
+            let under_faults = output.nemesis.under_faults;
+            ineffective = missing(&output.nemesis.tallies);
             untested = unchecked(&check, job.replicas, job.system.promises());
             untested.extend(under_faults.into_iter().flat_map(unchecked_under_faults));
         }
         let is_violated = !check.is_consistent() || !wrong_responses.is_empty();
-        let has_failed = !output.failures.is_empty() || !output.state.deaths.is_empty();
+        let has_failed = !output.failures.is_empty() || !output.nemesis.crashes.is_empty();
         let is_incomplete = !ineffective.is_empty() || !untested.is_empty();
         let judgement = Judgement::of(
             is_violated,
@@ -60,7 +60,7 @@ impl Facts<'_> {
         let reasons = violations
             .take(MAX_DRAWN)
             .chain(wrong_responses.examples().iter().cloned())
-            .chain(output.state.deaths.iter().cloned())
+            .chain(output.nemesis.crashes.iter().cloned())
             .chain(output.failures.iter().cloned())
             .chain(ineffective)
             .chain(untested);
@@ -78,26 +78,26 @@ impl Facts<'_> {
             links: config::links(self.plan).to_owned(),
             cuts_counted: output.cuts_counted,
             durability: self.durability.name().to_owned(),
-            faults: output.state.tallies.clone(),
+            faults: output.nemesis.tallies.clone(),
             course: Situation::ALL
                 .map(|situation| {
                     (
                         situation,
-                        output.state.tested.get(&situation) == Some(&true),
+                        output.nemesis.tested.get(&situation) == Some(&true),
                     )
                 })
                 .into(),
             skipped: self.plan.skipped.clone(),
-            passed_over: output.state.notes.clone(),
+            passed_over: output.nemesis.notes.clone(),
             link_totals: output.links.into(),
-            heal_ms: output.heal.map(|heal| heal.as_secs_f64() * 1e3),
-            deaths: output.state.deaths.clone(),
+            heal_ms: output.recovery_time.map(|time| time.as_secs_f64() * 1e3),
+            deaths: output.nemesis.crashes.clone(),
             failures: output.failures.to_vec(),
             wrong_answers: wrong_responses.count(),
             wrong_examples: wrong_responses.examples().to_vec(),
             retries: output.live.retries.load(Ordering::Relaxed),
-            refused_below_window: output.live.below_window.load(Ordering::Relaxed),
-            refused_as_dropped: output.live.dropped.load(Ordering::Relaxed),
+            refused_below_window: output.live.rejected_below_window.load(Ordering::Relaxed),
+            refused_as_dropped: output.live.reads_of_dropped.load(Ordering::Relaxed),
             checkpoints_received: output.live.checkpoints_received(),
             delivered: output.live.delivered.load(Ordering::Relaxed),
             check,

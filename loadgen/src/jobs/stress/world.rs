@@ -31,9 +31,9 @@ const SET_UP_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) struct Room {
     pub(super) id: u64,
     /// The highest `seq` that any client has read or that was acknowledged to it.
-    pub(super) known: AtomicU64,
+    pub(super) highest_seq: AtomicU64,
     /// The ids of the newest messages by seq, as acknowledgements and subscriptions had them.
-    newest: Mutex<BTreeMap<u64, String>>,
+    recent_ids: Mutex<BTreeMap<u64, String>>,
 }
 
 /// A user, and the indexes of its rooms.
@@ -62,13 +62,13 @@ pub(super) struct StressWorld {
     pub(super) recorder: Arc<Mutex<Recorder>>,
     pub(super) stop: Stop,
     /// The end of the load. No operation begins after it.
-    pub(super) load_ends: Stop,
+    pub(super) load_ended: Stop,
 }
 
 impl StressWorld {
     /// Whether the load has ended, or the run was stopped.
     pub(super) fn is_over(&self) -> bool {
-        self.load_ends.is_stopped() || self.stop.is_stopped()
+        self.load_ended.is_stopped() || self.stop.is_stopped()
     }
 }
 
@@ -90,25 +90,25 @@ impl Room {
     pub(super) fn new(id: u64) -> Self {
         Room {
             id,
-            known: AtomicU64::new(0),
-            newest: Mutex::default(),
+            highest_seq: AtomicU64::new(0),
+            recent_ids: Mutex::default(),
         }
     }
 
     /// Records which message has `seq`. If a different message had that seq before, returns its id.
-    pub(super) fn note(&self, seq: u64, id: &str) -> Option<String> {
-        let mut newest = lock(&self.newest);
-        let first = newest.entry(seq).or_insert_with(|| id.to_owned());
-        let other = (first != id).then(|| first.clone());
-        if newest.len() > MAX_REMEMBERED {
-            newest.pop_first();
+    pub(super) fn record_message_id(&self, seq: u64, id: &str) -> Option<String> {
+        let mut recent_ids = lock(&self.recent_ids);
+        let first = recent_ids.entry(seq).or_insert_with(|| id.to_owned());
+        let conflicting_id = (first != id).then(|| first.clone());
+        if recent_ids.len() > MAX_REMEMBERED {
+            recent_ids.pop_first();
         }
-        other
+        conflicting_id
     }
 
     /// Notes that a client knows the message `seq`.
-    pub(super) fn learn(&self, seq: u64) {
-        self.known.fetch_max(seq, Ordering::Relaxed);
+    pub(super) fn raise_highest_seq(&self, seq: u64) {
+        self.highest_seq.fetch_max(seq, Ordering::Relaxed);
     }
 }
 
@@ -173,15 +173,15 @@ pub(super) async fn set_up(
             }
         }
     }
-    let filler = builder.create_user(format!("{nonce}-filler")).await?;
-    let ballast = builder
-        .create_room(format!("{nonce}-ballast"), filler)
+    let ballast_author = builder.create_user(format!("{nonce}-filler")).await?;
+    let ballast_room = builder
+        .create_room(format!("{nonce}-ballast"), ballast_author)
         .await?;
     // A user without a room cannot send anything.
     users.retain(|user| !user.rooms.is_empty());
     // Write the memberships last: the history's time begins with its first line, and should begin
     // with the load.
-    journal.member(ballast, filler);
+    journal.member(ballast_room, ballast_author);
     for user in &users {
         for room in &user.rooms {
             journal.member(room_ids[*room], user.id);
@@ -190,8 +190,8 @@ pub(super) async fn set_up(
     Ok(Accounts {
         rooms: room_ids,
         users,
-        ballast_room: ballast,
-        ballast_author: filler,
+        ballast_room,
+        ballast_author,
         sessions,
     })
 }

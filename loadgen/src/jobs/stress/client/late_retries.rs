@@ -14,21 +14,21 @@ use super::{SINGLE_ATTEMPT_LIMITS, StressClient};
 
 /// An acknowledged write with a key.
 #[derive(Clone, Debug)]
-pub(super) struct Acknowledged {
+pub(super) struct AcknowledgedWrite {
     pub(super) sequence: u64,
     pub(super) room_id: u64,
     pub(super) body: Bytes,
-    pub(super) answer: Bytes,
+    pub(super) response: Bytes,
 }
 
 impl StressClient {
     /// Sends the write again, to a random replica, and checks the response. The history has the
     /// write already; its check notices a message that appears twice.
-    pub(super) async fn repeat(&mut self, original: &Acknowledged) {
+    pub(super) async fn repeat(&mut self, original: &AcknowledgedWrite) {
         let world = Arc::clone(&self.world);
         let key = key(self.session_id(), original.sequence);
         let request = Request::send(original.room_id, original.body.clone(), Some(key));
-        let replica = self.draws.place(self.caller.routes.count());
+        let replica = self.draws.index_below(self.caller.routes.count());
         self.caller.limits = SINGLE_ATTEMPT_LIMITS.extended(self.caller.routes.margin);
         let mut tries = Tries::default();
         let response = tokio::select! {
@@ -38,33 +38,33 @@ impl StressClient {
         };
         let live = &world.live;
         live.retries.fetch_add(tries.attempts, Ordering::Relaxed);
-        let newest = self.sequence.saturating_sub(1);
+        let newest = self.next_sequence.saturating_sub(1);
         let window = self.session.and_then(|session| session.window);
-        let is_forgotten = window.is_some_and(|window| newest - original.sequence >= window);
-        if let Some(wrong) = check_retry(original, &response, is_forgotten) {
+        let is_below_window = window.is_some_and(|window| newest - original.sequence >= window);
+        if let Some(violation) = check_retry(original, &response, is_below_window) {
             let session = self.session_id();
             let sequence = original.sequence;
-            let text = || format!("write {sequence} of session {session}, retried: {wrong}");
+            let text = || format!("write {sequence} of session {session}, retried: {violation}");
             live.add_violation(text);
         }
     }
 }
 
-/// Returns what is wrong with the response to the retry. The write `is_forgotten` if the session's
-/// deduplication window has moved past it.
+/// Returns what is wrong with the response to the retry. The write `is_below_window` if the
+/// session's deduplication window has moved past it.
 fn check_retry(
-    original: &Acknowledged,
+    original: &AcknowledgedWrite,
     retry: &Result<Bytes, Failed>,
-    is_forgotten: bool,
+    is_below_window: bool,
 ) -> Option<String> {
-    let parse = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
+    let parse = |response: &Bytes| serde_json::from_slice::<MessageSent>(response);
     match retry {
-        Ok(answer) => match (parse(&original.answer), parse(answer)) {
+        Ok(response) => match (parse(&original.response), parse(response)) {
             (Ok(original), Ok(retry)) if original == retry => None,
             (original, retry) => Some(format!("first {original:?}, then {retry:?}")),
         },
         Err(failed) => match failed.trouble {
-            Trouble::Status(409) if is_forgotten => None,
+            Trouble::Status(409) if is_below_window => None,
             Trouble::Status(status) if status < 500 && status != 408 => Some(failed.to_string()),
             _ => None,
         },
@@ -75,7 +75,7 @@ fn check_retry(
 mod tests {
     use super::*;
 
-    fn answer(seq: u64) -> Bytes {
+    fn response(seq: u64) -> Bytes {
         format!(r#"{{"room_id":1,"seq":{seq},"index":20,"term":3}}"#).into()
     }
 
@@ -88,20 +88,21 @@ mod tests {
     }
 
     #[test]
-    fn the_first_answer_is_required_until_the_window_has_passed() {
-        let original = Acknowledged {
+    fn a_retry_within_the_window_must_get_the_original_response() {
+        let original = AcknowledgedWrite {
             sequence: 7,
             room_id: 1,
             body: Bytes::new(),
-            answer: answer(5),
+            response: response(5),
         };
-        let is_wrong = |retry, is_forgotten| check_retry(&original, &retry, is_forgotten).is_some();
-        assert!(!is_wrong(Ok(answer(5)), false));
-        assert!(is_wrong(Ok(answer(6)), false), "it was applied again");
-        assert!(is_wrong(Ok(Bytes::from("{}")), false));
-        assert!(is_wrong(refused(409), false));
-        assert!(!is_wrong(refused(409), true));
-        assert!(is_wrong(refused(404), true));
-        assert!(!is_wrong(refused(503), false), "a temporary refusal");
+        let is_violation =
+            |retry, is_below_window| check_retry(&original, &retry, is_below_window).is_some();
+        assert!(!is_violation(Ok(response(5)), false));
+        assert!(is_violation(Ok(response(6)), false), "it was applied again");
+        assert!(is_violation(Ok(Bytes::from("{}")), false));
+        assert!(is_violation(refused(409), false));
+        assert!(!is_violation(refused(409), true));
+        assert!(is_violation(refused(404), true));
+        assert!(!is_violation(refused(503), false), "a temporary refusal");
     }
 }

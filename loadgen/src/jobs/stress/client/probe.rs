@@ -50,9 +50,9 @@ impl StressClient {
             match probe {
                 Probe::Reader => self.read_newest(consistency).await,
                 Probe::Writer => {
-                    let (room_index, author) = self.room_and_author();
+                    let (room_index, author) = self.draw_room_and_author();
                     let room = &world.rooms[room_index];
-                    self.write(None, room, author, TYPICAL_BYTES, SendMode::Probe)
+                    self.write(room, author, TYPICAL_BYTES, SendMode::Probe)
                         .await;
                 }
             }
@@ -66,8 +66,8 @@ impl StressClient {
         let mut rooms = world.rooms.iter();
         let room = newest.and_then(|send| rooms.find(|room| room.id == send.room));
         let room = room.unwrap_or(&world.rooms[0]);
-        let known = room.known.load(Ordering::Relaxed);
-        let after = known.saturating_sub(OVERLAP.into());
+        let highest_seq = room.highest_seq.load(Ordering::Relaxed);
+        let after = highest_seq.saturating_sub(OVERLAP.into());
         self.read_page(room, after, 2 * OVERLAP, consistency, 0)
             .await;
     }

@@ -12,7 +12,7 @@ use telegraft_history::{Completion, Consistency, Op};
 use tokio::time::Instant;
 
 use super::{MAX_PAGE_SIZE, PROBE_LIMITS, READ_LIMITS, StressClient};
-use crate::jobs::stress::live::Readable;
+use crate::jobs::stress::live::ReadSource;
 use crate::jobs::stress::pages::{self, ReadOutcome};
 use crate::jobs::stress::world::Room;
 
@@ -20,26 +20,28 @@ impl StressClient {
     /// Reads a page of a random room.
     pub(super) async fn read(&mut self) {
         let world = Arc::clone(&self.world);
-        let mut room_index = self.draws.place(world.rooms.len());
-        let mut consistency = self.consistency();
+        let mut room_index = self.draws.index_below(world.rooms.len());
+        let mut consistency = self.draw_consistency();
         let mut min_index = 0;
-        if let Some((room, index)) = self.written
+        if let Some(last_write) = self.last_write
             && world.promises.has(Promise::LocalReads)
             && self.draws.below(3) == 0
         {
             // A replica that lags must wait for the client's own write if it is asked for that
             // index.
-            room_index = room;
-            min_index = index;
+            room_index = last_write.room_index;
+            min_index = last_write.log_index;
             consistency = Consistency::Local;
         }
         let room = &world.rooms[room_index];
-        let known = room.known.load(Ordering::Relaxed);
+        let highest_seq = room.highest_seq.load(Ordering::Relaxed);
+        // Mostly read near the end of the room. Sometimes read from its start, past its end, or
+        // anywhere.
         let after = match self.draws.below(20) {
             0 => 0,
-            1 => known + self.draws.below(MAX_PAGE_SIZE),
-            2 => self.draws.below(known + 1),
-            _ => known.saturating_sub(self.draws.below(MAX_PAGE_SIZE)),
+            1 => highest_seq + self.draws.below(MAX_PAGE_SIZE),
+            2 => self.draws.below(highest_seq + 1),
+            _ => highest_seq.saturating_sub(self.draws.below(MAX_PAGE_SIZE)),
         };
         let limit = u32::try_from(1 + self.draws.below(MAX_PAGE_SIZE)).expect("pages are small");
         self.read_page(room, after, limit, consistency, min_index)
@@ -69,22 +71,22 @@ impl StressClient {
         if let ReadOutcome::Completed(Completion::Read { values, .. }) = outcome
             && let Some((seq, _)) = values.last()
         {
-            room.learn(*seq);
+            room.raise_highest_seq(*seq);
         }
     }
 
     /// Reads the next page of a user's inbox.
-    pub(super) async fn inbox(&mut self) {
+    pub(super) async fn read_inbox(&mut self) {
         let world = Arc::clone(&self.world);
         // Each client reads for two users only, so that their cursors advance.
         let count = world.users.len();
-        let user_index = (self.number as usize + self.draws.place(2)) % count;
+        let user_index = (self.number as usize + self.draws.index_below(2)) % count;
         let user = world.users[user_index].id;
         let after = self.cursors.get(&user).copied().unwrap_or(0);
         let replica_index = self.next_replica();
         let limit =
             u32::try_from(1 + self.draws.below(2 * MAX_PAGE_SIZE)).expect("pages are small");
-        let consistency = self.consistency();
+        let consistency = self.draw_consistency();
         let op = Op::Inbox {
             user,
             after,
@@ -123,13 +125,13 @@ impl StressClient {
         let (kind, source, consistency, min_index) = match op {
             Op::Inbox {
                 user, consistency, ..
-            } => (Kind::Inbox, Readable::Inbox(user), consistency, 0),
+            } => (Kind::Inbox, ReadSource::Inbox(user), consistency, 0),
             Op::Read {
                 room,
                 consistency,
                 min_index,
                 ..
-            } => (Kind::Read, Readable::Room(room), consistency, min_index),
+            } => (Kind::Read, ReadSource::Room(room), consistency, min_index),
             Op::Send { .. } => unreachable!("only reads are asked"),
         };
         let replica = replica_index as u64 + 1;
@@ -155,15 +157,15 @@ impl StressClient {
                     Completion::Fail
                 })
             }
-            Some(Err(refusal)) => {
-                if let Some(through) = pages::dropped_through(&refusal) {
+            Some(Err(attempt)) => {
+                if let Some(through) = pages::dropped_through(&attempt) {
                     // The check of the history decides whether the cluster may have dropped them.
                     world.journal.dropped(self.process, &op, through);
-                    world.live.dropped.fetch_add(1, Ordering::Relaxed);
-                    self.count(kind, &Completion::Fail, began, &tries);
+                    world.live.reads_of_dropped.fetch_add(1, Ordering::Relaxed);
+                    self.record_outcome(kind, &Completion::Fail, began, &tries);
                     return ReadOutcome::Dropped { through };
                 }
-                let failed = refusal.failed;
+                let failed = attempt.failed;
                 world.live.read_failed(op.kind(), failed.trouble);
                 let is_fresh_read = consistency != Consistency::Local || min_index > 0;
                 // A local read may fail on a replica that was just started and has not applied its
@@ -184,18 +186,18 @@ impl StressClient {
             }
         };
         world.journal.complete(self.process, &op, &completion);
-        self.count(kind, &completion, began, &tries);
+        self.record_outcome(kind, &completion, began, &tries);
         ReadOutcome::Completed(completion)
     }
 
     /// Draws the consistency of a read.
-    fn consistency(&mut self) -> Consistency {
+    fn draw_consistency(&mut self) -> Consistency {
         let drawn = match self.draws.below(10) {
             0..4 => Consistency::Linearizable,
             4..6 => Consistency::Lease,
             _ => Consistency::Local,
         };
-        if pages::offers(self.world.promises, drawn) {
+        if pages::supports_consistency(self.world.promises, drawn) {
             drawn
         } else {
             Consistency::Linearizable

@@ -21,7 +21,7 @@ use crate::faults::kind::Action;
 use crate::faults::schedule::ScheduledFault;
 use crate::faults::targets::{Target, links_text};
 use crate::jobs::stress::RunFailure;
-use crate::jobs::stress::plan::FLOOD_MESSAGES;
+use crate::jobs::stress::plan::BALLAST_MESSAGES;
 
 /// The metric that counts how often a replica has found its disk full.
 const DISK_FULLS: &str = "telegraft_disk_fulls_total";
@@ -76,7 +76,7 @@ impl Nemesis<'_> {
             return action;
         }
         let links = 2 * (cluster.replicas().len() as u64 - 1);
-        let mean_bytes_per_s = carried / links / self.from.elapsed().as_secs().max(1);
+        let mean_bytes_per_s = carried / links / self.load_start.elapsed().as_secs().max(1);
         Action::Throttle {
             on,
             bytes_per_s: bytes_per_s.min((mean_bytes_per_s / 2).max(LOWEST_THROTTLE)),
@@ -135,7 +135,7 @@ impl Nemesis<'_> {
         let mut active = ActiveFault {
             target,
             until: Instant::now() + lasts,
-            before: self.link_counts()?,
+            link_counts_before: self.link_counts()?,
             disk_fulls,
             had_effect: false,
         };
@@ -166,7 +166,9 @@ impl Nemesis<'_> {
                 for id in &hit {
                     self.injector.fill_disk(*id)?;
                 }
-                self.live.flood.store(FLOOD_MESSAGES, Ordering::Relaxed);
+                self.live
+                    .ballast_messages_left
+                    .store(BALLAST_MESSAGES, Ordering::Relaxed);
             }
             Action::Members(_) => {
                 let mut replicas = self.injector.cluster.replicas().into_iter();
@@ -191,7 +193,7 @@ impl Nemesis<'_> {
         if let Err(error) = ended {
             self.injector
                 .record(EventKind::Kill, id, "it did not exit cleanly on SIGTERM");
-            self.state.deaths.push(error.to_string());
+            self.state.crashes.push(error.to_string());
         }
         sleep(RESTART_DELAY + self.injector.margin).await;
         self.injector.start(id).await?;
@@ -233,7 +235,7 @@ impl Nemesis<'_> {
             }
         }
         if !self.injector.has_full_disk() {
-            self.live.flood.store(0, Ordering::Relaxed);
+            self.live.ballast_messages_left.store(0, Ordering::Relaxed);
         }
         if kind.is_of_links() {
             self.injector
@@ -279,7 +281,7 @@ impl Nemesis<'_> {
             return Ok(true);
         }
         let now = self.link_counts()?;
-        let before = active.before;
+        let before = active.link_counts_before;
         Ok(match active.target.action.kind() {
             FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => false,
             FaultKind::Partition => {

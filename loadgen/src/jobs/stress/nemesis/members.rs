@@ -68,7 +68,7 @@ impl RemovedReplica {
 
     /// Reaps the task if it has finished, so that [`has_rejoined`](Self::has_rejoined) is up to
     /// date.
-    pub(super) fn update(&mut self) {
+    pub(super) fn reap_task(&mut self) {
         while self.task.try_join_next().is_some() {}
     }
 }

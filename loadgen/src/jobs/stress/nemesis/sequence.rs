@@ -65,14 +65,14 @@ impl Nemesis<'_> {
         let count = u32::try_from(sequence.situations.len()).expect("there are five");
         let shortest = SHORTEST_SITUATION * self.slowness;
         let longest = LONGEST_SITUATION * self.slowness;
-        let min_time = (sequence.longest.saturating_sub(LEAD_IN) / count).min(shortest);
+        let min_time = (sequence.time_limit.saturating_sub(LEAD_IN) / count).min(shortest);
         self.fill_log().await?;
         for (remaining, situation) in (0..count).rev().zip(&sequence.situations) {
             let now = Instant::now();
-            let until = self.from + sequence.longest - min_time * remaining;
-            let until = until.clamp(now + min_time, now + longest);
+            let deadline = self.load_start + sequence.time_limit - min_time * remaining;
+            let deadline = deadline.clamp(now + min_time, now + longest);
             let leader = self
-                .wait_for_stable_leader((until - min_time).min(now + longest / 2))
+                .wait_for_stable_leader((deadline - min_time).min(now + longest / 2))
                 .await?;
             if self.stop.is_stopped() {
                 return Ok(());
@@ -85,13 +85,13 @@ impl Nemesis<'_> {
             let mut under_load = SituationUnderLoad {
                 nemesis: self,
                 picker,
-                until,
-                since: Instant::now(),
+                deadline,
+                last_fault_at: Instant::now(),
                 excluded: Vec::new(),
             };
             // Without a known leader, the fault hits any replica.
-            let has_hit = leader.is_some() || *situation == Situation::KilledCluster;
-            let is_tested = under_load.test(*situation).await? && has_hit;
+            let has_intended_target = leader.is_some() || *situation == Situation::KilledCluster;
+            let is_tested = under_load.test(*situation).await? && has_intended_target;
             self.state.tested.insert(*situation, is_tested);
         }
         let journal = &self.readers.journal;
@@ -102,17 +102,17 @@ impl Nemesis<'_> {
     /// Lets the clients write at full speed before the first fault. The fixed sequence has few
     /// quiet moments, and some bugs need a long log.
     async fn fill_log(&mut self) -> Result<(), RunFailure> {
-        let until = self.from + LEAD_IN;
+        let deadline = self.load_start + LEAD_IN;
         self.set_write_burst(true).await;
-        self.wait(until, |live| live.successes().sends >= FIRST_SENDS)
+        self.wait_for(deadline, |live| live.successes().sends >= FIRST_SENDS)
             .await?;
         self.set_write_burst(false).await;
-        self.wait_until(until).await.map(drop)
+        self.wait_until(deadline).await.map(drop)
     }
 
     /// Makes all clients write without a pause, or ends that.
     pub(super) async fn set_write_burst(&self, is_on: bool) {
-        self.live.rush.send_replace(is_on);
+        self.live.write_burst.send_replace(is_on);
         if is_on {
             sleep(WRITE_BURST).await;
         }
@@ -122,7 +122,7 @@ impl Nemesis<'_> {
     /// leader, if there is one.
     async fn wait_for_stable_leader(
         &mut self,
-        until: Instant,
+        deadline: Instant,
     ) -> Result<Option<NodeId>, RunFailure> {
         let since = Instant::now();
         loop {
@@ -138,7 +138,7 @@ impl Nemesis<'_> {
                 .is_some_and(|(_, term)| replicas_in_term(term) == self.inspector.replicas())
                 && self.live.successes().has_sent(since, &[]);
             if is_steady
-                || Instant::now() >= until
+                || Instant::now() >= deadline
                 || !self.wait_until(Instant::now() + STATUS_POLL).await?
             {
                 // A replica with a higher term shows that this leader is deposed.
@@ -150,9 +150,9 @@ impl Nemesis<'_> {
     }
 
     /// Waits until `condition` holds. Returns false if the time is up or the run is stopped.
-    async fn wait(
+    async fn wait_for(
         &mut self,
-        until: Instant,
+        deadline: Instant,
         condition: impl Fn(&LiveState) -> bool,
     ) -> Result<bool, RunFailure> {
         let live = Arc::clone(&self.live);
@@ -162,7 +162,7 @@ impl Nemesis<'_> {
                     sleep(SUCCESS_POLL).await;
                 }
             };
-            let left = until.saturating_duration_since(Instant::now());
+            let left = deadline.saturating_duration_since(Instant::now());
             if timeout(left.min(POLL), watching).await.is_ok() {
                 return Ok(true);
             }
@@ -178,9 +178,9 @@ struct SituationUnderLoad<'a, 'b> {
     nemesis: &'a mut Nemesis<'b>,
     picker: TargetPicker,
     /// When its time is up.
-    until: Instant,
+    deadline: Instant,
     /// A time at which its last fault was in force.
-    since: Instant,
+    last_fault_at: Instant,
     /// Sends and reads at these replicas do not show that the situation was tested.
     excluded: Vec<NodeId>,
 }
@@ -188,19 +188,19 @@ struct SituationUnderLoad<'a, 'b> {
 impl SituationUnderLoad<'_, '_> {
     /// Returns whether the situation came about, and all rooms were read from its last leader.
     async fn test(&mut self, situation: Situation) -> Result<bool, RunFailure> {
-        let began = self.since;
-        let played = self.play(situation).await;
+        let began = self.last_fault_at;
+        let script_result = self.play(situation).await;
         self.nemesis.set_write_burst(false).await;
         // A lagging follower may lead before the last fault, so earlier reads qualify. After a
         // restart of the cluster, only new reads do.
         let began = if situation == Situation::KilledCluster {
-            self.since
+            self.last_fault_at
         } else {
             began
         };
         let has_read = |live: &LiveState| live.successes().has_reread(began, &self.excluded);
-        let is_tested = match played {
-            Ok(()) => self.nemesis.wait(self.until, has_read).await?,
+        let is_tested = match script_result {
+            Ok(()) => self.nemesis.wait_for(self.deadline, has_read).await?,
             Err(ScriptError::Run(failure)) => return Err(failure),
             Err(_) => false,
         };
@@ -216,7 +216,7 @@ impl SituationUnderLoad<'_, '_> {
         self.nemesis
             .inject(FaultId::Fixed, target, Duration::ZERO)
             .await?;
-        self.since = Instant::now();
+        self.last_fault_at = Instant::now();
         Ok(ended?)
     }
 
@@ -230,7 +230,7 @@ impl SituationUnderLoad<'_, '_> {
 }
 
 impl Actions for SituationUnderLoad<'_, '_> {
-    const KILLS: usize = 1;
+    const CLUSTER_KILLS: usize = 1;
 
     fn all(&self) -> Vec<NodeId> {
         self.picker.all.clone()
@@ -247,14 +247,14 @@ impl Actions for SituationUnderLoad<'_, '_> {
         Ok((*leader, followers))
     }
 
-    async fn deafen(&mut self, leader: NodeId) -> ScriptResult {
+    async fn block_replies_to(&mut self, leader: NodeId) -> ScriptResult {
         self.nemesis.set_write_burst(true).await;
         self.switch_to(self.picker.target(silent_partition(Shape::LeaderDeaf)))
             .await?;
         let mut pause = MIN_DEAF_TIME;
         let longest = MAX_DEAF_TIME + self.nemesis.injector.margin;
         while self.nemesis.wait_until(Instant::now() + pause).await?
-            && self.since.elapsed() < longest
+            && self.last_fault_at.elapsed() < longest
         {
             let mut statuses = self.nemesis.inspector.statuses().await;
             let applied = statuses
@@ -281,9 +281,9 @@ impl Actions for SituationUnderLoad<'_, '_> {
             .await
     }
 
-    /// The clients have been writing at full speed since `deafen`, so their writes are pending
-    /// already.
-    async fn strand_writes(&mut self, _: NodeId) -> ScriptResult {
+    /// The clients have been writing at full speed since `block_replies_to`, so their writes are
+    /// pending already.
+    async fn start_uncommittable_writes(&mut self, _: NodeId) -> ScriptResult {
         self.nemesis.set_write_burst(false).await;
         Ok(())
     }
@@ -292,12 +292,12 @@ impl Actions for SituationUnderLoad<'_, '_> {
         let before = self.nemesis.live.successes().sends;
         let sent = |live: &LiveState| live.successes().sends - before;
         self.nemesis.set_write_burst(true).await;
-        let limit = self.until.min(Instant::now() + LAG_TIME);
+        let limit = self.deadline.min(Instant::now() + LAG_TIME);
         self.nemesis
-            .wait(limit, |live| sent(live) >= TARGET_MISSED_SENDS)
+            .wait_for(limit, |live| sent(live) >= TARGET_MISSED_SENDS)
             .await?;
         let is_far_behind = |live: &LiveState| sent(live) >= MIN_MISSED_SENDS;
-        let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
+        let has_sent = self.nemesis.wait_for(self.deadline, is_far_behind).await?;
         self.nemesis.set_write_burst(false).await;
         require(has_sent, "time ran out")
     }
@@ -324,7 +324,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
     }
 
     async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
-        let since = self.since;
+        let since = self.last_fault_at;
         let excluded = self.without(among);
         let serves = |live: &LiveState| {
             let leader = live.leader.load(Ordering::Relaxed);
@@ -336,7 +336,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
         let mut longest_idle = Duration::ZERO;
         let mut polled = Instant::now();
         let has_served = loop {
-            if self.nemesis.wait(Instant::now() + POLL, serves).await? {
+            if self.nemesis.wait_for(Instant::now() + POLL, serves).await? {
                 break true;
             }
             // If this process was suspended, it has observed nothing meanwhile.
@@ -356,7 +356,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
                 self.nemesis.state.stalls.push(RunFailure::Stalled(report));
                 return Err(ScriptError::LostRace("time ran out"));
             }
-            let has_time = Instant::now() < self.until || idle >= stall;
+            let has_time = Instant::now() < self.deadline || idle >= stall;
             let is_running = self.nemesis.wait_until(Instant::now()).await?;
             if !is_running || !has_time {
                 break false;
@@ -373,7 +373,7 @@ impl Actions for SituationUnderLoad<'_, '_> {
     }
 
     /// Asks for the newest message that another replica has acknowledged.
-    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult {
+    async fn read_from_old_leader(&mut self, old: NodeId) -> ScriptResult {
         let send = self.nemesis.live.successes().newest_send(&[old]);
         let send = send.ok_or(ScriptError::LostRace(
             "no other replica has acknowledged a send",

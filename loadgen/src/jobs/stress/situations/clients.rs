@@ -67,17 +67,18 @@ impl Clients {
         async move {
             let room = readers.rooms[0];
             let journal = &readers.journal;
-            let (op, body) = pages::send(&readers.nonce, message, room, author, MIN_BODY_BYTES);
+            let (op, body) =
+                pages::build_send(&readers.nonce, message, room, author, MIN_BODY_BYTES);
             let request = Request::send(room, body, None);
             let replica_index = usize::try_from(id - 1).expect("replicas are few");
             let mut caller = readers.caller(replica_index);
             caller.limits = single_attempt_limits(limit);
-            let process = journal.process();
+            let process = journal.new_process();
             journal.invoke(process, &op);
             let response = caller
                 .once(&request, replica_index, &mut Tries::default())
                 .await;
-            let completion = pages::sent(&response, room, &readers.live);
+            let completion = pages::send_completion(&response, room, &readers.live);
             let trouble = response.err().map(|failed| failed.trouble);
             journal.complete_send(process, &op, &completion, id, trouble);
             matches!(completion, Completion::Sent { .. })

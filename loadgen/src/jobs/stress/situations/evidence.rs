@@ -5,10 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use telegraft_formats::results::ResultsError;
-use telegraft_history::{EventType, Rule, USUAL_CAUSE};
+use telegraft_history::{EventType, Rule, Violation};
 
 use super::bugs::{self, Bug};
 use super::harness::Harness;
+use crate::jobs::stress::live::BrokenRule;
+use crate::jobs::stress::summary::is_cause_line;
 use crate::jobs::stress::{StressError, verdict};
 
 /// What an attempt has shown so far.
@@ -16,6 +18,8 @@ pub(super) struct Evidence {
     /// The wrong responses, and the first violation of each rule. Each begins with the rule's name,
     /// and ends with its usual cause.
     violations: Vec<String>,
+    /// The rule that the first violation broke.
+    first_rule: Option<BrokenRule>,
     /// Whether the history contradicted itself before the first fault. The situation is not the
     /// cause then.
     precedes_faults: bool,
@@ -38,21 +42,17 @@ impl Evidence {
         let first_fault = harness.first_fault.unwrap_or(Duration::MAX);
         let precedes_faults = verdict.first_shown().is_some_and(|at| at < first_fault);
         let mut history_violations = verdict.violations;
-        let duplicates = history_violations
+        let has_old_message_moved = history_violations
             .iter()
-            .filter(|violation| violation.rule == Rule::Duplicate.name());
-        let has_old_message_moved =
-            duplicates
-                .flat_map(|violation| &violation.excerpt)
-                .any(|line| {
-                    line.kind == EventType::Ok
-                        && line.at_ns as f64 / 1e9 < first_fault.as_secs_f64()
-                });
+            .filter(|violation| history_rule(violation) == Some(Rule::Duplicate))
+            .flat_map(|violation| &violation.excerpt)
+            .filter(|line| line.kind == EventType::Ok)
+            .any(|line| line.at_ns as f64 / 1e9 < first_fault.as_secs_f64());
         // Stale reads come last, because diverged replicas cause them too. Other violations are in
         // history order, because later ones may follow from earlier ones. Within one response, a
         // duplicate says most, and then the rule that is easiest to understand.
         history_violations.sort_by_key(|violation| {
-            let rule = violation.rule.parse().ok();
+            let rule = history_rule(violation);
             let last_line = violation.lines.iter().max().copied();
             let is_duplicate = rule == Some(Rule::Duplicate);
             (
@@ -64,7 +64,15 @@ impl Evidence {
         });
         let mut rules = BTreeSet::new();
         history_violations.retain(|violation| rules.insert(violation.rule.clone()));
-        let mut violations = readers.live.wrong().examples().to_vec();
+        let mut violations = readers.live.violations().examples().to_vec();
+        let first_rule = if violations.is_empty() {
+            history_violations
+                .first()
+                .and_then(history_rule)
+                .map(BrokenRule::History)
+        } else {
+            readers.live.first_broken_rule()
+        };
         violations.extend(
             history_violations
                 .iter()
@@ -72,6 +80,7 @@ impl Evidence {
         );
         Ok(Evidence {
             violations,
+            first_rule,
             precedes_faults,
             has_old_message_moved,
         })
@@ -90,7 +99,7 @@ impl Evidence {
         for violation in &self.violations {
             let mut lines: Vec<_> = violation.lines().collect();
             if !causes.is_empty() {
-                lines.retain(|line| !line.trim_start().starts_with(USUAL_CAUSE));
+                lines.retain(|line| !is_cause_line(line));
             }
             texts.push(lines.join("\n"));
         }
@@ -102,7 +111,7 @@ impl Evidence {
             return Vec::new();
         }
         let mut causes = Vec::new();
-        if let Some((rule, _)) = self.violations[0].split_once(':') {
+        if let Some(rule) = self.first_rule {
             causes.extend(
                 suspects
                     .iter()
@@ -123,12 +132,17 @@ impl Evidence {
     }
 }
 
+/// Returns the rule that a violation stores by name.
+fn history_rule(violation: &Violation) -> Option<Rule> {
+    violation.rule.parse().ok()
+}
+
 fn is_stale_read(rule: Rule) -> bool {
     [Rule::StaleRead, Rule::BackwardsRead, Rule::AppliedIndex].contains(&rule)
 }
 
 /// Whether a violation of this rule can be the first sign of the bug.
-fn can_explain(bug: Bug, rule: &str) -> bool {
+fn can_explain(bug: Bug, rule: BrokenRule) -> bool {
     use Rule::{Digest, Duplicate, FailedAppeared, Lost, OrderConflict, RealTimeOrder};
     let is_read_bug = [bugs::READS_WITHOUT_QUORUM, bugs::READS_EARLY].contains(&bug);
     let two_leader_bugs = [
@@ -150,29 +164,31 @@ fn can_explain(bug: Bug, rule: &str) -> bool {
         bugs::OLD_SNAPSHOT,
     ];
     if bug == bugs::VOTES_WITHOUT_SNAPSHOT {
-        return rule == "outdated-leader";
+        return rule == BrokenRule::LeaderCompleteness;
     }
-    match rule.parse() {
-        Ok(rule) if is_stale_read(rule) => is_read_bug,
-        Ok(FailedAppeared) => bug == bugs::REFUSES_OPEN_WRITES,
-        Ok(Duplicate) => duplicating_bugs.contains(&bug),
-        Ok(Lost | OrderConflict | RealTimeOrder | Digest) => {
+    match rule {
+        BrokenRule::History(rule) if is_stale_read(rule) => is_read_bug,
+        BrokenRule::History(FailedAppeared) => bug == bugs::REFUSES_OPEN_WRITES,
+        BrokenRule::History(Duplicate) => duplicating_bugs.contains(&bug),
+        BrokenRule::History(Lost | OrderConflict | RealTimeOrder | Digest) => {
             !is_read_bug && ![bugs::REFUSES_OPEN_WRITES, bugs::REPLAYS].contains(&bug)
         }
-        _ => rule == "two-leaders" && two_leader_bugs.contains(&bug),
+        BrokenRule::ElectionSafety => two_leader_bugs.contains(&bug),
+        _ => false,
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use telegraft_history::USUAL_CAUSE;
+
     use super::*;
 
-    /// Returns whether the check's guess stays, and the causes.
-    fn explained(rule: &str, precedes_faults: bool) -> (bool, Vec<Bug>) {
+    /// Returns whether the history checker's usual cause stays, and the causes.
+    fn explained(rule: BrokenRule, precedes_faults: bool) -> (bool, Vec<Bug>) {
         let evidence = Evidence {
-            violations: vec![format!(
-                "{rule}: Something is wrong.\n  {USUAL_CAUSE} A guess."
-            )],
+            violations: vec![format!("Something is wrong.\n  {USUAL_CAUSE} A guess.")],
+            first_rule: Some(rule),
             precedes_faults,
             has_old_message_moved: false,
         };
@@ -184,22 +200,29 @@ mod tests {
     #[test]
     fn only_bugs_that_fit_the_violation_replace_the_usual_cause() {
         assert_eq!(
-            explained("stale-read", false),
+            explained(BrokenRule::History(Rule::StaleRead), false),
             (false, vec![bugs::READS_WITHOUT_QUORUM])
         );
         assert_eq!(
-            explained("lost", false),
+            explained(BrokenRule::History(Rule::Lost), false),
             (false, vec![bugs::ACKS_WITHOUT_QUORUM])
         );
-        assert_eq!(explained("lost", true), (true, vec![]));
-        assert_eq!(explained("duplicate", false), (true, vec![]));
-        assert_eq!(explained("term-went-down", false), (true, vec![]));
+        assert_eq!(
+            explained(BrokenRule::History(Rule::Lost), true),
+            (true, vec![])
+        );
+        assert_eq!(
+            explained(BrokenRule::History(Rule::Duplicate), false),
+            (true, vec![])
+        );
+        assert_eq!(explained(BrokenRule::Other, false), (true, vec![]));
     }
 
     #[test]
     fn a_message_from_before_the_faults_that_has_moved_is_not_blamed_on_an_election() {
         let evidence = Evidence {
             violations: vec!["duplicate: A message has two seqs.".to_owned()],
+            first_rule: Some(BrokenRule::History(Rule::Duplicate)),
             precedes_faults: false,
             has_old_message_moved: true,
         };

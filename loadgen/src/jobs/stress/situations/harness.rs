@@ -25,6 +25,7 @@ use super::observed_status::{ObservedStatus, Pace};
 use crate::check::interface::stall::StallDetector;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::leaders::CONFIRMATION;
+use crate::jobs::stress::live::BrokenRule;
 use crate::jobs::stress::sequence::Actions;
 
 /// The pause between two polls of the replicas.
@@ -270,7 +271,7 @@ impl Harness {
 
     /// Fails if the cluster has violated a guarantee, or has stalled.
     fn check_progress(&self, stall_detector: &mut StallDetector, awaited: &str) -> ScriptResult {
-        let is_sound = self.clients.readers.live.wrong().is_empty();
+        let is_sound = self.clients.readers.live.violations().is_empty();
         require(is_sound, "a status showed a violation")?;
         let mut ids = self.linked.clone();
         ids.retain(|id| self.is_running(*id));
@@ -290,8 +291,8 @@ impl Harness {
 
     /// Waits until one of these replicas leads, and returns it.
     pub(super) async fn elect(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
-        let what = format!("a leader is elected among {}", ids_text(among));
-        self.wait_until(&what, |observed| observed.leader(among).is_some())
+        let awaited = format!("a leader is elected among {}", ids_text(among));
+        self.wait_until(&awaited, |observed| observed.leader(among).is_some())
             .await?;
         Ok(self.observed.leader(among).expect("it was just seen"))
     }
@@ -308,8 +309,8 @@ impl Harness {
         leader: NodeId,
         among: &[NodeId],
     ) -> ScriptResult {
-        let what = format!("{} have applied their leader's log", ids_text(among));
-        self.wait_while_leading(leader, &what, |observed| {
+        let awaited = format!("{} have applied their leader's log", ids_text(among));
+        self.wait_while_leading(leader, &awaited, |observed| {
             observed.have_caught_up(leader, among)
         })
         .await
@@ -353,7 +354,7 @@ impl Harness {
 }
 
 impl Actions for Harness {
-    const KILLS: usize = 3;
+    const CLUSTER_KILLS: usize = 3;
 
     fn all(&self) -> Vec<NodeId> {
         self.inspectors.keys().copied().collect()
@@ -364,7 +365,7 @@ impl Actions for Harness {
         Ok((leader, self.without(&[leader])))
     }
 
-    async fn deafen(&mut self, leader: NodeId) -> ScriptResult {
+    async fn block_replies_to(&mut self, leader: NodeId) -> ScriptResult {
         let start = self.observed.last_index(leader);
         let followers = self.without(&[leader]);
         for follower in &followers {
@@ -381,9 +382,9 @@ impl Actions for Harness {
         self.link_only(&self.without(ids))
     }
 
-    async fn strand_writes(&mut self, leader: NodeId) -> ScriptResult {
+    async fn start_uncommittable_writes(&mut self, leader: NodeId) -> ScriptResult {
         // A leader may append nothing more until its earlier entries are committed.
-        self.offer_writes(leader, 3).await.map(drop)
+        self.try_open_writes(leader, 3).await.map(drop)
     }
 
     async fn send_many(&mut self, leader: NodeId) -> ScriptResult {
@@ -427,7 +428,7 @@ impl Actions for Harness {
     }
 
     async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
-        let what = format!(
+        let awaited = format!(
             "a leader among {} serves a read and a send",
             ids_text(among)
         );
@@ -436,7 +437,7 @@ impl Actions for Harness {
         let limit = self.pace.elections(2) + Duration::from_secs(1);
         loop {
             self.poll().await?;
-            self.check_progress(&mut stall_detector, &what)?;
+            self.check_progress(&mut stall_detector, &awaited)?;
             if let Some(leader) = self.observed.leader(among) {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;
@@ -449,7 +450,7 @@ impl Actions for Harness {
         }
     }
 
-    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult {
+    async fn read_from_old_leader(&mut self, old: NodeId) -> ScriptResult {
         self.note(format!("read from {old}"));
         let limit = self.pace.elections(1) + self.pace.round_trips(1) / 2;
         let read = self.clients.read(old, limit);
@@ -467,8 +468,9 @@ impl Harness {
     /// If two replicas lead one term, polls until that is confirmed as a violation or has ended.
     pub(super) async fn confirm_two_leaders(&mut self) -> ScriptResult {
         let live = Arc::clone(&self.clients.readers.live);
-        let is_resolved =
-            |observed: &ObservedStatus| !observed.has_two_leaders() || !live.wrong().is_empty();
+        let is_resolved = |observed: &ObservedStatus| {
+            !observed.has_two_leaders() || !live.violations().is_empty()
+        };
         self.wait_up_to(3 * CONFIRMATION, is_resolved)
             .await
             .map(drop)
@@ -480,7 +482,8 @@ impl Harness {
     pub(super) fn check_outdated(&self, id: NodeId, term: u64, committed: u64) {
         let last = self.observed.last_index(id);
         if self.observed.leads(id) && self.observed.term(id) > term && last < committed {
-            self.clients.readers.live.add_violation(|| format!(
+            let live = &self.clients.readers.live;
+            live.add_violation_of(BrokenRule::LeaderCompleteness, || format!(
                 "outdated-leader: Replica {id} was elected with a log that ends at {last}, but entry {committed} was committed before.\n  \
                  The rule: A leader has all entries that were committed in earlier terms."
             ));

@@ -38,7 +38,7 @@ use crate::jobs::{DATA, new_nonce, result_dir, system_files};
 /// The name that stands for all situations.
 pub(in crate::jobs) const ALL_SITUATIONS_NAME: &str = "all";
 /// The size of the cluster for most situations.
-const USUAL_REPLICAS: usize = 3;
+const DEFAULT_REPLICAS: usize = 3;
 /// The scripts draw no random faults, so the seed has no effect.
 const LINKS: Links = Links::Faulty { seed: 0 };
 
@@ -82,7 +82,7 @@ impl Request {
         request
     }
 
-    fn missing(&self, finished: &[SituationResult]) -> Vec<&'static Script> {
+    fn unfinished_scripts(&self, finished: &[SituationResult]) -> Vec<&'static Script> {
         let mut scripts = self.scripts.clone();
         scripts.retain(|script| finished.iter().all(|result| result.name != script.name));
         scripts
@@ -93,8 +93,8 @@ impl Request {
         report::explain(&self.scripts)
     }
 
-    fn usual_replicas(&self) -> usize {
-        self.job.replicas.min(USUAL_REPLICAS)
+    fn default_replicas(&self) -> usize {
+        self.job.replicas.min(DEFAULT_REPLICAS)
     }
 
     /// Returns the command that runs some situations again.
@@ -128,11 +128,11 @@ pub fn run<'a>(
             let results = ResultDir::open_to_write(path)?;
             finished = report::read(&results)?;
             resumed_results = Some(results);
-            if request.missing(&finished).is_empty() {
+            if request.unfinished_scripts(&finished).is_empty() {
                 return Ok(Report::new(request, &finished, false, path));
             }
         }
-        let replicas = request.usual_replicas();
+        let replicas = request.default_replicas();
         let needs_proxies = request.scripts.iter().any(|script| script.needs_proxies());
         let links = PeerLinks::proxied_if(needs_proxies, LINKS);
         let checking = system_files::check(system, replicas, links, &job.binary, &stop, job.quiet);
@@ -151,12 +151,12 @@ pub fn run<'a>(
             fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         }
         let mut runner = SituationRunner::new(request, new_nonce()?, history_dir, data_dir.clone());
-        let playing = async {
+        let running = async {
             runner.measure_pace().await?;
-            for script in request.missing(&finished) {
+            for script in request.unfinished_scripts(&finished) {
                 // If this process is killed, the file has the outcomes so far.
-                let so_far = Report::new(request, &finished, true, results.path());
-                results.write_json(report::FILE, &so_far)?;
+                let partial_report = Report::new(request, &finished, true, results.path());
+                results.write_json(report::FILE, &partial_report)?;
                 let result = runner.run_script(script).await?;
                 show(&result.line());
                 finished.push(result);
@@ -164,17 +164,17 @@ pub fn run<'a>(
             Ok::<(), StressError>(())
         };
         // Dropping the future ends the processes that it has started.
-        let played = tokio::select! {
-            played = playing => Some(played),
+        let run_result = tokio::select! {
+            run_result = running => Some(run_result),
             () = interrupt => None,
         };
-        let report = Report::new(request, &finished, played.is_none(), results.path());
+        let report = Report::new(request, &finished, run_result.is_none(), results.path());
         // Remove these directories if they are empty.
         for directory in [data_dir, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
         results.write_json(report::FILE, &report)?;
-        if let Some(Err(error)) = played {
+        if let Some(Err(error)) = run_result {
             return Err(error);
         }
         Ok(report)

@@ -82,7 +82,7 @@ impl Pace {
         // A measured election may be shorter by chance, if it had begun before the leader was cut
         // off.
         let election = election.max(Duration::from_millis(150));
-        let delay = usual_delay(election);
+        let delay = default_delay(election);
         Pace { election, delay }
     }
 
@@ -100,7 +100,7 @@ impl Pace {
     /// The duration of `count` round trips with the default delay. It leaves a program time to act
     /// on the messages.
     pub(super) fn round_trips(self, count: u32) -> Duration {
-        usual_delay(self.election) * 2 * count
+        default_delay(self.election) * 2 * count
     }
 
     /// Multiplies the time that a cluster has for its recovery.
@@ -123,6 +123,6 @@ impl Pace {
     }
 }
 
-fn usual_delay(election: Duration) -> Duration {
+fn default_delay(election: Duration) -> Duration {
     (election / 5).min(Duration::from_millis(100))
 }

@@ -1,5 +1,6 @@
 //! The outcome of the situations, as text and as `situations.json`.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -54,14 +55,14 @@ pub enum Outcome {
 /// The result of a situation. The steps and the files are those of its last try.
 #[derive(Clone, Debug, Serialize, Deserialize, Default)]
 pub(super) struct SituationResult {
-    pub(super) name: &'static str,
-    text: &'static str,
+    pub(super) name: String,
+    text: String,
     #[serde(rename = "standing")]
     pub(super) outcome: Outcome,
     /// The feature that the script targets but cannot observe, such as a snapshot. Only readers of
     /// the file need it.
-    #[serde(default)]
-    unseen: Option<String>,
+    #[serde(default, rename = "unseen")]
+    unobservable_feature: Option<String>,
     /// Why the script did not come to its end.
     pub(super) reason: Option<String>,
     /// Whether the reason is that a replica has crashed.
@@ -71,9 +72,9 @@ pub(super) struct SituationResult {
     pub(super) duration_s: f64,
     pub(super) steps: Vec<Step>,
     pub(super) violations: Vec<String>,
-    exposes: Vec<Bug>,
+    exposes: Vec<Bug<String>>,
     /// The bugs in `exposes` that fit the first violation.
-    pub(super) causes: Vec<Bug>,
+    pub(super) causes: Vec<Bug<String>>,
     #[serde(serialize_with = "lossy")]
     pub(super) history: Option<PathBuf>,
     /// The replicas' logs and data, if something went wrong.
@@ -87,9 +88,7 @@ pub(super) fn read(results: &ResultDir) -> Result<Vec<SituationResult>, ResultsE
     if !path.exists() {
         return Ok(Vec::new());
     }
-    // The results hold `&'static str`, as the scripts do. The leak is bounded, because a command
-    // reads the file once.
-    let json: &'static serde_json::Value = Box::leak(results.read_json(FILE)?);
+    let json: serde_json::Value = results.read_json(FILE)?;
     Vec::deserialize(&json["situations"])
         .map_err(|error| ResultsError::io("read", &path)(error.into()))
 }
@@ -103,10 +102,15 @@ fn lossy<S: serde::Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S
 impl SituationResult {
     pub(super) fn skipped(script: &Script) -> SituationResult {
         SituationResult {
-            name: script.name,
-            text: script.text,
-            unseen: scripts::unobservable_feature(script.name).map(str::to_owned),
-            exposes: script.exposes.to_vec(),
+            name: script.name.to_owned(),
+            text: script.text.to_owned(),
+            unobservable_feature: scripts::unobservable_feature(script.name).map(str::to_owned),
+            exposes: script
+                .exposes
+                .iter()
+                .copied()
+                .map(Bug::into_owned)
+                .collect(),
             ..SituationResult::default()
         }
     }
@@ -118,7 +122,7 @@ impl SituationResult {
     /// If the situation has passed, returns the feature that it targets but cannot observe.
     fn unverified_feature(&self) -> Option<&str> {
         if self.outcome == Outcome::Passed {
-            scripts::unobservable_feature(self.name)
+            scripts::unobservable_feature(&self.name)
         } else {
             None
         }
@@ -126,7 +130,7 @@ impl SituationResult {
 
     pub(super) fn line(&self) -> String {
         let SituationResult { name, text, .. } = self;
-        let unseen = self
+        let caveat = self
             .unverified_feature()
             .map_or(String::new(), |feature| format!(", no {feature} seen"));
         let mut outcome = self.outcome.to_string();
@@ -135,9 +139,9 @@ impl SituationResult {
         }
         let details = match (&self.reason, self.tries) {
             (Some(reason), _) if self.outcome == Outcome::Skipped => reason.clone(),
-            (_, 1) => format!("{text} ({:.1} s{unseen})", self.duration_s),
+            (_, 1) => format!("{text} ({:.1} s{caveat})", self.duration_s),
             (_, tries) => format!(
-                "{text} ({:.1} s, {tries} attempts{unseen})",
+                "{text} ({:.1} s, {tries} attempts{caveat})",
                 self.duration_s
             ),
         };
@@ -150,7 +154,7 @@ impl SituationResult {
         lines.push("  The steps:".to_owned());
         let steps = self.steps.iter();
         lines.extend(steps.map(|step| format!("  {:>7} ms  {}", step.at_ms, step.text)));
-        let ending = match self.outcome {
+        let reason_title = match self.outcome {
             Outcome::NotReached => "Why the last attempt ended",
             _ => "The failure",
         };
@@ -159,7 +163,7 @@ impl SituationResult {
         if let Some(reason) = &self.reason
             && (self.has_crashed || self.violations.is_empty())
         {
-            push_section(ending, reason, lines);
+            push_section(reason_title, reason, lines);
         }
         if let Some(violation) = self.violations.first() {
             push_section("The violation", violation, lines);
@@ -187,9 +191,9 @@ fn push_section(title: &str, text: &str, lines: &mut Vec<String>) {
     }
 }
 
-fn push_bugs(suspects: &[Bug], lines: &mut Vec<String>) {
+fn push_bugs(suspects: &[Bug<impl Display>], lines: &mut Vec<String>) {
     let items = suspects.iter();
-    lines.extend(items.map(|bug| format!("    - {}\n      {}", bug.what, bug.rule)));
+    lines.extend(items.map(|bug| format!("    - {}\n      {}", bug.description, bug.rule)));
 }
 
 pub(super) fn explain(scripts: &[&Script]) -> String {
@@ -214,7 +218,8 @@ pub struct Report {
     interrupted: bool,
     situations: Vec<SituationResult>,
     /// The command that runs the situations that went wrong or did not end.
-    again: Option<String>,
+    #[serde(rename = "again")]
+    rerun_command: Option<String>,
     directory: String,
 }
 
@@ -226,21 +231,20 @@ impl Report {
         interrupted: bool,
         directory: &Path,
     ) -> Report {
-        let unfinished = request
-            .missing(situations)
-            .into_iter()
-            .map(|script| script.name);
-        let unsuccessful = situations.iter().filter(|result| result.needs_attention());
-        let names: Vec<&str> = unsuccessful
-            .map(|result| result.name)
-            .chain(unfinished)
+        let mut names: Vec<&str> = situations
+            .iter()
+            .filter(|result| result.needs_attention())
+            .map(|result| result.name.as_str())
             .collect();
+        for script in request.unfinished_scripts(situations) {
+            names.push(script.name);
+        }
         Report {
             schema_version: SCHEMA_VERSION,
             system: request.job.system.to_string(),
             interrupted,
             situations: situations.to_vec(),
-            again: (!names.is_empty()).then(|| request.command(&names)),
+            rerun_command: (!names.is_empty()).then(|| request.command(&names)),
             directory: directory.display().to_string(),
         }
     }
@@ -308,7 +312,11 @@ impl Report {
             lines.push(field("Note", advice));
         }
         lines.push(field("Not tested", NOT_TESTED));
-        lines.extend(self.again.iter().map(|again| field("Again", again)));
+        lines.extend(
+            self.rerun_command
+                .iter()
+                .map(|command| field("Again", command)),
+        );
         lines.push(field("Results", &self.directory));
         lines.join("\n")
     }

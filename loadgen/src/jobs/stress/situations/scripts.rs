@@ -420,7 +420,7 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
     let (first, voter) = elect_and_isolate(h, a, b).await?;
     let term = h.observed.term(first);
     // If both win, their logs then have different entries of one term.
-    h.offer_writes(first, UNCOMMITTED_ENTRIES).await?;
+    h.try_open_writes(first, UNCOMMITTED_ENTRIES).await?;
     h.kill(&[voter]).await?;
     // The rival is paused just before that term until its election timer has expired. So it becomes
     // a candidate before the restarted voter does.
@@ -514,7 +514,7 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
     h.promote(s1, leader).await.map_err(|error| match error {
         ScriptError::Timeout(_) => ScriptError::Failure(format!(
             "{s1} applied entries that were then overwritten, and did not recover\n  {USUAL_CAUSE} {} {}",
-            bugs::COMMITS_OLD_TERMS.what,
+            bugs::COMMITS_OLD_TERMS.description,
             bugs::COMMITS_OLD_TERMS.rule
         )),
         other => other,
@@ -580,7 +580,7 @@ async fn snapshot_late_entries(h: &mut Harness) -> ScriptResult {
     for _ in 0..3 {
         match entries_across_snapshot(h).await {
             Err(ScriptError::LostRace(why)) => h.note(format!("abandon this part, because {why}")),
-            played => return played,
+            result => return result,
         }
     }
     Ok(())
@@ -604,7 +604,7 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
         .await?;
     h.mute(old, third)?;
     h.cut(old, follower)?;
-    h.offer_writes(old, 1).await?;
+    h.try_open_writes(old, 1).await?;
     h.hold(old, follower, Hold::Wanted);
     h.heal(old, follower)?;
     h.wait_until_held(old, follower).await?;
@@ -632,11 +632,11 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
         observed.applied_index(old) > observed.last_index(follower).max(end)
     };
     h.hold(old, follower, Hold::Answered);
-    let is_follower_wrong = h
+    let has_follower_bug = h
         .wait_up_to(h.pace.round_trips(1), has_committed_alone)
         .await?;
     h.heal(follower, old)?;
-    if is_follower_wrong {
+    if has_follower_bug {
         h.suspects = vec![bugs::INSIDE_SNAPSHOT];
     } else if h
         .wait_up_to(h.pace.round_trips(1), has_committed_alone)
@@ -694,9 +694,9 @@ async fn snapshot_ahead(h: &mut Harness) -> ScriptResult {
     h.may_skip = true;
     h.send_to_snapshot(old, 1).await?;
     commit_unannounced(h, old, next).await?;
-    h.offer_writes(old, 3).await?;
+    h.try_open_writes(old, 3).await?;
     elect_and_isolate(h, voter, next).await?;
-    h.offer_writes(next, 3).await?;
+    h.try_open_writes(next, 3).await?;
     // After another election, nextIndex points past the different entries.
     h.restart(next).await?;
     h.link_only(&[old, next])?;

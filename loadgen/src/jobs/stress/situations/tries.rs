@@ -12,13 +12,14 @@ use telegraft_formats::results::ResultsError;
 use telegraft_generator::engine::Stop;
 use tokio::time::Instant;
 
+use super::bugs::Bug;
 use super::clients::Clients;
 use super::evidence::Evidence;
 use super::harness::{Harness, ScriptError, ScriptResult};
 use super::observed_status::Pace;
 use super::report::{Outcome, SituationResult};
 use super::scripts::Script;
-use super::{LINKS, Request, USUAL_REPLICAS};
+use super::{DEFAULT_REPLICAS, LINKS, Request};
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::sequence::Actions as _;
@@ -34,8 +35,8 @@ const MAX_FUTILE_TRIES: u32 = 2;
 pub(super) struct SituationRunner<'a> {
     request: &'a Request,
     nonce: String,
-    histories: PathBuf,
-    data: PathBuf,
+    history_dir: PathBuf,
+    data_dir: PathBuf,
     pace: Pace,
     /// Whether the program has stalled for the whole timeout in a situation that went wrong.
     has_failed_by_stall: bool,
@@ -45,14 +46,14 @@ impl<'a> SituationRunner<'a> {
     pub(super) fn new(
         request: &'a Request,
         nonce: String,
-        histories: PathBuf,
-        data: PathBuf,
+        history_dir: PathBuf,
+        data_dir: PathBuf,
     ) -> Self {
         SituationRunner {
             request,
             nonce,
-            histories,
-            data,
+            history_dir,
+            data_dir,
             pace: Pace::new(Pace::ASSUMED_ELECTION_TIME),
             has_failed_by_stall: false,
         }
@@ -61,12 +62,12 @@ impl<'a> SituationRunner<'a> {
     /// Returns the history and the replicas' directory of a try.
     fn files(&self, name: &str) -> (PathBuf, PathBuf) {
         (
-            self.histories.join(format!("{name}.jsonl")),
-            self.data.join(name),
+            self.history_dir.join(format!("{name}.jsonl")),
+            self.data_dir.join(name),
         )
     }
 
-    async fn harness(
+    async fn start_harness(
         &self,
         replicas: usize,
         history: &Path,
@@ -102,11 +103,13 @@ impl<'a> SituationRunner<'a> {
     /// Then tries elections on a slow link, with ever shorter delays: a program's RPC may time out
     /// before its reply arrives. If the program fails here, the situations will say how.
     pub(super) async fn measure_pace(&mut self) -> Result<(), StressError> {
-        if self.request.job.replicas < USUAL_REPLICAS {
+        if self.request.job.replicas < DEFAULT_REPLICAS {
             return Ok(());
         }
         let (history, data) = self.files("pace");
-        let mut harness = self.harness(USUAL_REPLICAS, &history, &data).await?;
+        let mut harness = self
+            .start_harness(DEFAULT_REPLICAS, &history, &data)
+            .await?;
         let mut election_times = Vec::new();
         for _ in 0..MAX_TRIES {
             let has_slow_link = election_times.len() == 2;
@@ -149,13 +152,13 @@ impl<'a> SituationRunner<'a> {
             result.reason = Some(format!("it needs --replicas {}", script.replicas));
             return Ok(result);
         }
-        let replicas = script.replicas.max(self.request.usual_replicas());
+        let replicas = script.replicas.max(self.request.default_replicas());
         let mut timeouts = 0;
         let mut ruled_out = 0;
         loop {
             result.tries += 1;
             let (history, data) = self.files(&format!("{}-{}", script.name, result.tries));
-            let script_result = match self.harness(replicas, &history, &data).await {
+            let script_result = match self.start_harness(replicas, &history, &data).await {
                 Ok(mut harness) => {
                     harness.stall_timeout = if self.has_failed_by_stall {
                         self.pace.short_stall_timeout()
@@ -166,7 +169,7 @@ impl<'a> SituationRunner<'a> {
                         // The program's calls may get through a slow link only now and then.
                         harness.pace.shorten_delay();
                     }
-                    play(script, harness, &history, &mut result).await?
+                    run_attempt(script, harness, &history, &mut result).await?
                 }
                 // The outcomes so far must not get lost.
                 Err(error @ (StressError::Start(_) | StressError::Run(_))) => {
@@ -235,7 +238,7 @@ async fn replace_leader(harness: &mut Harness, has_slow_link: bool) -> ScriptRes
 
 /// Makes one attempt, and puts its steps and violations into `result`. Violations are reported even
 /// if the situation was not reached.
-async fn play(
+async fn run_attempt(
     script: &Script,
     mut harness: Harness,
     history: &Path,
@@ -265,7 +268,9 @@ async fn play(
         // The crash's own output locates the bug better than the situation does.
         harness.suspects.clear();
     }
-    (result.violations, result.causes) = evidence.explain(&harness.suspects);
+    let (violations, causes) = evidence.explain(&harness.suspects);
+    result.violations = violations;
+    result.causes = causes.into_iter().map(Bug::into_owned).collect();
     result.steps = std::mem::take(&mut harness.steps);
     Ok(script_result)
 }

@@ -24,7 +24,7 @@ impl Harness {
     pub(in super::super) async fn send(&mut self, leader: NodeId, count: usize) -> ScriptResult {
         let mut left = count;
         let term = self.observed.term(leader);
-        let what = format!("{leader} acknowledges {}", counted(count, "send"));
+        let awaited = format!("{leader} acknowledges {}", counted(count, "send"));
         let mut stall_detector = StallDetector::new(self.stall_timeout);
         // A burst can delay a slow leader's heartbeats, so each attempt halves its size.
         let burst_size = (MAX_BURST >> (self.attempt - 1)).max(2);
@@ -43,12 +43,12 @@ impl Harness {
                     _ => {
                         self.poll_for(POLL).await?;
                         require(!self.observed.is_deposed(leader, term), DEPOSED)?;
-                        self.check_progress(&mut stall_detector, &what)?;
+                        self.check_progress(&mut stall_detector, &awaited)?;
                     }
                 }
             }
         }
-        self.note(what);
+        self.note(awaited);
         Ok(())
     }
 
@@ -98,7 +98,7 @@ impl Harness {
         count: usize,
     ) -> ScriptResult {
         while self.pending_sends.try_join_next().is_some() {}
-        if self.offer_writes(leader, count).await? {
+        if self.try_open_writes(leader, count).await? {
             return Ok(());
         }
         let term = self.observed.term(leader);
@@ -120,8 +120,8 @@ impl Harness {
         // cause.
         let is_suspect = !self.has_shown_unapplied && self.unresponsive.is_empty();
         let cause = conclusion(is_suspect.then_some(WRONG_LAST_INDEX));
-        let what = format!("the pending sends raise the last_index of {leader} above {end}");
-        Err(ScriptError::Timeout(what + &cause))
+        let awaited = format!("the pending sends raise the last_index of {leader} above {end}");
+        Err(ScriptError::Timeout(awaited + &cause))
     }
 
     /// Whether one of the background sends was acknowledged.
@@ -132,7 +132,7 @@ impl Harness {
 
     /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether
     /// its log has grown.
-    pub(in super::super) async fn offer_writes(
+    pub(in super::super) async fn try_open_writes(
         &mut self,
         leader: NodeId,
         count: usize,
