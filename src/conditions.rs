@@ -78,7 +78,7 @@ impl ConditionArgs<false> {
     pub(crate) fn extra_settings(&self) -> Added {
         let mut overrides = Overrides::default();
         self.set_in(&mut overrides);
-        overrides.sweep.added()
+        overrides.sweep.extra_settings()
     }
 }
 

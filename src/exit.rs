@@ -56,7 +56,7 @@ impl From<GoalOutcome> for Exit {
         match goal_outcome {
             GoalOutcome::Passed => Exit::Done,
             GoalOutcome::Missed => Exit::SloMissed,
-            GoalOutcome::Unjudged | GoalOutcome::NothingCounts => Exit::Failed,
+            GoalOutcome::Unjudged | GoalOutcome::NoValidRun => Exit::Failed,
         }
     }
 }

@@ -4,7 +4,7 @@ use super::pairs::{self, Pair, PairKind, Selection, SideWording};
 use super::trial::{Statistic, Trial, TrialValue};
 use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
-use crate::input::op::{ALL, is_apart};
+use crate::input::op::{ALL, is_pseudo_operation};
 use crate::input::run::Turn;
 use crate::lists::distinct;
 use crate::number::sig3;
@@ -112,7 +112,7 @@ pub(super) fn correct_for_multiple_tests(rows: &mut [MetricRow]) {
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Statistic)> {
     let readings = trials.flat_map(|trial| &trial.readings);
     let mut keys = distinct(readings.map(|reading| (reading.op.as_str(), reading.statistic)));
-    keys.sort_by_key(|(op, _)| (is_apart(op), *op == ALL.as_str()));
+    keys.sort_by_key(|(op, _)| (is_pseudo_operation(op), *op == ALL.as_str()));
     keys
 }
 
@@ -120,8 +120,8 @@ pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str,
 pub(super) fn is_total(op: &str, keys: &[(&str, Statistic)]) -> bool {
     let is_alone = keys
         .iter()
-        .all(|(other, _)| *other == op || is_apart(other));
-    op == ALL.as_str() || (is_alone && !is_apart(op))
+        .all(|(other, _)| *other == op || is_pseudo_operation(other));
+    op == ALL.as_str() || (is_alone && !is_pseudo_operation(op))
 }
 
 fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
@@ -152,7 +152,7 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
             names: pair.names.clone(),
             pair_kind: pair.kind,
             is_total,
-            is_main: is_main_statistic && (is_total || is_apart(op)),
+            is_main: is_main_statistic && (is_total || is_pseudo_operation(op)),
             workload: pair.workload.clone(),
             system: pair.system.clone(),
             op: op.to_owned(),

@@ -8,7 +8,7 @@ use crate::groups::metric::Metric;
 pub(super) use crate::groups::metric::TrialValue;
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
-use crate::input::op::{ALL, Op, is_apart};
+use crate::input::op::{ALL, Op, is_pseudo_operation};
 use crate::input::run::{Run, Turn, missed};
 use crate::stats::Better;
 
@@ -130,7 +130,7 @@ impl Statistic {
             }
             (Statistic::DeliveryRatio, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
-            (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
+            (Statistic::OkPerS, _) if is_pseudo_operation(op.as_str()) => None,
             // If the read ratio is varied, it determines each operation's rate, so more reads
             // would look like slower sends.
             (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
@@ -147,7 +147,7 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
         operations.push(ALL);
     }
     let recorded_ops = run.rows.iter().map(|row| &row.op);
-    operations.extend(recorded_ops.filter(|op| is_apart(op.as_str())));
+    operations.extend(recorded_ops.filter(|op| is_pseudo_operation(op.as_str())));
     let mut readings = Vec::new();
     for op in operations {
         for &statistic in Statistic::VARIANTS {

@@ -68,9 +68,9 @@ mod tests {
     }
 
     fn missing_names(runs: &[Run]) -> Vec<Vec<String>> {
-        let lacking = find_missing_rows(&runs.iter().collect::<Vec<_>>());
+        let missing_ops = find_missing_rows(&runs.iter().collect::<Vec<_>>());
         let texts = |ops: Vec<Op>| ops.iter().map(Op::to_string).collect();
-        lacking.into_iter().map(texts).collect()
+        missing_ops.into_iter().map(texts).collect()
     }
 
     #[test]
@@ -107,7 +107,7 @@ mod tests {
         assert!(
             run.valid() && run.verdict() == RunVerdict::Valid.name() && problem(&run).is_none()
         );
-        run.lacking = vec!["read".into(), "all".into()];
+        run.missing_ops = vec!["read".into(), "all".into()];
         assert!(!run.valid());
         let missing_text = "its rows \"read\", \"all\" are missing";
         assert_eq!(run.verdict(), format!("incomplete: {missing_text}"));

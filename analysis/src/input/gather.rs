@@ -187,10 +187,10 @@ fn mark_missing_rows(opened: &mut [Directory]) {
         .iter()
         .flat_map(|directory| &directory.runs)
         .collect();
-    let lacking = completeness::find_missing_rows(&all_runs);
+    let missing_ops = completeness::find_missing_rows(&all_runs);
     let runs = opened.iter_mut().flat_map(|directory| &mut directory.runs);
-    for (run, lacking) in runs.zip(lacking) {
-        run.lacking = lacking;
+    for (run, missing_ops) in runs.zip(missing_ops) {
+        run.missing_ops = missing_ops;
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) fn seen() -> Op {
 
 /// Whether the times of an operation are measured apart from the load's requests, so that [`ALL`]
 /// does not include them.
-pub(crate) fn is_apart(op: &str) -> bool {
+pub(crate) fn is_pseudo_operation(op: &str) -> bool {
     [SEEN, ELECTION, FIRST_WRITE].contains(&op)
 }
 

@@ -15,7 +15,7 @@ use telegraft_formats::workload::FaultTarget;
 use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
-use crate::input::op::{ALL, Op, SEND, is_apart};
+use crate::input::op::{ALL, Op, SEND, is_pseudo_operation};
 use crate::input::system::{delay_by, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
 use crate::lists::distinct;
@@ -85,7 +85,7 @@ pub(crate) struct Run {
     /// The minimum latency of a write on the run's hosts; none without hosts.
     pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
-    pub(crate) lacking: Vec<Op>,
+    pub(crate) missing_ops: Vec<Op>,
     /// Whether it is a probe of `find-max` that met the SLO. Such a probe is valid even if the
     /// generator was late, because that only adds to the response times.
     pub(crate) met_goal: bool,
@@ -288,7 +288,7 @@ impl Run {
 
     /// Whether no row and no shard is missing.
     pub(crate) fn is_complete(&self) -> bool {
-        self.lacking.is_empty() && self.shards.as_ref().is_none_or(Shards::complete)
+        self.missing_ops.is_empty() && self.shards.as_ref().is_none_or(Shards::complete)
     }
 
     /// Whether the run is complete, and neither its verdict nor its audit found anything wrong.
@@ -317,7 +317,7 @@ impl Run {
         };
         let is_otherwise_valid = self.audit_fine() && self.rows.iter().all(|row| row.counts());
         self.shards.as_ref().is_some_and(only_some_are_missing)
-            && self.lacking.is_empty()
+            && self.missing_ops.is_empty()
             && is_otherwise_valid
     }
 
@@ -383,7 +383,10 @@ impl Run {
 
     /// Lists the missing rows: `its row "all" is missing`. None if no row is missing.
     pub(crate) fn missing_rows(&self) -> Option<String> {
-        let quoted = self.lacking.iter().map(|op| format!("{:?}", op.as_str()));
+        let quoted = self
+            .missing_ops
+            .iter()
+            .map(|op| format!("{:?}", op.as_str()));
         let quoted: Vec<String> = quoted.collect();
         match quoted.as_slice() {
             [] => None,
@@ -423,7 +426,8 @@ impl Run {
     /// Deliveries and elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let has_one_row = self.rows.len() == 1;
-        let is_client_operation = |row: &RunRow| row.op != *ALL && !is_apart(row.op.as_str());
+        let is_client_operation =
+            |row: &RunRow| row.op != *ALL && !is_pseudo_operation(row.op.as_str());
         let rows = self.rows.iter().map(|row| &**row);
         rows.filter(move |row| has_one_row || is_client_operation(row))
     }

@@ -238,7 +238,7 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         stages: first_non_empty(runs, |run| &run.stages),
         refusals: first_non_empty(runs, |run| &run.refusals),
         events: first_non_empty(runs, |run| &run.events),
-        lacking: distinct(runs.iter().flat_map(|run| run.lacking.clone())),
+        missing_ops: distinct(runs.iter().flat_map(|run| run.missing_ops.clone())),
         shards: Some(shards),
         ..runs[0].clone()
     };

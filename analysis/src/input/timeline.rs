@@ -6,7 +6,7 @@ use telegraft_formats::results::{IntervalRow, LatencyUs, Tenths};
 
 use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
-use crate::input::op::{ALL, Op, is_apart};
+use crate::input::op::{ALL, Op, is_pseudo_operation};
 
 /// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show
 /// them.
@@ -141,7 +141,7 @@ impl Timeline {
         for (op, op_seconds) in self
             .operations
             .iter()
-            .filter(|(op, _)| !is_apart(op.as_str()))
+            .filter(|(op, _)| !is_pseudo_operation(op.as_str()))
         {
             for second in op_seconds {
                 let add = |sum: &mut OpSecond| {

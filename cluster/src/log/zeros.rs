@@ -19,7 +19,7 @@ const MIN_AHEAD: u64 = 2 << 20;
 /// The thread skips this many bytes directly after the log's end, so that the log rarely has to wait for it.
 const GAP: u64 = 64 << 10;
 /// How much is written and synced at a time. A batch may have to wait for this much.
-const PIECE: usize = 256 << 10;
+const BYTES_PER_SYNC: usize = 256 << 10;
 /// Zeros begin at a multiple of this, so that they never share a block with a batch.
 const BLOCK: u64 = 4 << 10;
 
@@ -123,10 +123,12 @@ impl Drop for Zeros {
 /// descriptor could hide an error from the log.
 fn fill(disk: &dyn Disk, path: &Path, start: u64, end: u64, stop: &AtomicBool) -> io::Result<u64> {
     let file = disk.open(path)?;
-    let zeros = vec![0; PIECE];
+    let zeros = vec![0; BYTES_PER_SYNC];
     let mut at = start;
     while at < end && !stop.load(Ordering::Relaxed) {
-        let length = usize::try_from(end - at).unwrap_or(PIECE).min(PIECE);
+        let length = usize::try_from(end - at)
+            .unwrap_or(BYTES_PER_SYNC)
+            .min(BYTES_PER_SYNC);
         file.write_at(at, &zeros[..length])?;
         file.sync_data()?;
         at += length as u64;

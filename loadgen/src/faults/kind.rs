@@ -43,7 +43,7 @@ pub(crate) enum LinkSelector {
 
 /// The shape of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(crate) enum Shape {
+pub(crate) enum PartitionShape {
     /// The leader is cut off from all others.
     #[strum(to_string = "leader isolated")]
     LeaderAlone,
@@ -62,10 +62,10 @@ pub(crate) enum Shape {
     Bridge,
     /// The leader receives frames, but those that it sends are lost.
     #[strum(to_string = "one-way, leader cannot send")]
-    LeaderUnheard,
+    LeaderCannotSend,
     /// The leader's frames arrive, but it receives none.
     #[strum(to_string = "one-way, leader cannot receive")]
-    LeaderDeaf,
+    LeaderCannotReceive,
     /// The link between the leader and one follower is cut. Both reach all others.
     #[strum(to_string = "one of the leader's links")]
     OneLink,
@@ -73,7 +73,7 @@ pub(crate) enum Shape {
 
 /// How a link is cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(crate) enum Style {
+pub(crate) enum CutStyle {
     /// Open connections are reset, and new ones are refused.
     #[strum(to_string = "connections reset")]
     Reset,
@@ -94,9 +94,9 @@ pub(crate) enum Action {
     /// Cuts links.
     Partition {
         /// The links that are cut.
-        shape: Shape,
+        shape: PartitionShape,
         /// How they are cut.
-        style: Style,
+        style: CutStyle,
     },
     /// Delays every frame.
     Delay {

@@ -15,7 +15,7 @@ use telegraft_formats::workload::units::duration_text;
 use telegraft_generator::plan::draw::Draws;
 use variants::{Variant, variants};
 
-use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
+use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
 
 /// The time before the first fault, in which all clients begin.
 pub(crate) const LEAD_IN: Duration = Duration::from_secs(1);
@@ -63,7 +63,7 @@ pub(crate) struct ScheduledFault {
     /// The fault itself.
     pub action: Action,
     /// Seed for the choice among several replicas.
-    pub draw: u64,
+    pub seed: u64,
 }
 
 impl ScheduledFault {
@@ -84,12 +84,12 @@ pub(crate) struct Schedule {
 
 /// Whether a cluster of so many replicas can have this kind of fault. One replica alone has no
 /// links, and stays a member.
-pub(crate) fn possible(kind: FaultKind, replicas: usize) -> bool {
+pub(crate) fn is_possible(kind: FaultKind, replicas: usize) -> bool {
     replicas > 1 || !(kind.is_of_links() || kind == FaultKind::Members)
 }
 
 /// Returns the length of the shortest run that has time for each of the kinds.
-pub(crate) fn shortest(kinds: &[FaultKind]) -> Duration {
+pub(crate) fn min_duration(kinds: &[FaultKind]) -> Duration {
     LEAD_IN + time_needed(kinds) + TAIL
 }
 
@@ -145,7 +145,7 @@ impl Schedule {
         required_kinds: &[FaultKind],
         delay: Duration,
     ) -> Result<Schedule, TooShort> {
-        let min_duration = shortest(&options.kinds);
+        let min_duration = min_duration(&options.kinds);
         if options.duration < min_duration {
             return Err(TooShort {
                 duration: options.duration,
@@ -213,7 +213,7 @@ impl Schedule {
     pub(crate) fn make_partitions_silent(&mut self) {
         for fault in &mut self.faults {
             if let Action::Partition { style, .. } = &mut fault.action {
-                *style = Style::Silent;
+                *style = CutStyle::Silent;
             }
         }
     }
@@ -315,12 +315,12 @@ impl ScheduleBuilder {
         }
         self.faults_until_quiet -= 1;
         let lasts = self.draw_duration((shortest, longest.min(shortest + slack)));
-        let draw = self.draws.u64();
+        let seed = self.draws.u64();
         let fault = ScheduledFault {
             at: start,
             lasts,
             action,
-            draw,
+            seed,
         };
         if kind == FaultKind::DiskFull {
             self.next_full_disk = fault.ends() + BETWEEN_FULL_DISKS;
@@ -352,8 +352,8 @@ impl ScheduleBuilder {
     fn draw_action(&mut self, kind: FaultKind) -> Action {
         let variant = self.variant(kind);
         let style = match self.draws.below(2) {
-            0 => Style::Reset,
-            _ => Style::Silent,
+            0 => CutStyle::Reset,
+            _ => CutStyle::Silent,
         };
         let draws = &mut self.draws;
         match (kind, variant) {
@@ -367,7 +367,7 @@ impl ScheduleBuilder {
                 style: match shape {
                     // With a reset the leader would notice the cut, and would send nothing until a
                     // new connection is accepted.
-                    Shape::LeaderDeaf => Style::Silent,
+                    PartitionShape::LeaderCannotReceive => CutStyle::Silent,
                     _ => style,
                 },
             },

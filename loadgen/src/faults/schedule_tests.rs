@@ -6,9 +6,9 @@ use std::time::Duration;
 use telegraft_formats::results::Word as _;
 use telegraft_formats::results::stress::FaultKind;
 
-use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
+use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::{
-    MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, shortest,
+    MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, min_duration,
 };
 
 fn options(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> ScheduleOptions {
@@ -71,8 +71,9 @@ fn assert_valid(schedule: &Schedule, options: &ScheduleOptions) {
 fn each_kind_happens_and_never_too_many_at_once() {
     for seed in 0..300 {
         for replicas in [1, 2, 3, 5, 7] {
-            let possible = |kind: &FaultKind| crate::faults::schedule::possible(*kind, replicas);
-            let all: Vec<_> = FaultKind::ALL.into_iter().filter(possible).collect();
+            let is_possible =
+                |kind: &FaultKind| crate::faults::schedule::is_possible(*kind, replicas);
+            let all: Vec<_> = FaultKind::ALL.into_iter().filter(is_possible).collect();
             for seconds in [30, 60, 600] {
                 let options = options(seed, seconds, replicas, &all);
                 let schedule = draw(&options);
@@ -88,7 +89,7 @@ fn each_kind_happens_and_never_too_many_at_once() {
 fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
     for count in 1..=FaultKind::ALL.len() {
         let subset = &FaultKind::ALL[..count];
-        let min_duration = shortest(subset);
+        let min_duration = min_duration(subset);
         for seed in 0..100 {
             let mut options = options(seed, 0, 5, subset);
             options.duration = min_duration;
@@ -106,7 +107,7 @@ fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
 #[test]
 fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
     let first = [FaultKind::Restart, FaultKind::Delay, FaultKind::DiskFull];
-    let left = shortest(&first);
+    let left = min_duration(&first);
     for seed in 0..100 {
         let options = options(seed, 60, 3, &FaultKind::ALL);
         let schedule = Schedule::draw(&options, &first, options.duration - left);
@@ -151,8 +152,8 @@ fn each_kind_begins_with_its_hardest_variant() {
             Some(Action::Pause(ReplicaSelector::Leader))
         );
         let deaf = Action::Partition {
-            shape: Shape::LeaderDeaf,
-            style: Style::Silent,
+            shape: PartitionShape::LeaderCannotReceive,
+            style: CutStyle::Silent,
         };
         assert_eq!(first(FaultKind::Partition), Some(deaf), "seed {seed}");
     }
@@ -219,7 +220,7 @@ fn making_partitions_silent_changes_nothing_else() {
             matches!(
                 fault.action,
                 Action::Partition {
-                    style: Style::Reset,
+                    style: CutStyle::Reset,
                     ..
                 }
             )

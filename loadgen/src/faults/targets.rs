@@ -6,7 +6,7 @@ use telegraft_cluster::local::{LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::plan::draw::Draws;
 
-use crate::faults::kind::{Action, LinkSelector, ReplicaSelector, Shape, Style};
+use crate::faults::kind::{Action, CutStyle, LinkSelector, PartitionShape, ReplicaSelector};
 
 /// The random stream of these choices.
 const STREAM: u64 = 0x7a26;
@@ -27,7 +27,7 @@ pub(crate) struct TargetPicker {
     /// use.
     pub(crate) is_first_of_kind: bool,
     /// The fault's seed for random choices.
-    pub(crate) draw: u64,
+    pub(crate) seed: u64,
 }
 
 /// A fault with the replicas and links that it hits.
@@ -73,7 +73,7 @@ impl TargetPicker {
     }
 
     fn draws(&self) -> Draws {
-        Draws::new(self.draw, STREAM, 0)
+        Draws::new(self.seed, STREAM, 0)
     }
 
     /// Returns the leader, or a random replica of `candidates` if the leader is not known or not
@@ -82,7 +82,7 @@ impl TargetPicker {
         match self.leader.filter(|leader| candidates.contains(leader)) {
             Some(leader) => Some(leader),
             None if candidates.is_empty() => None,
-            None => Some(candidates[self.draws().place(candidates.len())]),
+            None => Some(candidates[self.draws().index_below(candidates.len())]),
         }
     }
 
@@ -118,7 +118,7 @@ impl TargetPicker {
         let mut fault = LinkFault::default();
         match *action {
             Action::Partition {
-                style: Style::Reset,
+                style: CutStyle::Reset,
                 ..
             } => fault = LinkFault::cut(LinkCut::Reset),
             Action::Partition { .. } => fault = LinkFault::cut(LinkCut::Silent),
@@ -171,11 +171,11 @@ impl TargetPicker {
             self.all.clone()
         };
         followers.retain(|id| *id != leader);
-        followers[self.draws().place(followers.len())]
+        followers[self.draws().index_below(followers.len())]
     }
 
     /// Returns the links that a partition cuts.
-    fn cuts(&self, shape: Shape) -> BTreeSet<Link> {
+    fn cuts(&self, shape: PartitionShape) -> BTreeSet<Link> {
         let leader = self
             .leader_or_random(&self.all)
             .expect("a cluster has replicas");
@@ -191,14 +191,14 @@ impl TargetPicker {
             })
         };
         match shape {
-            Shape::LeaderAlone => between(&[leader], None),
-            Shape::LeaderInMinority => {
+            PartitionShape::LeaderAlone => between(&[leader], None),
+            PartitionShape::LeaderInMinority => {
                 let mut part = others[..minority - 1].to_vec();
                 part.push(leader);
                 between(&part, None)
             }
-            Shape::LeaderInMajority => between(&others[..minority], None),
-            Shape::Ring => {
+            PartitionShape::LeaderInMajority => between(&others[..minority], None),
+            PartitionShape::Ring => {
                 let mut ring = others;
                 ring.push(leader);
                 let position = |id| ring.iter().position(|other| *other == id).unwrap_or(0);
@@ -207,7 +207,7 @@ impl TargetPicker {
                     distance != 1 && distance != ring.len() - 1
                 })
             }
-            Shape::Bridge => {
+            PartitionShape::Bridge => {
                 // If the bridge is the leader, the cut links are hardly used. So for the first
                 // partition choose a follower.
                 let follower = if self.is_first_of_kind {
@@ -222,9 +222,11 @@ impl TargetPicker {
                 let half = all.len() / 2;
                 between(&all[..half], bridge)
             }
-            Shape::LeaderUnheard => others.into_iter().map(|to| (leader, to)).collect(),
-            Shape::LeaderDeaf => others.into_iter().map(|from| (from, leader)).collect(),
-            Shape::OneLink => self.selected_links(LinkSelector::One),
+            PartitionShape::LeaderCannotSend => others.into_iter().map(|to| (leader, to)).collect(),
+            PartitionShape::LeaderCannotReceive => {
+                others.into_iter().map(|from| (from, leader)).collect()
+            }
+            PartitionShape::OneLink => self.selected_links(LinkSelector::One),
         }
     }
 }
@@ -260,13 +262,13 @@ mod tests {
     use super::*;
     use crate::launch::combine_faults;
 
-    fn new_picker(replicas: u64, leader: Option<u64>, draw: u64) -> TargetPicker {
+    fn new_picker(replicas: u64, leader: Option<u64>, seed: u64) -> TargetPicker {
         TargetPicker {
             all: (1..=replicas).collect(),
             up: (1..=replicas).collect(),
             leader,
             is_first_of_kind: false,
-            draw,
+            seed,
         }
     }
 
@@ -283,9 +285,9 @@ mod tests {
 
     #[test]
     fn partitions_have_their_shapes() {
-        for draw in 0..50 {
-            let picker = new_picker(5, Some(2), draw);
-            let cuts = picker.cuts(Shape::LeaderAlone);
+        for seed in 0..50 {
+            let picker = new_picker(5, Some(2), seed);
+            let cuts = picker.cuts(PartitionShape::LeaderAlone);
             assert_eq!(connected_count(&cuts, 5, 2), 1);
             assert_eq!(connected_count(&cuts, 5, 3), 4);
             let sizes = |shape| {
@@ -295,21 +297,27 @@ mod tests {
                 all.sort_unstable();
                 (leader, all)
             };
-            assert_eq!(sizes(Shape::LeaderInMinority), (2, vec![2, 2, 3, 3, 3]));
-            assert_eq!(sizes(Shape::LeaderInMajority), (3, vec![2, 2, 3, 3, 3]));
-            assert_eq!(sizes(Shape::Ring), (3, vec![3; 5]));
-            assert_eq!(sizes(Shape::Bridge).1, [3, 3, 3, 3, 5]);
+            assert_eq!(
+                sizes(PartitionShape::LeaderInMinority),
+                (2, vec![2, 2, 3, 3, 3])
+            );
+            assert_eq!(
+                sizes(PartitionShape::LeaderInMajority),
+                (3, vec![2, 2, 3, 3, 3])
+            );
+            assert_eq!(sizes(PartitionShape::Ring), (3, vec![3; 5]));
+            assert_eq!(sizes(PartitionShape::Bridge).1, [3, 3, 3, 3, 5]);
             for replicas in [3, 5] {
-                let mut picker = new_picker(replicas, Some(2), draw);
+                let mut picker = new_picker(replicas, Some(2), seed);
                 picker.is_first_of_kind = true;
-                let cuts = picker.cuts(Shape::Bridge);
+                let cuts = picker.cuts(PartitionShape::Bridge);
                 assert!(cuts.iter().any(|(from, _)| *from == 2), "{cuts:?}");
             }
-            assert_eq!(sizes(Shape::OneLink), (4, vec![4, 4, 5, 5, 5]));
-            let unheard = picker.cuts(Shape::LeaderUnheard);
+            assert_eq!(sizes(PartitionShape::OneLink), (4, vec![4, 4, 5, 5, 5]));
+            let unheard = picker.cuts(PartitionShape::LeaderCannotSend);
             assert!((1..=5).all(|to| to == 2 || !reaches(&unheard, 2, to)));
             assert!((1..=5).all(|from| reaches(&unheard, from, 2) || from == 2));
-            let deaf = picker.cuts(Shape::LeaderDeaf);
+            let deaf = picker.cuts(PartitionShape::LeaderCannotReceive);
             assert!((1..=5).all(|from| from == 2 || !reaches(&deaf, from, 2)));
             assert!((1..=5).all(|to| reaches(&deaf, 2, to)));
         }
@@ -317,8 +325,8 @@ mod tests {
 
     #[test]
     fn roles_are_resolved_to_running_replicas() {
-        for draw in 0..50 {
-            let mut picker = new_picker(5, Some(4), draw);
+        for seed in 0..50 {
+            let mut picker = new_picker(5, Some(4), seed);
             assert_eq!(picker.replicas(ReplicaSelector::Leader), [4]);
             assert_ne!(picker.replicas(ReplicaSelector::Follower), [4]);
             assert_eq!(picker.replicas(ReplicaSelector::Minority).len(), 2);

@@ -28,7 +28,7 @@ use super::protocol::{HostDescription, Preparation, Request, Reservation, Reserv
 use super::survey::{measure_round_trips, resolve};
 use super::workspace::Workspace;
 use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
-use crate::launch::machine::Reading;
+use crate::launch::machine::CpuReading;
 use crate::launch::{Launcher as _, ResourceUsage};
 
 /// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a
@@ -81,7 +81,7 @@ struct AgentConfig {
 
 struct CpuSample {
     replicas_cpu_s: f64,
-    machine: Option<Reading>,
+    machine: Option<CpuReading>,
     taken_at: Instant,
 }
 
@@ -226,7 +226,7 @@ impl Agent {
         let directory = self.workspace.path();
         let is_generator = !preparation
             .roster
-            .for_replicas()
+            .replica_hosts()
             .contains(&preparation.own_index);
         let space = rustix::fs::statvfs(directory).map_err(error_text)?;
         let replicas = if is_generator {
@@ -362,7 +362,7 @@ impl Agent {
         thread::sleep(time.saturating_sub(self.started.elapsed()));
         self.with_host_replicas(|host_replicas| CpuSample {
             replicas_cpu_s: host_replicas.local.cpu_s(),
-            machine: Reading::now(),
+            machine: CpuReading::now(),
             taken_at: Instant::now(),
         })
     }

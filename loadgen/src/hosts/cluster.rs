@@ -35,7 +35,7 @@ pub(crate) async fn start(
     spec: Spec,
     cluster_id: String,
 ) -> Result<Box<dyn Launcher>, LocalError> {
-    let replica_hosts = hosts.roster.for_replicas();
+    let replica_hosts = hosts.roster.replica_hosts();
     let round_robin = replica_hosts.iter().copied().cycle();
     let mut cluster = RemoteCluster {
         placement: round_robin.take(spec.replicas).collect(),

@@ -97,7 +97,7 @@ impl Hosts {
         let roster = Roster {
             names: list.hosts.iter().map(|host| host.name.clone()).collect(),
             generator: generators.next(),
-            further_generators: generators.collect(),
+            extra_generators: generators.collect(),
         };
         let routing = Routing::Direct(list.hosts.iter().map(|_| Login::new()).collect());
         Arc::new(Hosts::new(roster, routing, stop))

@@ -77,13 +77,13 @@ pub(crate) struct Roster {
     /// The first generator, which coordinates the runs.
     pub(crate) generator: Option<HostIndex>,
     /// The generators that share the load with the first one.
-    pub(crate) further_generators: Vec<HostIndex>,
+    pub(crate) extra_generators: Vec<HostIndex>,
 }
 
 impl Roster {
-    pub(crate) fn for_replicas(&self) -> Vec<HostIndex> {
+    pub(crate) fn replica_hosts(&self) -> Vec<HostIndex> {
         (0..self.names.len())
-            .filter(|host| Some(*host) != self.generator && !self.further_generators.contains(host))
+            .filter(|host| Some(*host) != self.generator && !self.extra_generators.contains(host))
             .collect()
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
         for host in testbed.hosts.iter().take(replicas) {
             let links = testbed
                 .links(replicas)
-                .chain(testbed.further_links(replicas));
+                .chain(testbed.extra_generator_links(replicas));
             let round_trips: Vec<_> = links
                 .filter(|([_, to], _)| *to == host.name)
                 .map(|([from, _], rtt)| format!("{rtt:.1?} from {from}"))

@@ -33,7 +33,7 @@ impl Hosts {
         uploads: &[Upload],
     ) -> Result<Survey, HostError> {
         let names = &self.roster.names;
-        let replica_hosts = self.roster.for_replicas();
+        let replica_hosts = self.roster.replica_hosts();
         let replicas_per_host = replicas.div_ceil(replica_hosts.len());
         let all: Vec<HostIndex> = (0..names.len()).collect();
         let prepare = |own_index: HostIndex| {
@@ -79,8 +79,8 @@ impl Hosts {
                 .collect();
             round_trips.push(self.round_trips(Some(*host), &needed));
         }
-        let further_generators = &self.roster.further_generators;
-        for host in further_generators {
+        let extra_generators = &self.roster.extra_generators;
+        for host in extra_generators {
             round_trips.push(self.round_trips(Some(*host), &client_ports));
         }
         let mut round_trips = collect_responses(round_trips)?.into_iter();
@@ -103,7 +103,7 @@ impl Hosts {
         let generator = self.roster.generator;
         let name = generator.map(|host| names[host].clone());
         let mut testbed = Testbed::new(name, round_trips_us, hosts.collect());
-        for (host, round_trips_us) in further_generators.iter().zip(round_trips) {
+        for (host, round_trips_us) in extra_generators.iter().zip(round_trips) {
             testbed.further_generators.push(TestbedGenerator {
                 name: names[*host].clone(),
                 round_trips_us,

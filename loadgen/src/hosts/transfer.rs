@@ -129,12 +129,12 @@ impl Hosts {
     }
 
     /// Sets the directory in which the files from the generator's host are stored.
-    pub(crate) fn receive_in(&self, directory: &Path) {
+    pub(crate) fn set_download_dir(&self, directory: &Path) {
         *lock(&self.download_dir) = Some(directory.to_owned());
     }
 
     /// Moves the files in `directory` to the user's machine, if this is the generator's host.
-    pub(crate) fn hand_over(&self, directory: &Path) -> Result<(), String> {
+    pub(crate) fn send_results(&self, directory: &Path) -> Result<(), String> {
         let Routing::Relayed(command) = &self.routing else {
             return Ok(());
         };

@@ -94,7 +94,7 @@ impl JobContext {
         suite: Option<&Suite>,
     ) -> Result<T, JobError> {
         let (hosts, generator) = self.generator().expect("the caller has asked for it");
-        hosts.receive_in(self.results.path());
+        hosts.set_download_dir(self.results.path());
         let mut suite = suite.cloned();
         let recordings = suite
             .as_mut()
@@ -136,12 +136,12 @@ impl JobContext {
     }
 
     /// Moves the result files to the user's machine, if this is the generator's host.
-    pub(super) fn hand_over(&self) -> Result<(), HostError> {
+    pub(super) fn send_results(&self) -> Result<(), HostError> {
         let Some((hosts, generator)) = self.generator() else {
             return Ok(());
         };
         hosts
-            .hand_over(self.results.path())
+            .send_results(self.results.path())
             .map_err(|why| hosts.failed(generator, why))
     }
 }
@@ -203,7 +203,7 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
                 Delegation::Stress(work) => json(work.execute(&context).await?),
             })
         });
-        context.hand_over()?;
+        context.send_results()?;
         outcome
     };
     // Messages must name the result files by their paths on the user's machine.

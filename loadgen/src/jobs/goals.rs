@@ -31,7 +31,7 @@ pub enum GoalOutcome {
     /// The valid runs miss an SLO.
     Missed,
     /// A system has no valid run.
-    NothingCounts,
+    NoValidRun,
 }
 
 /// The trials that are judged together.
@@ -105,7 +105,7 @@ pub(crate) fn judge(
             _ => "too many operations failed".to_owned(),
         };
         notes.push(format!("No run of {system} is valid: {why}."));
-        goal_outcome = GoalOutcome::NothingCounts;
+        goal_outcome = GoalOutcome::NoValidRun;
     }
     Ok(goal_outcome)
 }
@@ -363,16 +363,13 @@ mod tests {
     #[test]
     fn a_system_without_a_valid_run_fails() {
         let goal_outcome = |trials: &[Trial]| judged("send-only", false, trials).0;
-        assert_eq!(
-            goal_outcome(&[(Errors, 0, 500)]),
-            GoalOutcome::NothingCounts
-        );
+        assert_eq!(goal_outcome(&[(Errors, 0, 500)]), GoalOutcome::NoValidRun);
         assert_eq!(
             goal_outcome(&[(GeneratorSaturated, 0, 500)]),
-            GoalOutcome::NothingCounts
+            GoalOutcome::NoValidRun
         );
         let (found, notes) = judged("chat", false, &[(GeneratorSaturated, 0, 0)]);
-        assert_eq!(found, GoalOutcome::NothingCounts);
+        assert_eq!(found, GoalOutcome::NoValidRun);
         assert_eq!(
             notes,
             "No run of telegraft is valid: invalid:generator-saturated."

@@ -156,7 +156,7 @@ impl Machines {
             return Ok(Arc::new(machines));
         };
         machines.certs = None;
-        let replica_hosts = hosts.roster.for_replicas().len();
+        let replica_hosts = hosts.roster.replica_hosts().len();
         if !quiet {
             say!("Checking {}.", counted(list.hosts.len(), "host"));
         }
@@ -273,7 +273,7 @@ impl Machines {
             _ => return find(system, programs, durabilities),
         };
         let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
-        let installations = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);
+        let installations = hosts.ask_all::<Installed>(&hosts.roster.replica_hosts(), request);
         let same_version = |mut installations: Vec<Installed>| {
             installations.dedup_by(|one, other| one.version == other.version);
             match &installations[..] {
@@ -317,7 +317,7 @@ impl Machines {
     /// Returns the most replicas that share one machine in a cluster of this size.
     pub(crate) fn replicas_per_machine(&self, replicas: usize) -> usize {
         let hosts = self.hosts.as_ref();
-        let machines = hosts.map_or(1, |hosts| hosts.roster.for_replicas().len());
+        let machines = hosts.map_or(1, |hosts| hosts.roster.replica_hosts().len());
         replicas.div_ceil(machines).max(1)
     }
 

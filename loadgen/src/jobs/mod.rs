@@ -146,7 +146,7 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let lengths = lengths(&scenario, overrides, suite)
         .inspect_err(|_| print_recording_description(&description))?;
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
-    if let Some(count) = suite.sweep.added().operations() {
+    if let Some(count) = suite.sweep.extra_settings().operations() {
         let count = counted(count as usize, "operation");
         text += &format!("\nThe duration is an upper limit: the run ends after {count}.\n");
     }

@@ -20,19 +20,19 @@ pub struct MachineUse {
 
 /// The counters of the CPUs at one moment.
 #[derive(Debug)]
-pub(crate) struct Reading {
+pub(crate) struct CpuReading {
     at: Instant,
     ticks: Ticks,
     quotas: Vec<Quota>,
 }
 
-impl Reading {
+impl CpuReading {
     /// Reads the counters; none without `/proc`.
     pub(crate) fn now() -> Option<Self> {
         let read = |path| fs::read_to_string(path).ok();
         let status = read("/proc/self/status").unwrap_or_default();
         let cgroups = read("/proc/self/cgroup").unwrap_or_default();
-        Some(Reading {
+        Some(CpuReading {
             at: Instant::now(),
             ticks: Ticks::parse(&read("/proc/stat")?, |cpu| is_allowed(&status, cpu))?,
             quotas: Quota::all(Path::new("/sys/fs/cgroup"), &cgroups),
@@ -40,7 +40,7 @@ impl Reading {
     }
 
     /// Returns the CPU use since `earlier`; none if no tick has passed.
-    pub(crate) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
+    pub(crate) fn since(&self, earlier: &CpuReading) -> Option<MachineUse> {
         let cpu_use = self.ticks.since(earlier.ticks)?;
         let quotas = self.quotas.iter().zip(&earlier.quotas);
         let shares = quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));

@@ -14,7 +14,7 @@ use telegraft_loadgen::jobs::run::{Cluster, PlannedRun, Run, RunOptions};
 use tokio::time::Instant;
 
 use crate::support::{
-    Reply, Scripted, TestLoad, client, set_up_clients, start_null, total, workload,
+    Reply, ScriptedServer, TestLoad, client, set_up_clients, start_null, total, workload,
 };
 
 fn scenario(workload: Workload) -> Scenario {
@@ -128,7 +128,7 @@ async fn after_a_stop_before_the_window_nothing_is_counted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
-    let server = Scripted::start(|_| Reply::Hang).await;
+    let server = ScriptedServer::start(|_| Reply::Hang).await;
     let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
     let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
@@ -143,7 +143,7 @@ async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
-    let server = Scripted::start(|_| Reply::Hang).await;
+    let server = ScriptedServer::start(|_| Reply::Hang).await;
     let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
     let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
@@ -157,20 +157,20 @@ async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failures_are_counted_by_reason() {
     let mut request_count = 0_u64;
-    let server = Scripted::start(move |request| {
+    let server = ScriptedServer::start(move |request| {
         request_count += 1;
         if request_count.is_multiple_of(3) {
-            return Reply::Answer(503, String::new());
+            return Reply::Response(503, String::new());
         }
         // One room refuses all messages.
         if request.path.contains("/11/") {
-            return Reply::Answer(404, String::new());
+            return Reply::Response(404, String::new());
         }
         let room = request.path.split('/').nth(3).unwrap();
         let body = format!(
             r#"{{"room_id":{room},"seq":{request_count},"index":{request_count},"term":1}}"#
         );
-        Reply::Answer(201, body)
+        Reply::Response(201, body)
     })
     .await;
     let scenario = scenario(send_only_workload());
@@ -182,7 +182,7 @@ async fn failures_are_counted_by_reason() {
     assert_eq!(send.troubles[&Trouble::Status(404)], send.failed);
     assert_eq!(send.troubles[&Trouble::Status(503)], send.retries);
     assert_eq!(send.attempts, send.due() + send.retries);
-    assert_eq!(server.seen().len() as u64, send.attempts);
+    assert_eq!(server.requests().len() as u64, send.attempts);
 }
 
 /// Clients cannot talk to a leader that is not a target. The targets forward writes to it.

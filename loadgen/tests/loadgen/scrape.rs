@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, advance};
 
-use crate::support::{ReceivedRequest, Reply, Scripted};
+use crate::support::{ReceivedRequest, Reply, ScriptedServer};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a replica may take to respond.
@@ -99,9 +99,9 @@ impl Counters {
 type Responses = Option<(NodeStatus, String)>;
 
 /// Starts a replica that answers the nth scrape with the result of `respond`.
-async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripted {
+async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> ScriptedServer {
     let mut rounds = 0;
-    Scripted::start(move |request: &ReceivedRequest| {
+    ScriptedServer::start(move |request: &ReceivedRequest| {
         let round = rounds;
         let is_metrics = request.path == "/metrics";
         let responses = respond(round);
@@ -110,8 +110,8 @@ async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripte
         }
         match responses {
             None => Reply::Reset,
-            Some((_, text)) if is_metrics => Reply::Answer(200, text),
-            Some((status, _)) => Reply::Answer(200, serde_json::to_string(&status).unwrap()),
+            Some((_, text)) if is_metrics => Reply::Response(200, text),
+            Some((status, _)) => Reply::Response(200, serde_json::to_string(&status).unwrap()),
         }
     })
     .await
@@ -273,7 +273,7 @@ async fn each_replica_has_a_row_for_each_second() {
     for replica in [&first, &second] {
         // The second request may come before the first connection is free again.
         assert!(replica.connections() <= 2, "they are kept alive");
-        assert_eq!(replica.seen().len(), 6);
+        assert_eq!(replica.requests().len(), 6);
     }
 
     let root = tempfile::tempdir().unwrap();
@@ -308,7 +308,7 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
     });
     let flaky = flaky.await;
     let restarted = restarted.await;
-    let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
+    let unreachable_url = ScriptedServer::start(|_| Reply::Reset).await.url.clone();
     let urls = [flaky.url.clone(), restarted.url.clone(), unreachable_url];
     let mut running = RunningScraper::start(&urls);
     let leaders = running.run_for_seconds(5).await;
@@ -407,7 +407,7 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
     let steady = steady.await;
     let late = late.await;
     let restarted = restarted.await;
-    let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
+    let unreachable_url = ScriptedServer::start(|_| Reply::Reset).await.url.clone();
     let urls = [&steady, &late, &restarted].map(|server| server.url.clone());
     let mut running = RunningScraper::start(&[urls.as_slice(), &[unreachable_url]].concat());
     running.run_for_seconds(3).await;
@@ -496,13 +496,13 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
     let hangs = Arc::new(Semaphore::new(0));
     let asked = Arc::clone(&hangs);
     let mut requests = 0;
-    let server = Scripted::start(move |request| {
+    let server = ScriptedServer::start(move |request| {
         requests += 1;
         if requests == 4 {
             asked.add_permits(1);
             return Reply::Hang;
         }
-        Reply::Answer(
+        Reply::Response(
             200,
             match request.path.as_str() {
                 "/metrics" => Counters::after(0).text(),
@@ -607,12 +607,12 @@ async fn scrape_fixed_responses(
     let to_owned = |(code, body): (u16, &str)| (code, body.to_owned());
     let status = to_owned(status);
     let metrics = to_owned(metrics);
-    let server = Scripted::start(move |request| {
+    let server = ScriptedServer::start(move |request| {
         let (code, body) = match request.path.as_str() {
             "/metrics" => metrics.clone(),
             _ => status.clone(),
         };
-        Reply::Answer(code, body)
+        Reply::Response(code, body)
     })
     .await;
     let mut running = RunningScraper::start(from_ref(&server.url));

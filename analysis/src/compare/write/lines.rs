@@ -8,7 +8,7 @@ use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::Statistic;
-use crate::input::op::is_apart;
+use crate::input::op::is_pseudo_operation;
 use crate::lists::text_if;
 use crate::number::{Number, all_digits, signed_percent};
 use crate::report::document::Cell;
@@ -81,7 +81,7 @@ impl Comparison {
             change: row.change.map(|index| &self.rows[index]),
             steps: &row.steps,
             is_listed: row.is_total
-                || is_apart(&row.op)
+                || is_pseudo_operation(&row.op)
                 || row.change.is_some_and(|index| self.is_listed(index)),
         };
         match &self.trend {

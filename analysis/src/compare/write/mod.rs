@@ -24,7 +24,7 @@ use telegraft_formats::results::Problem;
 use super::comparison::{Compared, Comparison, InvalidRun};
 use super::rows::MetricRow;
 use crate::input::data::file_kind;
-use crate::input::op::is_apart;
+use crate::input::op::is_pseudo_operation;
 use crate::lists::{grouped_by, text_if};
 
 impl Comparison {
@@ -39,7 +39,7 @@ impl Comparison {
         let regressions = self.regressions.as_ref();
         let is_quoted = regressions.is_some_and(|check| self.is_quoted(index, check));
         row.is_total
-            || is_apart(&row.op)
+            || is_pseudo_operation(&row.op)
             || is_quoted
             || (row.differs() && row.verdict() != total().and_then(MetricRow::verdict))
     }

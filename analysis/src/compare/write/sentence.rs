@@ -11,7 +11,7 @@ use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{TrendRow, step_towards};
 use crate::compare::trial::Statistic;
-use crate::input::op::is_apart;
+use crate::input::op::is_pseudo_operation;
 use crate::lists::{listed, text_if};
 use crate::number::{TIMES, percent_off, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
@@ -291,7 +291,7 @@ impl Comparison {
         let largest = trend
             .rows
             .iter()
-            .filter(|row| row.is_total || is_apart(&row.op))
+            .filter(|row| row.is_total || is_pseudo_operation(&row.op))
             .filter_map(first_step)
             .max_by(|one, other| one.weight().total_cmp(&other.weight()));
         let Some(NeighbourStep {

@@ -94,9 +94,11 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         run.start = decoded.start;
         // The row for all operations is the last one. Without it, other rows may be missing too.
         if run.row(ALL).is_none() {
-            let lacking = decoded.lacking.into_iter();
-            let newly_lacking: Vec<Op> = lacking.filter(|op| !run.lacking.contains(op)).collect();
-            run.lacking.extend(newly_lacking);
+            let missing_ops = decoded.missing_ops.into_iter();
+            let newly_lacking: Vec<Op> = missing_ops
+                .filter(|op| !run.missing_ops.contains(op))
+                .collect();
+            run.missing_ops.extend(newly_lacking);
         }
         directory.problems.extend(decoded.problems);
     }
@@ -295,7 +297,7 @@ struct RunHistograms {
     /// By tag.
     latencies: BTreeMap<String, Latencies>,
     /// Operations that have latencies but no row.
-    lacking: BTreeSet<Op>,
+    missing_ops: BTreeSet<Op>,
     problems: Vec<Problem>,
 }
 
@@ -344,13 +346,13 @@ impl RunHistograms {
         let mut add_problem = |reason: String| {
             self.problems.push(Problem::of_file(file, reason));
         };
-        let lacking = &mut self.lacking;
+        let missing_ops = &mut self.missing_ops;
         self.latencies.retain(|tag, _| {
             let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
             let known = op == *ALL || run.row(&op).is_some();
             if !known {
                 add_problem(format!("{} has no row of {op}: skipped", RunRow::FILE));
-                lacking.insert(op);
+                missing_ops.insert(op);
             }
             known
         });

@@ -236,7 +236,7 @@ fn a_row_that_one_shard_lacks_is_missing() {
     };
     let merged = merge_simultaneous(&runs, complete.clone());
     assert!(merged.valid());
-    runs[3].lacking = vec![ALL.clone()];
+    runs[3].missing_ops = vec![ALL.clone()];
     let merged = merge_simultaneous(&runs, complete);
     assert!(!merged.valid());
     assert_eq!(merged.verdict(), "incomplete: its row \"all\" is missing");

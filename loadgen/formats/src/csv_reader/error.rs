@@ -111,7 +111,7 @@ pub(crate) enum Cause {
 }
 
 /// Returns the start of a value, for an error.
-pub(crate) fn shown(value: &str) -> String {
+pub(crate) fn truncated(value: &str) -> String {
     match value.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}…", &value[..end]),
         None => value.to_owned(),

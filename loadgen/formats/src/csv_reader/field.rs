@@ -3,7 +3,7 @@
 use serde::de::{DeserializeSeed, SeqAccess, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 
-use super::error::{Cause, CsvError, shown};
+use super::error::{Cause, CsvError, truncated};
 use super::head::Header;
 use super::number::{self, DecimalMark};
 use super::records::Record;
@@ -64,7 +64,7 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         if is_formula_error(text) {
             return Err(CsvError {
                 column: Some(*column),
-                cause: Cause::FormulaError(shown(text)),
+                cause: Cause::FormulaError(truncated(text)),
             });
         }
         let value = seed.deserialize(Field {
@@ -123,7 +123,7 @@ macro_rules! deserialize_narrow_integers {
     ($($method:ident $visit:ident $type:ty)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
             let number = <$type>::try_from(self.whole()?);
-            visitor.$visit(number.map_err(|_| Cause::TooLarge(shown(self.text)))?)
+            visitor.$visit(number.map_err(|_| Cause::TooLarge(truncated(self.text)))?)
         }
     )*};
 }
@@ -170,7 +170,7 @@ impl<'de> Deserializer<'de> for Field<'de> {
         } else if text.eq_ignore_ascii_case("false") {
             visitor.visit_bool(false)
         } else {
-            Err(Cause::NotBool(shown(text)).into())
+            Err(Cause::NotBool(truncated(text)).into())
         }
     }
 

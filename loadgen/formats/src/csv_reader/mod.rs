@@ -25,7 +25,7 @@ use std::io::{self, Read};
 
 use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
-pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, shown};
+pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, truncated};
 use field::Fields;
 pub(crate) use field::is_formula_error;
 pub(crate) use head::normal_name;
@@ -124,7 +124,7 @@ pub(crate) fn open_by<R: Read>(
 
 impl<R: Read> CsvFile<R> {
     /// Returns the number of the line with the column names, and the names.
-    pub(crate) fn head(&self) -> (u64, &[String]) {
+    pub(crate) fn header(&self) -> (u64, &[String]) {
         (self.header.line, &self.header.names)
     }
 
@@ -224,7 +224,7 @@ impl<'r> RawRow<'r> {
     }
 
     /// Parses a text from this row as a number that may have a fraction.
-    pub(crate) fn real_in(&self, text: &str) -> Result<f64, Cause> {
+    pub(crate) fn parse_real(&self, text: &str) -> Result<f64, Cause> {
         number::real(text, self.0.header.decimal)
     }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::error::{Cause, shown};
+use super::error::{Cause, truncated};
 
 /// From this number on, spreadsheets show whole numbers with an exponent and few digits.
 const MAX_WITH_EXPONENT: f64 = 1e11;
@@ -66,7 +66,7 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
     } else if whole.contains(SEPARATORS) || !is_thousands(whole.trim_start_matches('-'), fraction) {
         true
     } else {
-        decimal.ok_or_else(|| Cause::Ambiguous(shown(text)))? == mark
+        decimal.ok_or_else(|| Cause::Ambiguous(truncated(text)))? == mark
     };
     Ok(if is_decimal {
         (whole, fraction)
@@ -87,7 +87,7 @@ fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
     let first = first.trim_start_matches('-');
     let has_valid_groups = is_thousands(first, "000") && groups.all(|group| group.len() == 3);
     if grouped && !has_valid_groups {
-        return Err(Cause::NoNumber(shown(text)));
+        return Err(Cause::NoNumber(truncated(text)));
     }
     let whole = whole.replace(SEPARATORS, "");
     Ok(Cow::Owned(format!("{whole}.{fraction}")))
@@ -105,7 +105,7 @@ pub(crate) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
         return Err(Cause::Blank);
     }
     let number = normalized(text, decimal)?;
-    number.parse().map_err(|_| Cause::NoNumber(shown(text)))
+    number.parse().map_err(|_| Cause::NoNumber(truncated(text)))
 }
 
 /// Parses a whole number. A fraction of zeros is allowed.
@@ -120,13 +120,13 @@ pub(crate) fn whole(text: &str, decimal: DecimalMark) -> Result<u64, Cause> {
         && digits.bytes().all(|byte| byte.is_ascii_digit())
         && fraction.bytes().all(|byte| byte == b'0')
     {
-        return digits.parse().map_err(|_| Cause::TooLarge(shown(text)));
+        return digits.parse().map_err(|_| Cause::TooLarge(truncated(text)));
     }
     let value = real(text, decimal)?;
     if !(value >= 0.0 && value.fract() == 0.0) {
-        Err(Cause::NotWhole(shown(text)))
+        Err(Cause::NotWhole(truncated(text)))
     } else if value >= MAX_WITH_EXPONENT {
-        Err(Cause::Rounded(shown(text)))
+        Err(Cause::Rounded(truncated(text)))
     } else {
         Ok(value as u64)
     }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::matrix::{Cells, MatrixError, SEPARATORS, cells, is_word};
 use super::unit::{self, DefaultUnit};
-use crate::csv_reader::shown;
+use crate::csv_reader::truncated;
 
 /// Possible headings of a list's second column. If sites are named by numbers, only this heading
 /// tells a list from a matrix.
@@ -66,7 +66,7 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
             && !row[..2].contains(&"")
             && (2..row.len()).all(|index| index == rtt_column || is_ignorable(row[index]));
         if !is_pair {
-            return Some(Err(MatrixError::NoPair(shown(line.trim()))));
+            return Some(Err(MatrixError::NoPair(truncated(line.trim()))));
         }
         values.push(([row[0], row[1]], row[rtt_column]));
     }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use super::list;
 use super::unit::{self, DefaultUnit};
 use crate::csv_reader::number::{self, DecimalMark};
-use crate::csv_reader::{Cause, shown};
+use crate::csv_reader::{Cause, truncated};
 use crate::workload::units::parse_duration;
 
 /// The possible cell separators, by priority. The first one that occurs in the header line applies
@@ -90,7 +90,7 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
     } = list::read(&lines).unwrap_or_else(|| read_grid(&lines))?;
     values.retain(|(_, text)| !is_missing(text));
     if let Some(label) = labels.iter().find(|label| unit::is_one_way(label)) {
-        return Err(MatrixError::OneWay(shown(label.trim())));
+        return Err(MatrixError::OneWay(truncated(label.trim())));
     }
     let unit = unit::named_in(labels.into_iter());
     let revealed_mark = decimal_mark(values.iter().map(|(_, text)| *text));
@@ -138,7 +138,7 @@ fn read_grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
         .iter()
         .position(|row| matrix.is_site_header(row))
     {
-        return Err(MatrixError::SecondTable(shown(lines[index + 1].trim())));
+        return Err(MatrixError::SecondTable(truncated(lines[index + 1].trim())));
     }
     matrix.check_rows()?;
     let labels = caption.iter().copied().chain(matrix.labels()).collect();
@@ -229,7 +229,7 @@ impl<'a> Matrix<'a> {
                 .all(|&(row, index)| row.get(index).is_none_or(|cell| cell.is_empty()));
         for row in &self.rows {
             if row[0] == self.header[0] && !row[0].is_empty() {
-                return Err(MatrixError::NoCorner(shown(row[0])));
+                return Err(MatrixError::NoCorner(truncated(row[0])));
             }
             let min_cells = match columns.get(row[0]).copied() {
                 Some(_) if may_be_trimmed && row.len() == 1 => 1,
@@ -237,7 +237,7 @@ impl<'a> Matrix<'a> {
                 _ => self.header.len(),
             };
             if !(min_cells..=self.header.len()).contains(&row.len()) {
-                let name = shown(row[0]);
+                let name = truncated(row[0]);
                 return Err(MatrixError::Width(name, row.len(), self.header.len()));
             }
         }
@@ -304,18 +304,18 @@ fn parse_rtt(
     default_unit: &DefaultUnit,
     mark: DecimalMark,
 ) -> Result<Duration, MatrixError> {
-    let invalid_rtt = || MatrixError::NoTime(shown(from), shown(to), shown(text));
+    let invalid_rtt = || MatrixError::NoTime(truncated(from), truncated(to), truncated(text));
     let digits = without_unit(text);
     let number = match number::real(digits, mark) {
         Ok(number) if number.is_finite() && number >= 0.0 => number,
         Err(Cause::Ambiguous(text)) => {
-            return Err(MatrixError::Ambiguous(shown(from), shown(to), text));
+            return Err(MatrixError::Ambiguous(truncated(from), truncated(to), text));
         }
         _ => return Err(invalid_rtt()),
     };
     let unit = match (&text[digits.len()..], default_unit) {
         ("", DefaultUnit::Ambiguous(words)) => {
-            return Err(MatrixError::Unit(words.clone(), shown(text)));
+            return Err(MatrixError::Unit(words.clone(), truncated(text)));
         }
         ("", DefaultUnit::Known(unit)) => unit,
         (cell_unit, _) => unit::symbol(cell_unit).unwrap_or(cell_unit),

@@ -143,8 +143,8 @@ impl Testbed {
         }
         let host_links = self.links(old_count).zip(later.links(new_count));
         let generator_links = self
-            .further_links(old_count)
-            .zip(later.further_links(new_count));
+            .extra_generator_links(old_count)
+            .zip(later.extra_generator_links(new_count));
         for ((_, old), ([from, to], new)) in host_links.chain(generator_links) {
             if differ_much(old.max(new), old.min(new)) {
                 changes.push(format!("from {from} to {to}: {old:.1?} → {new:.1?}"));
@@ -172,7 +172,10 @@ impl Testbed {
     }
 
     /// Returns the round trips from each further generator to each of the first `count` hosts.
-    pub fn further_links(&self, count: usize) -> impl Iterator<Item = ([&str; 2], Duration)> {
+    pub fn extra_generator_links(
+        &self,
+        count: usize,
+    ) -> impl Iterator<Item = ([&str; 2], Duration)> {
         self.further_generators.iter().flat_map(move |from| {
             let hosts = self.hosts.iter().take(count);
             hosts.map(|to| to.link(&from.name, &from.round_trips_us))

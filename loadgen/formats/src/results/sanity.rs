@@ -42,7 +42,7 @@ pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), CsvError> 
     for bound in row.sanity_checks() {
         let (SanityCheck::Certain(column, limit) | SanityCheck::Likely(column, limit)) = bound;
         let text = cells.column(column);
-        let Ok(value) = cells.real_in(text) else {
+        let Ok(value) = cells.parse_real(text) else {
             continue;
         };
         let lacks_decimals =

@@ -12,7 +12,7 @@ use super::latencies::Latencies;
 use super::names::{Meaning, Unit, Words, is_missing, list_contains, unit};
 use super::{pick, spelling};
 use crate::csv_reader::number::{DecimalMark, real, whole};
-use crate::csv_reader::{Cause, shown};
+use crate::csv_reader::{Cause, truncated};
 
 /// No rate or latency is this large, and sums of smaller numbers stay finite.
 const TOO_LARGE: f64 = 1e18;
@@ -21,7 +21,7 @@ const TOO_LARGE: f64 = 1e18;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Basis {
     /// Its name or its words suggest it.
-    Usual,
+    ByName,
     /// `--columns` names it.
     Chosen,
     /// The cells or the name suggest it, but may mislead. The report says so.
@@ -72,7 +72,7 @@ impl Column {
         Column {
             name,
             meaning: Meaning::Ignore,
-            basis: Basis::Usual,
+            basis: Basis::ByName,
             series: String::new(),
             texts: Vec::new(),
             numbers: Vec::new(),
@@ -222,7 +222,7 @@ impl Column {
         let is_index = self.name.starts_with(UNNAMED) || words.has("id index");
         let is_timestamp = words.is_clock() && self.numbers[0] > Some(FIRST_TIMESTAMP);
         let is_unassigned =
-            self.meaning == Meaning::Ignore && self.basis == Basis::Usual && !self.is_partial;
+            self.meaning == Meaning::Ignore && self.basis == Basis::ByName && !self.is_partial;
         is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
     }
 
@@ -394,7 +394,7 @@ impl Column {
 fn parse_amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     match real(text, decimal)? {
         number if (0.0..TOO_LARGE).contains(&number) => Ok(number.abs()),
-        _ => Err(Cause::OutOfRange(shown(text))),
+        _ => Err(Cause::OutOfRange(truncated(text))),
     }
 }
 

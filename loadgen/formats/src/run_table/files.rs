@@ -104,7 +104,7 @@ pub(super) fn open<'a>(
             ..Line::default()
         };
         let file = open_file(path, &mut header_line, choices)?;
-        let (_, header) = file.head();
+        let (_, header) = file.header();
         if is_data(header, choices) {
             return Err(Refusal::NoHeader(header_line));
         }
@@ -180,7 +180,7 @@ fn open_file(
             if choices.decimal == Some(',') {
                 file.keep_commas_in_single_column();
             }
-            line.number = file.head().0;
+            line.number = file.header().0;
             Ok(file)
         }
         Err(Failure::Io(error)) => Err(unreadable(error)),
@@ -269,7 +269,7 @@ impl Source<'_> {
     ) -> Result<(), Refusal> {
         let mut line = self.header_line.clone();
         let mut file = open_file(self.path, &mut line, self.choices)?;
-        let remarks = RemarkFinder::new(self, file.head().1);
+        let remarks = RemarkFinder::new(self, file.header().1);
         let blank_row: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
         let mut buffer: Vec<&'static str> = Vec::new();
         let mut has_rows = false;

@@ -145,7 +145,7 @@ fn label_even_splits(
     // A rate of failures may be one that the experiment has injected.
     let may_be_faults = |position: &usize| {
         columns[*position].meaning == Meaning::Errors
-            && columns[*position].basis == Basis::Usual
+            && columns[*position].basis == Basis::ByName
             && is_round(&columns[*position])
     };
     let faults: Vec<usize> = (0..columns.len()).filter(may_be_faults).collect();
@@ -238,7 +238,7 @@ pub(super) fn mark_dependent_path_labels(columns: &mut [Column]) {
     let configurations = groups(columns[0].texts.len(), in_files);
     for column in columns.iter_mut().filter(|column| column.is_from_path) {
         if column.meaning == Meaning::Label
-            && column.basis == Basis::Usual
+            && column.basis == Basis::ByName
             && !column.varies_in(&configurations)
         {
             column.basis = Basis::Follows;
@@ -296,7 +296,7 @@ fn may_be_setting(column: &Column) -> bool {
     let is_word = |text: &String| text.starts_with(char::is_alphabetic) && !is_missing(text);
     let has_words =
         column.texts.iter().any(is_word) && !(words.has("id") && has_serial_ids(column));
-    let is_unassigned = column.is_unknown() && column.basis == Basis::Usual && !column.is_pivoted;
+    let is_unassigned = column.is_unknown() && column.basis == Basis::ByName && !column.is_pivoted;
     is_unassigned && has_setting_values(column, has_words) && !words.is_incidental(has_words)
 }
 
@@ -515,7 +515,7 @@ pub(super) fn find_load(columns: &mut [Column]) {
     let mut runs = groups_by(columns, Meaning::identifies_run);
     runs.retain(|rows| rows.len() > 1);
     let curves = runs.iter().filter(is_curve).count();
-    let may_be_load = rate.basis == Basis::Usual && !rate.numbers.contains(&Some(0.0));
+    let may_be_load = rate.basis == Basis::ByName && !rate.numbers.contains(&Some(0.0));
     let has_load = columns.iter().any(|column| column.meaning == Meaning::Load);
     // Require curves in half of the groups, because one outlier can look like a curve.
     if may_be_load && !has_load && curves > 0 && 2 * curves >= runs.len() {

@@ -11,7 +11,7 @@ use super::files::PATH_PREFIX;
 use super::long_form::{VALUES, metric_column};
 use super::names::{Meaning, Words, is_missing, unit};
 use super::paths::are_trial_numbers;
-use crate::csv_reader::{normal_name, shown};
+use crate::csv_reader::{normal_name, truncated};
 use crate::workload::printable;
 
 /// Up to this many qualified rates, such as `read_tps` and `write_tps`, are reported side by side.
@@ -69,7 +69,10 @@ fn explain_missing_metrics(columns: &[Column], choices: &Choices, listed_names: 
 
 /// Lists the columns for a message.
 pub(super) fn list_names(columns: &[Column]) -> String {
-    let names: Vec<String> = columns.iter().map(|column| shown(&column.name)).collect();
+    let names: Vec<String> = columns
+        .iter()
+        .map(|column| truncated(&column.name))
+        .collect();
     printable(&names.join(", "))
 }
 
@@ -171,7 +174,7 @@ fn resolve_competing_rates(columns: &mut [Column]) -> Result<(), Refusal> {
     if rates.iter().any(|column| column.basis != Basis::Guessed) {
         for column in rates.extract_if(.., |column| column.basis == Basis::Guessed) {
             column.meaning = Meaning::Ignore;
-            column.basis = Basis::Usual;
+            column.basis = Basis::ByName;
         }
     }
     let (plain, qualified): (Vec<_>, Vec<_>) = rates

@@ -8,7 +8,7 @@ use super::error::Refusal;
 use super::files::Source;
 use super::long_form::{METRICS, VALUES};
 use super::names::{Meaning, Unit, Words};
-use crate::csv_reader::{normal_name, shown};
+use crate::csv_reader::{normal_name, truncated};
 use crate::workload::printable;
 
 /// The most metrics that a message lists.
@@ -99,7 +99,7 @@ impl<'c> MetricRows<'c> {
         let words: Vec<String> = words.iter().map(|word| printable(word)).collect();
 
         let mut listed = Vec::new();
-        for name in metrics.iter().map(|name| printable(&shown(name))) {
+        for name in metrics.iter().map(|name| printable(&truncated(name))) {
             if listed.len() < MAX_LISTED && !listed.contains(&name) {
                 listed.push(name);
             }
@@ -107,7 +107,7 @@ impl<'c> MetricRows<'c> {
         Refusal::MetricRows {
             column: self.names.name.clone(),
             metrics: listed.join(", "),
-            metric: shown(metric),
+            metric: truncated(metric),
             unit,
             arguments: shlex::try_join(words.iter().map(String::as_str))
                 .expect("printable text has no NUL byte"),

@@ -47,9 +47,9 @@ pub(super) fn find(
         } else if !column.meaning.is_setting() && column.meaning != Meaning::Latency {
             if column.meaning != Meaning::Ignore {
                 column.meaning = Meaning::Ignore;
-                column.basis = Basis::Usual;
+                column.basis = Basis::ByName;
             }
-            if column.basis != Basis::Usual || !column.varies() {
+            if column.basis != Basis::ByName || !column.varies() {
                 continue;
             } else if may_be_outcome(column) || is_setting(column, tally) {
                 column.meaning = Meaning::Label;

@@ -28,7 +28,7 @@ impl Suite {
         let configurations = self.resolve()?;
         let machine_cpus = available_parallelism().map_or(1, NonZero::get);
         let first_refusal = configurations.iter().find_map(|configuration| {
-            let settings = &configuration.added;
+            let settings = &configuration.extra_settings;
             let cpus = settings.cpus()?;
             let why = if on_hosts {
                 "cannot be used with --hosts".to_owned()

@@ -240,7 +240,7 @@ impl Part {
                 "{system} allows {max} replicas at most: leave out {system} or the size of {replicas} replicas"
             )));
         }
-        let extra_settings = overrides.sweep.added();
+        let extra_settings = overrides.sweep.extra_settings();
         if let Some(why) = extra_settings.timing_refusal(system, replicas) {
             return Err(SuiteError::Override(why));
         }
@@ -271,7 +271,7 @@ impl Part {
                 workload.name
             )));
         }
-        if let Some(why) = workload.too_short_for_seen(suite.duration) {
+        if let Some(why) = workload.why_too_short_for_delivery(suite.duration) {
             return Err(SuiteError::Override(why));
         }
         Ok(RunSettings {
@@ -286,7 +286,7 @@ impl Part {
             mailbox,
             conditions,
             tls,
-            added: extra_settings,
+            extra_settings,
         })
     }
 }

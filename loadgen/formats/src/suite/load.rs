@@ -235,7 +235,10 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
         None => only_workload(name)?,
     };
     overrides::apply_to_workloads(std::slice::from_mut(&mut workload), overrides)?;
-    overrides.sweep.added().apply_to(&mut workload, Tls::Off)?;
+    overrides
+        .sweep
+        .extra_settings()
+        .apply_to(&mut workload, Tls::Off)?;
     Ok(workload)
 }
 
@@ -253,7 +256,7 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
     let systems = overrides.systems.as_deref().unwrap_or_default();
-    conditions::check(&suite.conditions, &suite.sweep.added(), systems)?;
+    conditions::check(&suite.conditions, &suite.sweep.extra_settings(), systems)?;
     if overrides.duration.is_none() {
         stages::lengthen(&mut suite)?;
     }

@@ -54,7 +54,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         let length = RunLength {
             warmup: configuration.warmup,
             duration: configuration.duration,
-            operations: configuration.added.operations(),
+            operations: configuration.extra_settings.operations(),
         };
         *runs_by_length.entry(length).or_default() += configuration.trials;
     }
@@ -94,7 +94,9 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     text += &format!("\n{}{total}.\n", run_groups.join(" and "));
     let elections: usize = configurations
         .iter()
-        .map(|configuration| configuration.added.elections() * configuration.trials as usize)
+        .map(|configuration| {
+            configuration.extra_settings.elections() * configuration.trials as usize
+        })
         .sum();
     if elections > 0 {
         let elections = counted(elections, "election");

@@ -30,7 +30,7 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
         return Ok(());
     }
     for combination in sweep.combinations(System::Telegraft) {
-        let settings = combination.overrides.sweep.added();
+        let settings = combination.overrides.sweep.extra_settings();
         if let Some(error) = replicas
             .iter()
             .find_map(|count| Places::of(&settings, *count).err())
@@ -48,7 +48,7 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
 /// Returns why the slow replica would be no slower than the others. A report would then claim that
 /// a slow disk costs nothing.
 fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
-    let settings = &configuration.added;
+    let settings = &configuration.extra_settings;
     match settings.value(Setting::SlowSyncTime) {
         Some(Value::Time(slow)) if !slow.is_zero() => {
             if configuration.durability == Durability::None {
@@ -74,7 +74,7 @@ fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
 
 /// Checks that a configuration's system, workload and timeouts allow its sites and its slow disk.
 pub(super) fn check_configuration(configuration: &RunSettings) -> Result<(), SuiteError> {
-    let settings = &configuration.added;
+    let settings = &configuration.extra_settings;
     let Some(key) = Places::first_setting(settings).map(|setting| setting.key()) else {
         return Ok(());
     };

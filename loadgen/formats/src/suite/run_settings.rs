@@ -50,7 +50,8 @@ pub struct RunSettings {
     /// Whether the cluster uses TLS.
     pub tls: Tls,
     /// The settings that have no field above, such as `--cpus`.
-    pub added: Added,
+    #[serde(rename = "added")]
+    pub extra_settings: Added,
 }
 
 impl RunSettings {
@@ -69,7 +70,7 @@ impl RunSettings {
             mailbox: suite.mailbox,
             conditions: suite.conditions,
             tls: suite.sweep.tls().unwrap_or_default(),
-            added: suite.sweep.added(),
+            extra_settings: suite.sweep.extra_settings(),
         }
     }
 
@@ -80,7 +81,7 @@ impl RunSettings {
 
     /// Returns the simulated sites and disks, if there are any.
     pub fn places(&self) -> Option<Places> {
-        Places::of(&self.added, self.replicas).ok()?
+        Places::of(&self.extra_settings, self.replicas).ok()?
     }
 }
 

@@ -55,8 +55,9 @@ impl Short {
     /// Gives short trials to a workload only if all its configurations suit them. A workload's
     /// configurations are compared, so their runs must have the same length.
     pub(super) fn apply(self, configurations: &mut [RunSettings]) {
-        let has_placement =
-            |configuration: &RunSettings| Places::first_setting(&configuration.added).is_some();
+        let has_placement = |configuration: &RunSettings| {
+            Places::first_setting(&configuration.extra_settings).is_some()
+        };
         let unsuited = configurations
             .iter()
             .filter(|configuration| has_placement(configuration) || !self.suits(configuration));
@@ -95,7 +96,7 @@ impl Short {
         is_busy_closed_loop
             && workload.faults.is_empty()
             // A lost message can stall all clients until the next heartbeat.
-            && configuration.added.loss().is_none()
+            && configuration.extra_settings.loss().is_none()
             && delays * MIN_WAVES <= self.duration
             && set_up_writes <= MAX_SET_UP_WRITES
     }

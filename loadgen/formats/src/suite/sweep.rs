@@ -191,12 +191,12 @@ impl Sweep {
     }
 
     /// Returns the first value of each setting that [`Added`] stores.
-    pub fn added(&self) -> Added {
-        let mut added = Added::default();
+    pub fn extra_settings(&self) -> Added {
+        let mut extra_settings = Added::default();
         for (setting, list) in self.lists().filter(|(setting, _)| setting.is_added()) {
-            added.assign(setting, list[0]);
+            extra_settings.assign(setting, list[0]);
         }
-        added
+        extra_settings
     }
 
     /// Returns the replicas' tuning options for the suite's stress run: only those with a single
@@ -204,7 +204,7 @@ impl Sweep {
     pub fn for_stress(&self) -> Added {
         let mut single = self.only_topic(Topic::Tuning);
         single.lists.retain(|_, list| list.len() == 1);
-        single.added()
+        single.extra_settings()
     }
 
     /// Says why the system's replicas cannot have one of the values, if they cannot.

@@ -144,7 +144,7 @@ impl Workload {
 
     /// Messages sent this close to the end of a run are left out of `seen`, because no poll would
     /// fetch them.
-    pub fn unpolled(&self) -> Duration {
+    pub fn unpolled_tail(&self) -> Duration {
         /// How long a message may take until a poll can find it.
         const UNTIL_READABLE: Duration = Duration::from_millis(500);
         match self.polling {
@@ -154,15 +154,15 @@ impl Workload {
     }
 
     /// Returns an error message if a run of this length is too short to measure `seen`.
-    pub fn too_short_for_seen(&self, duration: Duration) -> Option<String> {
-        let unpolled = self.unpolled();
-        if unpolled.is_zero() || duration > unpolled {
+    pub fn why_too_short_for_delivery(&self, duration: Duration) -> Option<String> {
+        let unpolled_tail = self.unpolled_tail();
+        if unpolled_tail.is_zero() || duration > unpolled_tail {
             return None;
         }
         Some(format!(
             "workload {} needs a --duration of more than {}: delivery cannot be measured for sends after the last polls",
             self.name,
-            super::units::duration_text(unpolled)
+            super::units::duration_text(unpolled_tail)
         ))
     }
 }

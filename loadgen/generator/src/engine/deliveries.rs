@@ -50,7 +50,7 @@ impl Deliveries {
     pub fn new(workload: &Workload, people: &People, mut window: Window) -> Self {
         let polling = workload.polling.filter(|polling| polling.seen);
         let pollers = polling.map_or(0, |polling| polling.online(&workload.population));
-        window.to = window.from + window.length().saturating_sub(workload.unpolled());
+        window.to = window.from + window.length().saturating_sub(workload.unpolled_tail());
         let listeners = workload
             .listening
             .map_or(0, |listening| listening.readers());

@@ -9,7 +9,7 @@ use telegraft_generator::body::MessageId;
 use telegraft_generator::engine::ledger::{Ledger, Receipt};
 use telegraft_generator::{body, driver};
 
-use crate::support::{NONCE, ReceivedRequest, Reply, Scripted};
+use crate::support::{NONCE, ReceivedRequest, Reply, ScriptedServer};
 
 const ROOM: u64 = 11;
 const EMPTY_ROOM: u64 = 12;
@@ -70,18 +70,18 @@ impl Replica {
             "telegraft_kept_from_index 0\n".to_owned()
         } else if path.starts_with("/v1/digest") {
             if self.digest.is_empty() {
-                return Reply::Answer(400, String::new());
+                return Reply::Response(400, String::new());
             }
             format!(r#"{{"index":{},"digest":"{}"}}"#, self.index, self.digest)
         } else if path.starts_with(&format!("/v1/rooms/{EMPTY_ROOM}/")) {
             if self.lost_room {
-                return Reply::Answer(404, String::new());
+                return Reply::Response(404, String::new());
             }
             format!(r#"{{"messages":[],"applied_index":{}}}"#, self.index)
         } else {
             self.page(path)
         };
-        Reply::Answer(200, body)
+        Reply::Response(200, body)
     }
 
     fn page(&mut self, path: &str) -> String {
@@ -169,8 +169,9 @@ async fn audit_with(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
     });
     for replica in [other, changed] {
         let replica = Arc::new(Mutex::new(replica));
-        servers
-            .push(Scripted::start(move |request| replica.lock().unwrap().respond(request)).await);
+        servers.push(
+            ScriptedServer::start(move |request| replica.lock().unwrap().respond(request)).await,
+        );
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let verdict = audit(
@@ -181,7 +182,7 @@ async fn audit_with(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
         CATCH_UP,
     )
     .await;
-    (verdict, servers[1].seen().len())
+    (verdict, servers[1].requests().len())
 }
 
 async fn findings_with(change: impl FnOnce(&mut Replica)) -> String {
@@ -296,19 +297,19 @@ async fn audit_user_system(
                     "applied_index": index,
                     "last_index": index + u64::from(system.has_uncommitted),
                 });
-                return Reply::Answer(200, status.to_string());
+                return Reply::Response(200, status.to_string());
             }
             if !leads && !request.path.contains("consistency=local") {
-                return Reply::Answer(503, String::new());
+                return Reply::Response(503, String::new());
             }
             if request.path.ends_with("?limit=1") {
                 // The first of these reads fails, so the audit must repeat it.
                 system.commit_reads += 1;
                 if system.commit_reads == 1 {
-                    return Reply::Answer(503, String::new());
+                    return Reply::Response(503, String::new());
                 }
                 system.has_uncommitted = false;
-                return Reply::Answer(200, String::new());
+                return Reply::Response(200, String::new());
             }
             system.page_requests += 1;
             interfere(&mut system).unwrap_or_else(|| system.replicas[replica].respond(request))
@@ -317,8 +318,9 @@ async fn audit_user_system(
     let mut servers = Vec::new();
     for replica in 0..2 {
         let respond = Arc::clone(&respond);
-        servers
-            .push(Scripted::start(move |request| respond.lock().unwrap()(replica, request)).await);
+        servers.push(
+            ScriptedServer::start(move |request| respond.lock().unwrap()(replica, request)).await,
+        );
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let file = Box::leak(Box::new(SystemFile::default()));
@@ -337,7 +339,9 @@ fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut UserSystem) -
         }
         system.leader = 1;
         system.term = 2;
-        Some(status.map_or(Reply::Reset, |status| Reply::Answer(status, String::new())))
+        Some(status.map_or(Reply::Reset, |status| {
+            Reply::Response(status, String::new())
+        }))
     }
 }
 
@@ -392,7 +396,7 @@ async fn retries_are_bounded() {
             tokio::time::resume();
         });
         if system.page_requests <= 12 {
-            Some(Reply::Answer(503, String::new()))
+            Some(Reply::Response(503, String::new()))
         } else {
             None
         }

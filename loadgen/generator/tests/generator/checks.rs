@@ -9,7 +9,7 @@ use telegraft_generator::engine::client::{Client, Ending};
 use telegraft_generator::engine::world::{Checks, World};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::support::{NONCE, Reply, Scripted, client_in, workload, world};
+use crate::support::{NONCE, Reply, ScriptedServer, client_in, workload, world};
 
 /// The users 0 (id 101) and 3 are members of the rooms 0 (id 11) and 1 (id 12).
 fn step(kind: Kind, user: u32, room: u32) -> Step {
@@ -28,7 +28,7 @@ fn step(kind: Kind, user: u32, room: u32) -> Step {
 
 fn acknowledgement(seq: u64) -> Reply {
     let body = format!(r#"{{"room_id":11,"seq":{seq},"index":{seq},"term":1}}"#);
-    Reply::Answer(201, body)
+    Reply::Response(201, body)
 }
 
 fn page(seqs: impl IntoIterator<Item = u64>) -> Reply {
@@ -36,7 +36,7 @@ fn page(seqs: impl IntoIterator<Item = u64>) -> Reply {
     let messages: Vec<String> = seqs.into_iter().map(message).collect();
     let messages = messages.join(",");
     let body = format!(r#"{{"messages":[{messages}],"applied_index":99}}"#);
-    Reply::Answer(200, body)
+    Reply::Response(200, body)
 }
 
 fn inbox_text(messages: &[(u64, u64)], cursor: &str) -> String {
@@ -49,14 +49,14 @@ fn inbox_text(messages: &[(u64, u64)], cursor: &str) -> String {
 }
 
 fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
-    Reply::Answer(200, inbox_text(messages, cursor))
+    Reply::Response(200, inbox_text(messages, cursor))
 }
 
 /// Returns two clients with a common world, and their server.
-async fn two_clients(world: &Arc<World>, replies: Vec<Reply>) -> (Scripted, Client, Client) {
+async fn two_clients(world: &Arc<World>, replies: Vec<Reply>) -> (ScriptedServer, Client, Client) {
     let mut replies = VecDeque::from(replies);
     let next = move |_: &_| replies.pop_front().expect("no more requests are expected");
-    let server = Scripted::start(next).await;
+    let server = ScriptedServer::start(next).await;
     let client = |number| client_in(world, number, &[&server.url], Targets::Leader, |_| {});
     let [one, other] = [0, 1].map(client);
     (server, one, other)
@@ -138,7 +138,7 @@ async fn a_stale_read_may_only_miss_messages() {
     assert_eq!(other.perform(&read).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     assert!(finding(&other).contains("has a gap"));
-    assert!(server.seen()[1].path.ends_with("&consistency=local"));
+    assert!(server.requests()[1].path.ends_with("&consistency=local"));
 
     // For a system that stores nothing, any inbox is right.
     let replies = vec![
@@ -155,14 +155,14 @@ async fn a_stale_read_may_only_miss_messages() {
 
 /// A server that holds each request until the test answers it.
 struct ManualServer {
-    server: Scripted,
+    server: ScriptedServer,
     requests: mpsc::UnboundedReceiver<oneshot::Sender<Reply>>,
 }
 
 impl ManualServer {
     async fn start() -> Self {
         let (request_sender, requests) = mpsc::unbounded_channel();
-        let server = Scripted::start(move |_| {
+        let server = ScriptedServer::start(move |_| {
             let (reply_sender, reply) = oneshot::channel();
             // The test may have ended.
             let _ = request_sender.send(reply_sender);
@@ -220,7 +220,7 @@ async fn two_clients_can_read_an_inbox_at_the_same_time() {
     assert!(finding(&other).contains("has seq 3 of room 12, but seq 2 should come next"));
     let paths: Vec<String> = manual
         .server
-        .seen()
+        .requests()
         .into_iter()
         .map(|request| request.path)
         .collect();
@@ -235,7 +235,7 @@ async fn two_clients_can_read_an_inbox_at_the_same_time() {
 async fn only_joined_rooms_appear_in_the_inbox() {
     let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
     let join = step(Kind::Join, 0, 2);
-    let joined = || Reply::Answer(200, "{}".to_owned());
+    let joined = || Reply::Response(200, "{}".to_owned());
     // The first message can have any number. The ones after it must have no gap.
     let replies = vec![
         joined(),
@@ -244,8 +244,8 @@ async fn only_joined_rooms_appear_in_the_inbox() {
     ];
     let (server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&join).await, Ending::Ok);
-    assert_eq!(server.seen()[0].path, "/v1/rooms/13/members/101");
-    assert_eq!(server.seen()[0].method, "PUT");
+    assert_eq!(server.requests()[0].path, "/v1/rooms/13/members/101");
+    assert_eq!(server.requests()[0].method, "PUT");
     assert_eq!(other.perform(&read_inbox).await, Ending::Ok);
     assert_eq!(other.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&other).contains("has seq 10 of room 13, but seq 9 should come next"));
@@ -290,7 +290,7 @@ async fn a_room_can_be_joined_while_the_inbox_is_read() {
         allow_join.send(()).unwrap();
         let join_request = manual.next().await;
         respond(inbox_request, inbox(&[(13, 4)], "9"));
-        respond(join_request, Reply::Answer(200, "{}".to_owned()));
+        respond(join_request, Reply::Response(200, "{}".to_owned()));
     };
     let (read, joined, ()) = tokio::join!(reading, joining, responding);
     assert_eq!((read, joined), (Ending::Ok, Ending::Ok));
@@ -300,9 +300,9 @@ async fn a_room_can_be_joined_while_the_inbox_is_read() {
 #[tokio::test]
 async fn rooms_that_were_created_are_kept_for_the_audit() {
     let create = step(Kind::CreateRoom, 3, NO_ROOM);
-    let created = |id| Reply::Answer(201, format!(r#"{{"room_id":{id}}}"#));
-    let refused = Reply::Answer(422, String::new());
-    let garbled = Reply::Answer(201, "{".to_owned());
+    let created = |id| Reply::Response(201, format!(r#"{{"room_id":{id}}}"#));
+    let refused = Reply::Response(422, String::new());
+    let garbled = Reply::Response(201, "{".to_owned());
     let replies = vec![created(21), refused, garbled, created(23)];
     let (server, mut one, _) = two_clients(&fully_checked_world(), replies).await;
     let mut outcomes = Vec::new();
@@ -313,7 +313,7 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
     assert_eq!(outcomes, [ok, failed, unknown, ok]);
     assert_eq!(one.created, [21, 23]);
     // Each request has its own name and key, and the user as the creator.
-    for (nth, request) in server.seen().iter().enumerate() {
+    for (nth, request) in server.requests().iter().enumerate() {
         assert_eq!(
             (request.method.as_str(), request.path.as_str()),
             ("POST", "/v1/rooms")
@@ -342,7 +342,7 @@ async fn a_message_has_the_length_of_its_step() {
         };
         assert_eq!(other.perform(&send).await, Ending::Ok);
     }
-    for (request, (number, size)) in server.seen().iter().zip([(0, 32), (1, 1_000)]) {
+    for (request, (number, size)) in server.requests().iter().zip([(0, 32), (1, 1_000)]) {
         let message: serde_json::Value = serde_json::from_str(&request.body).unwrap();
         let text = message["body"].as_str().unwrap();
         let (id, bytes) = body::id(text, NONCE).unwrap();

@@ -8,7 +8,7 @@ use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
 use crate::support::{
-    Reply, Scripted, TestLoad, client, set_up_clients, start_null, total, workload,
+    Reply, ScriptedServer, TestLoad, client, set_up_clients, start_null, total, workload,
 };
 
 /// Returns an open loop of sends at a constant rate per second, with even gaps.
@@ -56,7 +56,7 @@ async fn each_due_operation_is_done_and_counted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
-    let server = Scripted::start(|_| Reply::Hang).await;
+    let server = ScriptedServer::start(|_| Reply::Hang).await;
     let scenario = send_scenario(1, 100.0);
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
     let mut load = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
@@ -75,7 +75,7 @@ async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_are_open_before_the_load() {
-    let server = Scripted::start(|_| Reply::Hang).await;
+    let server = ScriptedServer::start(|_| Reply::Hang).await;
     let scenario = send_scenario(3, 100.0);
     let clients = (0..3).map(|_| client(&[&server.url], scenario.workload(), |_| {}));
     let until = Instant::now() + Duration::from_secs(60);
@@ -84,7 +84,7 @@ async fn connections_are_open_before_the_load() {
         assert!(Instant::now() < until, "{}", server.connections());
         tokio::task::yield_now().await;
     }
-    assert!(server.seen().is_empty());
+    assert!(server.requests().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,7 +7,7 @@ use telegraft_formats::workload::{Kind, Step, Targets};
 use telegraft_generator::driver::{Limits, Trouble};
 use telegraft_generator::engine::client::{Client, Ending};
 
-use crate::support::{Reply, Scripted, client, workload};
+use crate::support::{Reply, ScriptedServer, client, workload};
 
 /// Returns an operation of user 0, who is a member of the rooms 0 (id 11) and 1 (id 12).
 const fn step(kind: Kind, room: u32) -> Step {
@@ -31,18 +31,19 @@ fn sent(seq: u64) -> Reply {
         r#"{{"room_id":11,"seq":{seq},"index":{},"term":1}}"#,
         seq + 40
     );
-    Reply::Answer(201, body)
+    Reply::Response(201, body)
 }
 
 /// Returns a response with an error status and no body.
 fn error_reply(status: u16) -> Reply {
-    Reply::Answer(status, String::new())
+    Reply::Response(status, String::new())
 }
 
 /// Starts a server that gives these replies, one after the other.
-async fn scripted(replies: impl IntoIterator<Item = Reply>) -> Scripted {
+async fn scripted(replies: impl IntoIterator<Item = Reply>) -> ScriptedServer {
     let mut replies: VecDeque<Reply> = replies.into_iter().collect();
-    Scripted::start(move |_| replies.pop_front().expect("no more requests are expected")).await
+    ScriptedServer::start(move |_| replies.pop_front().expect("no more requests are expected"))
+        .await
 }
 
 fn short_limits(caller: &mut telegraft_generator::driver::telegraft::call::Caller) {
@@ -75,7 +76,7 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
         assert_eq!(client.perform(&SEND).await, Ending::Ok);
         assert_eq!(client.tries.attempts, 1, "each operation counts anew");
 
-        let requests = server.seen();
+        let requests = server.requests();
         let keys: Vec<&str> = requests
             .iter()
             .filter_map(|request| request.key.as_deref())
@@ -150,13 +151,13 @@ async fn a_write_that_may_have_been_applied_is_unknown_and_not_failed() {
         outcome_of(vec![Reply::Reset, error_reply(403)]).await,
         unknown
     );
-    let garbled = Reply::Answer(201, "{\"room_id\":11".to_owned());
+    let garbled = Reply::Response(201, "{\"room_id\":11".to_owned());
     assert_eq!(outcome_of(vec![garbled]).await, unknown_after(1));
 }
 
 #[tokio::test]
 async fn every_operation_ends_at_its_deadline() {
-    let server = Scripted::start(|_| Reply::Hang).await;
+    let server = ScriptedServer::start(|_| Reply::Hang).await;
     let mut hanging = client(&[&server.url], &workload(1), short_limits);
     assert_eq!(hanging.perform(&SEND).await, Ending::Unknown);
     assert!(hanging.ledger.unknown.contains(0));
@@ -175,7 +176,7 @@ async fn every_operation_ends_at_its_deadline() {
         "a failed read is never unknown"
     );
 
-    let server = Scripted::start(|_| error_reply(503)).await;
+    let server = ScriptedServer::start(|_| error_reply(503)).await;
     let mut overloaded = client(&[&server.url], &workload(1), short_limits);
     assert_eq!(overloaded.perform(&SEND).await, Ending::Failed);
     assert!(overloaded.ledger.unknown.is_empty());
@@ -193,25 +194,26 @@ async fn every_operation_ends_at_its_deadline() {
 async fn clients_follow_the_leader_that_a_follower_names() {
     let leader = scripted([sent(1), sent(2), sent(3)]).await;
     let url = leader.url.clone();
-    let follower = Scripted::start(move |_| Reply::Leader(503, String::new(), url.clone())).await;
+    let follower =
+        ScriptedServer::start(move |_| Reply::Leader(503, String::new(), url.clone())).await;
     let mut client = client(&[&follower.url, &leader.url], &workload(1), |_| {});
     for _ in 0..3 {
         assert_eq!(client.perform(&SEND).await, Ending::Ok);
     }
-    assert_eq!(follower.seen().len(), 1, "it is asked only once");
-    assert_eq!(leader.seen().len(), 3);
+    assert_eq!(follower.requests().len(), 1, "it is asked only once");
+    assert_eq!(leader.requests().len(), 3);
 }
 
 #[tokio::test]
 async fn clients_leave_a_replica_that_does_not_answer() {
-    let gone = Scripted::start(|_| Reply::Reset).await;
+    let gone = ScriptedServer::start(|_| Reply::Reset).await;
     let other = scripted([sent(1), sent(2)]).await;
     let mut client = client(&[&gone.url, &other.url], &workload(1), |_| {});
     assert_eq!(client.perform(&SEND).await, Ending::Ok);
     assert_eq!(client.perform(&SEND).await, Ending::Ok);
-    assert_eq!(gone.seen().len(), 1);
+    assert_eq!(gone.requests().len(), 1);
     assert_eq!(
-        other.seen()[0].key.as_deref(),
+        other.requests()[0].key.as_deref(),
         Some("5/1"),
         "the same write"
     );
@@ -227,7 +229,7 @@ async fn round_robin_asks_every_replica() {
     for _ in 0..4 {
         assert_eq!(client.perform(&SEND).await, Ending::Ok);
     }
-    assert_eq!((one.seen().len(), two.seen().len()), (2, 2));
+    assert_eq!((one.requests().len(), two.requests().len()), (2, 2));
 }
 
 fn page(seqs: impl IntoIterator<Item = u64>) -> Reply {
@@ -236,7 +238,7 @@ fn page(seqs: impl IntoIterator<Item = u64>) -> Reply {
         .map(|seq| format!(r#"{{"seq":{seq},"author":101,"body":"x","sent_at":1}}"#))
         .collect();
     let messages = messages.join(",");
-    Reply::Answer(
+    Reply::Response(
         200,
         format!(r#"{{"messages":[{messages}],"applied_index":99}}"#),
     )
@@ -250,7 +252,7 @@ fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
         })
         .collect();
     let messages = messages.join(",");
-    Reply::Answer(
+    Reply::Response(
         200,
         format!(r#"{{"messages":[{messages}],"cursor":"{cursor}","applied_index":99}}"#),
     )
@@ -273,7 +275,7 @@ async fn run_until_violation(latest: bool, steps: Vec<(Step, Reply)>) -> (String
     }
     assert_eq!(client.perform(last).await, Ending::Failed);
     let paths = server
-        .seen()
+        .requests()
         .into_iter()
         .map(|request| request.path)
         .collect();
@@ -345,7 +347,7 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
         "{text}"
     );
     let elsewhere = r#"{"room_id":12,"seq":1,"index":41,"term":1}"#.to_owned();
-    let (text, _) = run_until_violation(false, vec![send(Reply::Answer(201, elsewhere))]).await;
+    let (text, _) = run_until_violation(false, vec![send(Reply::Response(201, elsewhere))]).await;
     assert!(text.contains("room 11 was put into room 12"), "{text}");
 
     let (text, paths) = run_until_violation(

@@ -2,13 +2,13 @@
 
 use telegraft_formats::results::stress::FaultKind;
 
-use crate::faults::kind::{LinkSelector, ReplicaSelector, Shape};
+use crate::faults::kind::{LinkSelector, PartitionShape, ReplicaSelector};
 
 /// The target of a fault, which distinguishes the faults of one kind.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Variant {
     Replicas(ReplicaSelector),
-    Cut(Shape),
+    Cut(PartitionShape),
     Links(LinkSelector),
 }
 
@@ -43,18 +43,18 @@ pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
             let mut shapes = vec![
                 // The hardest: the followers receive all open writes, and the leader does not learn
                 // that.
-                Shape::LeaderDeaf,
-                Shape::LeaderAlone,
-                Shape::LeaderUnheard,
-                Shape::OneLink,
+                PartitionShape::LeaderCannotReceive,
+                PartitionShape::LeaderAlone,
+                PartitionShape::LeaderCannotSend,
+                PartitionShape::OneLink,
             ];
             if replicas > 2 {
-                shapes.extend([Shape::LeaderInMajority, Shape::Bridge]);
+                shapes.extend([PartitionShape::LeaderInMajority, PartitionShape::Bridge]);
             }
             if replicas > 3 {
                 // In a ring of three, each replica reaches both others, and a minority of three is
                 // one replica, which is `LeaderAlone`.
-                shapes.extend([Shape::LeaderInMinority, Shape::Ring]);
+                shapes.extend([PartitionShape::LeaderInMinority, PartitionShape::Ring]);
             }
             shapes.into_iter().map(Variant::Cut).collect()
         }

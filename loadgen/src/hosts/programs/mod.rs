@@ -189,7 +189,7 @@ impl Hosts {
     ) -> Result<(), HostError> {
         let systems = uploads.iter().map(|upload| System::File(upload.file));
         self.programs.get_or_init(|| systems.collect());
-        let mut replica_hosts = self.roster.for_replicas();
+        let mut replica_hosts = self.roster.replica_hosts();
         replica_hosts.truncate(replicas);
         for upload in uploads {
             if !quiet {

@@ -41,7 +41,7 @@ pub fn sweep_builds(overrides: &mut Overrides) {
 impl PlannedRun {
     /// Whether the replicas are those of the baseline.
     pub(super) fn is_baseline(&self) -> bool {
-        self.settings.added.value(Setting::Build) == Some(BASELINE)
+        self.settings.extra_settings.value(Setting::Build) == Some(BASELINE)
     }
 }
 

@@ -91,7 +91,7 @@ fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
 fn warn_of_timing(configurations: &[RunSettings]) {
     let mut warnings = BTreeSet::new();
     for settings in configurations {
-        let extra_settings = &settings.added;
+        let extra_settings = &settings.extra_settings;
         let mut round_trip = settings.conditions.cluster.network.round_trip;
         if let Some(placement) = settings.places() {
             round_trip += placement.longest_round_trip();
@@ -116,7 +116,7 @@ fn warn_of_missing_slow_disk(configurations: &[RunSettings]) {
     let is_given = |setting| {
         configurations
             .iter()
-            .any(|settings| settings.added.text(setting).is_some())
+            .any(|settings| settings.extra_settings.text(setting).is_some())
     };
     if is_given(Setting::SlowReplica) && !is_given(Setting::SlowSyncTime) {
         say!(

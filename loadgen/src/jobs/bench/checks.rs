@@ -101,7 +101,7 @@ fn check_simulated_sites(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteErro
     }
     let setting = runs
         .iter()
-        .find_map(|run| Places::first_setting(&run.settings.added));
+        .find_map(|run| Places::first_setting(&run.settings.extra_settings));
     match setting {
         None => Ok(()),
         Some(setting) => Err(SuiteError::Override(format!(

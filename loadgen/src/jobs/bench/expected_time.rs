@@ -55,7 +55,7 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
     let runs = reuse::order(runs, &plan.runs, preheat);
     if runs
         .iter()
-        .any(|run| run.settings.added.operations().is_some())
+        .any(|run| run.settings.extra_settings.operations().is_some())
     {
         return None;
     }
@@ -63,9 +63,10 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
     for (nth, run) in runs.iter().enumerate() {
         let settings = &run.settings;
         let overhead = overhead_for(settings.system);
-        let load = settings.warmup + settings.duration + settings.added.time_of_elections();
+        let load =
+            settings.warmup + settings.duration + settings.extra_settings.time_of_elections();
         seconds += load.as_secs_f64() + overhead.set_up_and_audit_s;
-        seconds += overhead.restart_s * settings.added.elections() as f64;
+        seconds += overhead.restart_s * settings.extra_settings.elections() as f64;
         let shares_cluster = preheat.is_some() && reuse::can_share(run);
         if let Some(time) = reuse::preheat_before(&runs, nth, preheat) {
             seconds += overhead.cluster_start_s + time.as_secs_f64() + overhead.set_up_and_audit_s;

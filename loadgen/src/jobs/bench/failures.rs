@@ -21,7 +21,7 @@ impl SuiteTotals {
         self.has_repeatable_failure |= failure.kind == FailureKind::Error;
         progress.done(&format!("⚠ {} failed: {}", failure.run_id, failure.reason));
         context.results.append_if_any(&[failure])?;
-        Ok(context.hand_over()?)
+        Ok(context.send_results()?)
     }
 }
 

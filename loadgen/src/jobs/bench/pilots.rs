@@ -71,7 +71,7 @@ fn is_larger_variant(other: &RunSettings, settings: &RunSettings) -> bool {
         && other.conditions == settings.conditions
         && other.durability == settings.durability
         && other.workload == settings.workload
-        && other.added == settings.added
+        && other.extra_settings == settings.extra_settings
 }
 
 /// The pilot runs of a suite. The list can be sent to the generator's host.
@@ -252,7 +252,7 @@ fn fit_trials_to_time_budget(plan: &mut Plan) -> Result<(), JobError> {
 fn is_unthrottled(settings: &RunSettings) -> bool {
     settings.workload == as_closed_loop(&settings.workload)
         && settings.conditions == Conditions::default()
-        && settings.added.cpus().is_none()
+        && settings.extra_settings.cpus().is_none()
 }
 
 /// Lengthens the suite's warm-ups and durations as the pilots require. Returns whether any changed.

@@ -278,7 +278,7 @@ impl RunList {
 /// because they take time outside the measured window.
 fn expected_lengths(runs: &[&PlannedRun], nth: usize, preheat: Option<Duration>) -> RunDurations {
     let mut lengths = runs[nth].lengths();
-    lengths.warmup += runs[nth].settings.added.time_of_elections();
+    lengths.warmup += runs[nth].settings.extra_settings.time_of_elections();
     lengths.warmup += reuse::preheat_before(runs, nth, preheat).unwrap_or_default();
     lengths
 }

@@ -47,7 +47,7 @@ pub(super) async fn prepare(
         .map(|run| PlannedCluster {
             system: run.system,
             replicas: run.replicas,
-            settings: &run.added,
+            settings: &run.extra_settings,
         })
         .collect();
     warn_of_timeouts(machines.testbed(), &clusters);

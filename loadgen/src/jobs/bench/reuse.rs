@@ -53,7 +53,8 @@ pub(super) fn describe(preheat: Duration) -> String {
 /// Whether a run may have a cluster that other runs use too.
 pub(super) fn can_share(run: &PlannedRun) -> bool {
     let settings = &run.settings;
-    let has_faults = !settings.workload.faults.is_empty() || settings.added.elections() > 0;
+    let has_faults =
+        !settings.workload.faults.is_empty() || settings.extra_settings.elections() > 0;
     settings.system.file().is_some() && !has_faults && run.replay.is_none()
 }
 

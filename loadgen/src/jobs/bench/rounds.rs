@@ -41,7 +41,7 @@ impl Rounds {
         let count = configurations.len() as u64;
         let has_elections = configurations
             .iter()
-            .any(|settings| settings.added.elections() > 0);
+            .any(|settings| settings.extra_settings.elections() > 0);
         let refused = |why: String| Err(SuiteError::Override(why));
         if target_width <= 0.0 {
             return refused("no number of trials reaches a precision of 0%: try 5%".to_owned());

@@ -93,7 +93,7 @@ impl Runner {
             && let Some(first_leader) = first_leader
         {
             let may_move =
-                !run.workload().faults.is_empty() || run.settings().added.elections() > 0;
+                !run.workload().faults.is_empty() || run.settings().extra_settings.elections() > 0;
             match self.user_program_leader(&run.planned, launcher).await {
                 Some(last_leader)
                     if last_leader != first_leader && !may_move && !run.stop.is_stopped() =>
@@ -162,7 +162,7 @@ impl Runner {
         // Write the results first, so that no later failure loses them.
         let mut result = self.conclude(run, audited, last_leader, progress)?;
         self.clean_up(run, shutdown, data_dir.to_owned(), &mut result);
-        self.context.hand_over()?;
+        self.context.send_results()?;
         Ok(Some(result))
     }
 
@@ -176,7 +176,7 @@ impl Runner {
     ) -> Result<RunResult, JobError> {
         let last_leader = self.last_leader(&run.planned, launcher).await;
         let result = self.conclude(run, audited, last_leader, progress)?;
-        self.context.hand_over()?;
+        self.context.send_results()?;
         Ok(result)
     }
 
@@ -260,7 +260,7 @@ impl Runner {
             elects_early: true,
             is_overloaded: settings.workload.overload,
             byte_proxies: planned.uses_proxies,
-            added: settings.added.clone(),
+            added: settings.extra_settings.clone(),
             loss_seed: planned.seed,
             ..Spec::default()
         };
@@ -280,7 +280,7 @@ impl Runner {
             .map(|program| program.binary.as_path());
         let launcher = self.context.machines.start(spec, program, data_dir).await?;
         if let Some(id) = self.wanted_leader(planned) {
-            let slowness = settings.added.slowness();
+            let slowness = settings.extra_settings.slowness();
             leader::move_to(id, settings.system, &launcher.urls(), slowness).await?;
         }
         Ok(launcher)

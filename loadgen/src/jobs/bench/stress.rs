@@ -150,7 +150,7 @@ pub(super) async fn execute(
         ..context.clone()
     };
     let result = on_own_runtime(&id, async move || run.execute(&run_context).await).await?;
-    context.hand_over()?;
+    context.send_results()?;
     totals.interrupted |= context.stop.is_stopped();
     match result {
         Ok(result) => {

@@ -371,7 +371,7 @@ impl SearchConfiguration {
     ) -> Result<JobContext, JobError> {
         let suite = &self.suite;
         let replicas = self.task.replicas;
-        let extra_settings = suite.sweep.added();
+        let extra_settings = suite.sweep.extra_settings();
         let cluster = PlannedCluster {
             system: job.system,
             replicas,

@@ -114,7 +114,7 @@ pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
         count => format!(", {}", counted(count, "replica")),
     };
     let mut title = format!("{} on {system}{cluster_size}", workload.name);
-    if let Some(cpus) = suite.sweep.added().cpus() {
+    if let Some(cpus) = suite.sweep.extra_settings().cpus() {
         title.push_str(&format!(", cpus {cpus}"));
     }
     if let Some(polling) = &workload.polling {

@@ -120,7 +120,7 @@ pub(crate) fn check_delivery_support(
     share: Share,
     duration: Duration,
 ) -> Result<(), suite::SuiteError> {
-    if let Some(why) = workload.too_short_for_seen(duration) {
+    if let Some(why) = workload.why_too_short_for_delivery(duration) {
         return Err(suite::SuiteError::Override(why));
     }
     if !workload.measures_seen() {

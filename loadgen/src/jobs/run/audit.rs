@@ -145,7 +145,7 @@ impl Run {
             .map(|ledger| ledger.last_index)
             .max();
         let driver = driver::of(self.settings().system);
-        let limit = CATCH_UP * self.settings().added.slowness();
+        let limit = CATCH_UP * self.settings().extra_settings.slowness();
         tokio::select! {
             verdict = audit::audit(driver, expected, urls, last_index.unwrap_or(0), limit) => verdict,
             () = interrupted(&self.stop) => Verdict::Skipped,

@@ -87,7 +87,7 @@ impl Run {
     ) -> Result<Connected, RunError> {
         let scenario = &self.scenario;
         let workload = self.workload();
-        let extra_settings = &self.settings().added;
+        let extra_settings = &self.settings().extra_settings;
         let share = self.local_share();
         // A running cluster shows only now whether it has TLS.
         extra_settings

@@ -52,7 +52,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     let measures = measured_columns(&run, audited);
     let line = |op: OrOther<Operation>, counts: &Counts| {
         let row = row(&run, audited, &judgement, op, counts);
-        RunLine::new(row, run.settings().added.clone()).with(measures.clone())
+        RunLine::new(row, run.settings().extra_settings.clone()).with(measures.clone())
     };
     let total = &measured.collected.total;
     let mut lines = Vec::new();
@@ -89,7 +89,7 @@ fn row(
     let promises = run.promises();
     let measured = &audited.measured;
     let timing = &measured.totals.timing;
-    let election_timeout = settings.added.election_timeout_of(settings.system);
+    let election_timeout = settings.extra_settings.election_timeout_of(settings.system);
     let speaks_http = driver::of(settings.system).package().is_none();
     let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
     let conditions = run.cluster_conditions();
@@ -280,7 +280,7 @@ fn deliveries(run: &Run, measured: &Measured) -> Counts {
     let mut seen = measured.totals.seen.clone();
     let sends = &measured.collected.total[Kind::Send.index()];
     let length = measured.window.length();
-    let polled = length.saturating_sub(run.workload().unpolled());
+    let polled = length.saturating_sub(run.workload().unpolled_tail());
     seen.completed = seen.ok as f64 * sends.completed / sends.ok.max(1) as f64
         * length.div_duration_f64(polled.max(Duration::from_millis(1)));
     seen

@@ -75,7 +75,7 @@ impl Run {
         progress: &Progress,
         pauses: &Pauses,
     ) -> Result<(), FaultError> {
-        let extra_settings = &self.settings().added;
+        let extra_settings = &self.settings().extra_settings;
         let stop = &self.stop;
         let count = extra_settings.elections();
         if count == 0 {

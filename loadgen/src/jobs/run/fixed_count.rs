@@ -27,7 +27,7 @@ impl Run {
     /// Returns the number of operations that the run measures on all machines; none if it measures
     /// a time.
     pub(crate) fn count(&self) -> Option<u64> {
-        self.settings().added.operations()
+        self.settings().extra_settings.operations()
     }
 
     /// Returns this machine's part of the operations, if the run is a closed loop with a count. The
@@ -59,7 +59,7 @@ impl Run {
             let schedule = timeline
                 .filter_map(move |step| Duration::from_nanos(step.due_ns).checked_sub(warmup));
             lengths.duration = blocking(move || length_for(count, schedule, limit)).await;
-            if let Some(why) = self.workload().too_short_for_seen(lengths.duration) {
+            if let Some(why) = self.workload().why_too_short_for_delivery(lengths.duration) {
                 return Err(format!("--operations {count} is too few, because {why}").into());
             }
         }

@@ -78,7 +78,7 @@ pub(crate) fn config_hash(run: &Run) -> String {
         system_file: settings.system.file().map(|file| file.text.as_str()),
         tls: run.tls() == Tls::On,
         hosts: NonZeroUsize::new(distinct_hosts.len()),
-        added: settings.added.unusual(),
+        added: settings.extra_settings.unusual(),
         preheat: run.planned.turn.map(|turn| turn.preheat),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");

@@ -89,7 +89,7 @@ impl Run {
         totals.warmup_messages =
             acknowledged(&loaded.clients).saturating_sub(prepared.prefilled + sends);
         totals.paused = totals.paused.max(pauses.since(start));
-        if let Some((mut limiter, cpus)) = limiter.zip(self.settings().added.cpus()) {
+        if let Some((mut limiter, cpus)) = limiter.zip(self.settings().extra_settings.cpus()) {
             loaded.facts.cpus_exceeded =
                 Some(limiter.finish() / cpus / start.elapsed().as_secs_f64());
         }
@@ -233,7 +233,7 @@ impl Run {
         };
         let id = &self.planned.id;
         let driver = driver::of(self.settings().system);
-        let slowness = self.settings().added.slowness();
+        let slowness = self.settings().extra_settings.slowness();
         let timing = FaultTiming {
             window: self.window(start),
             has_fixed_end: self.quota().is_none(),
@@ -250,7 +250,7 @@ impl Run {
         launcher: Option<&(dyn Launcher + 'static)>,
     ) -> Result<Option<CpuLimiter>, String> {
         let settings = self.settings();
-        let (Some(launcher), Some(cpus)) = (launcher, settings.added.cpus()) else {
+        let (Some(launcher), Some(cpus)) = (launcher, settings.extra_settings.cpus()) else {
             return Ok(None);
         };
         launcher

@@ -210,7 +210,7 @@ impl Run {
     /// Returns the system's guarantees in this run.
     fn promises(&self) -> Promises {
         let all = self.settings().system.promises();
-        if self.settings().added.has_ids() {
+        if self.settings().extra_settings.has_ids() {
             all
         } else {
             all.without(Promise::Once)

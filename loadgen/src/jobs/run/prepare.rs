@@ -114,7 +114,7 @@ impl Run {
             consistency: workload.consistency,
             targets: workload.targets,
             transport: workload.transport,
-            has_ids: self.settings().added.has_ids(),
+            has_ids: self.settings().extra_settings.has_ids(),
             prefill_bytes: workload.message_bytes.typical(),
             share: self.local_share(),
             all_users: workload.is_closed(),

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::measured::GeneratorPart;
 use super::{Connected, GeneratorTotals, Run, RunError, sum_of_kinds};
-use crate::launch::machine::{MachineUse, Reading, listen_overflows};
+use crate::launch::machine::{CpuReading, MachineUse, listen_overflows};
 
 /// The results of this process's clients, except for the per-second measurements.
 pub(super) struct Sent {
@@ -116,9 +116,9 @@ pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> (f64, Option<Mach
     let wait_until = |moment| stop.unless_stopped(sleep_until(moment));
     wait_until(window.from).await;
     let cpu_s_before = process_cpu_s();
-    let machine_before = Reading::now();
+    let machine_before = CpuReading::now();
     wait_until(window.to).await;
-    let machine = Reading::now().zip(machine_before);
+    let machine = CpuReading::now().zip(machine_before);
     (
         (process_cpu_s() - cpu_s_before).max(0.0),
         machine.and_then(|(now, before)| now.since(&before)),

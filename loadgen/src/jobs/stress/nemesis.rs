@@ -340,14 +340,14 @@ impl Nemesis<'_> {
     }
 
     /// Returns the state from which the targets of a fault of this kind are chosen.
-    fn picker(&self, leader: Option<NodeId>, kind: FaultKind, draw: u64) -> TargetPicker {
+    fn picker(&self, leader: Option<NodeId>, kind: FaultKind, seed: u64) -> TargetPicker {
         let ids = |replicas: Vec<Replica>| replicas.iter().map(|replica| replica.id).collect();
         TargetPicker {
             all: ids(self.injector.cluster.replicas()),
             up: ids(self.injector.running()),
             leader,
             is_first_of_kind: self.has_had_no_effect(kind),
-            draw,
+            seed,
         }
     }
 

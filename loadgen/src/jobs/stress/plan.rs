@@ -15,7 +15,7 @@ use telegraft_history::MAX_HISTORY_BYTES;
 use super::client::BALLAST_BYTES;
 use super::sequence::FixedSequence;
 use super::{Impossible, Job, StressError, UsageError};
-use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, possible};
+use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, is_possible};
 
 /// The longest run: half a day.
 const MAX_DURATION: Duration = Duration::from_secs(12 * 60 * 60);
@@ -306,7 +306,7 @@ fn check_possible(
     {
         return Err(Impossible::OnlyTelegraft);
     }
-    if !possible(kind, job.replicas) {
+    if !is_possible(kind, job.replicas) {
         return Err(match kind {
             FaultKind::Members => Impossible::OnlyMember,
             _ => Impossible::NoLinks,

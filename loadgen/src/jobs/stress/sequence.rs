@@ -10,7 +10,7 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::{FaultKind, Situation};
 
 use super::situations::{ScriptResult, require};
-use crate::faults::schedule::{LEAD_IN, TAIL, shortest};
+use crate::faults::schedule::{LEAD_IN, TAIL, min_duration};
 
 /// The longest time for one situation. It is enough for two elections with timeouts of several
 /// seconds.
@@ -126,7 +126,7 @@ impl FixedSequence {
         other_kinds.retain(|kind| situations.iter().all(|situation| situation.kind() != *kind));
         let reserve = match other_kinds.as_slice() {
             [] => TAIL,
-            others => shortest(others),
+            others => min_duration(others),
         };
         let time_limit = match u32::try_from(situations.len()).expect("there are five") {
             0 => Duration::ZERO,
@@ -151,7 +151,7 @@ mod tests {
         let whole = FixedSequence::new(3, &[Kill, Pause, Partition, Delay], minute);
         assert_eq!(whole.situations, Situation::ALL);
         assert_eq!(whole.other_kinds, [Delay]);
-        assert_eq!(whole.time_limit + shortest(&[Delay]), minute);
+        assert_eq!(whole.time_limit + min_duration(&[Delay]), minute);
 
         let alone = FixedSequence::new(1, &[Kill, Pause], minute);
         assert_eq!(alone.situations, [Situation::KilledCluster]);

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::csv_reader::shown;
+use crate::csv_reader::truncated;
 use crate::workload::{Kind, Step, nearest};
 
 /// The columns in the order in which they are written.
@@ -61,7 +61,9 @@ pub(super) fn operation(text: &str) -> Result<(Kind, bool), UnknownOperation> {
     let known = OPERATIONS
         .iter()
         .find(|operation| operation.name.eq_ignore_ascii_case(text));
-    let operation = known.ok_or_else(|| UnknownOperation { text: shown(text) })?;
+    let operation = known.ok_or_else(|| UnknownOperation {
+        text: truncated(text),
+    })?;
     Ok((operation.kind, operation.latest))
 }
 

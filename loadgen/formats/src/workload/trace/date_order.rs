@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantArray, VariantNames};
 
 use super::time::TimeError;
-use crate::csv_reader::shown;
+use crate::csv_reader::truncated;
 use crate::workload::Step;
 
 /// The order of day, month and year in the dates of an export.
@@ -192,8 +192,8 @@ impl OrderSearch {
     ) -> Result<(), TimeError> {
         let candidates = self.candidates.intersection(date.orders);
         let candidates = candidates.ok_or_else(|| match self.requested {
-            Some(requested) => TimeError::NotInOrder(shown(text), requested),
-            None => TimeError::OtherOrder(shown(text), self.deciding_line),
+            Some(requested) => TimeError::NotInOrder(truncated(text), requested),
+            None => TimeError::OtherOrder(truncated(text), self.deciding_line),
         })?;
         if candidates != self.candidates {
             self.candidates = candidates;
@@ -201,13 +201,13 @@ impl OrderSearch {
         }
         let first = self.first.get_or_insert_with(|| FirstDate {
             line,
-            text: shown(text),
+            text: truncated(text),
             date,
         });
         if self.requested.is_none()
             && first.date.begins_with_full_year() != date.begins_with_full_year()
         {
-            return Err(TimeError::OtherOrder(shown(text), first.line));
+            return Err(TimeError::OtherOrder(truncated(text), first.line));
         }
         // The provisional reading is final if its order is the only one that still fits.
         let is_final = date.orders.iter().take(1).eq(candidates.iter());

@@ -7,7 +7,7 @@ use strum::EnumCount as _;
 use super::columns::COLUMNS;
 use super::error::{FieldError, LineError};
 use super::{Columns, Meaning};
-use crate::csv_reader::{normal_name, shown};
+use crate::csv_reader::{normal_name, truncated};
 use crate::workload::printable;
 
 /// The column names that are recognized without `--columns`, for each meaning.
@@ -70,7 +70,7 @@ fn join_problems(problems: &[ColumnProblem]) -> String {
 fn list_names<'a>(names: impl Iterator<Item = &'a String>) -> String {
     let names: Vec<&String> = names.filter(|name| !name.is_empty()).collect();
     let first = names.iter().take(MAX_LISTED);
-    let first: Vec<String> = first.map(|name| printable(&shown(name))).collect();
+    let first: Vec<String> = first.map(|name| printable(&truncated(name))).collect();
     let mut text = first.join(", ");
     if names.len() > MAX_LISTED {
         write!(text, " and {} more", names.len() - MAX_LISTED)
@@ -169,7 +169,7 @@ impl Layout {
         move |error| {
             let name = self
                 .position(meaning)
-                .map(|index| shown(&self.names[index]));
+                .map(|index| truncated(&self.names[index]));
             LineError::Field(name.unwrap_or_else(|| meaning.to_string()), error)
         }
     }
@@ -178,7 +178,7 @@ impl Layout {
     pub(super) fn used(&self) -> String {
         let pairs = DEFAULT_NAMES.iter().filter_map(|(meaning, _)| {
             let name = &self.names[self.position(*meaning)?];
-            Some(format!("{meaning}={}", printable(&shown(name))))
+            Some(format!("{meaning}={}", printable(&truncated(name))))
         });
         pairs.collect::<Vec<_>>().join(", ")
     }
@@ -245,7 +245,7 @@ impl ColumnSearch<'_> {
                 self.is_candidate(&self.normal_names[*index], meaning, default_names)
             }),
         }
-        let name = |index: usize| shown(&self.names[index]);
+        let name = |index: usize| truncated(&self.names[index]);
         match found[..] {
             [one, other, ..] if self.normal_names[one] == self.normal_names[other] => {
                 Err(ColumnProblem::SameName(name(one)))

@@ -14,7 +14,7 @@ use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
 };
-use crate::csv_reader::{self, RawRow, shown};
+use crate::csv_reader::{self, RawRow, truncated};
 use crate::workload::bounds::MIN_BODY_BYTES;
 use crate::workload::{Kind, NO_ROOM, Step};
 
@@ -42,7 +42,7 @@ pub(super) fn parse(
     let known = layout::known_names(&selection.columns);
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
     let mut reader = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
-    let (header_line, names) = reader.head();
+    let (header_line, names) = reader.header();
     let layout =
         Layout::find(names, &selection.columns).map_err(|error| {
             match OtherFormat::of_text(&start) {
@@ -118,7 +118,7 @@ impl ParsedRows {
             Some((number, text)) if TICKS.contains(&number) => {
                 self.ticks.get_or_insert_with(|| PossibleTicks {
                     line,
-                    text: shown(&text),
+                    text: truncated(&text),
                 });
             }
             Some(_) => self.has_nanoseconds = true,

@@ -9,7 +9,7 @@ use super::error::{FieldError, LineError};
 use super::layout::Layout;
 use super::time::{self, Clock, Moment, TimeError};
 use super::{DEFAULT_PAGE, MAX_SEND_BYTES, Meaning, columns, local_time};
-use crate::csv_reader::{Cause, RawRow, shown};
+use crate::csv_reader::{Cause, RawRow, truncated};
 use crate::workload::Kind;
 
 /// A CSV row with its file's layout, so that its fields can be read by their meaning.
@@ -48,7 +48,7 @@ impl<'a> RowValues<'a> {
         let time_ns = self.moment(&text).and_then(|moment| {
             let first = *clock.get_or_insert(moment.clock);
             if first != moment.clock {
-                return Err(TimeError::OtherClock(shown(&text), moment.clock, first).into());
+                return Err(TimeError::OtherClock(truncated(&text), moment.clock, first).into());
             }
             if let Some(date) = moment.date {
                 dates.add(date, step, line, &text)?;
@@ -66,7 +66,7 @@ impl<'a> RowValues<'a> {
         if text.contains(':') {
             return None;
         }
-        let number = self.row.real_in(&text).ok()?;
+        let number = self.row.parse_real(&text).ok()?;
         if number >= 1e17 {
             Some((number, text))
         } else {
@@ -121,7 +121,7 @@ impl<'a> RowValues<'a> {
             return Ok(time::parse_date_time(text)?);
         }
         let (meaning, _) = self.layout.time();
-        let moment = match self.row.real_in(text) {
+        let moment = match self.row.parse_real(text) {
             Ok(number) if meaning == Meaning::Offset => {
                 time::offset(number, text, self.layout.is_recording)
             }

@@ -8,7 +8,7 @@ use jiff::tz::Offset;
 use super::MAX_OFFSET_S;
 use super::date_order::{DateOrder, Orders, WrittenDate};
 use super::local_time::{self, LocalTime};
-use crate::csv_reader::shown;
+use crate::csv_reader::truncated;
 
 /// The Unix times of chats, in seconds: 1980 to 2099. The range is narrow enough to tell the unit
 /// of a number, and to refuse digits like 202603011200 and the zero that programs write for an
@@ -134,12 +134,12 @@ pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeErro
     let per_s = UNITS_PER_S
         .into_iter()
         .find(|per_s| UNIX_S.contains(&(number / per_s)))
-        .ok_or_else(|| TimeError::Unix(shown(text)))?;
+        .ok_or_else(|| TimeError::Unix(truncated(text)))?;
     // Spreadsheets save 1772368205123 as 1.77237E+12, which is half an hour off.
     if let Some((mantissa, _)) = text.split_once(['e', 'E'])
         && mantissa.bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
     {
-        return Err(TimeError::Rounded(shown(text)));
+        return Err(TimeError::Rounded(truncated(text)));
     }
     let seconds = (number / per_s).floor();
     let micros = ((number - seconds * per_s) / per_s * 1e6).round();
@@ -155,12 +155,12 @@ pub(super) fn parse_date_time(text: &str) -> Result<Moment, TimeError> {
     let parsed = iso_8601(text)?.or_else(|| local_time::parse(text));
     let Some(LocalTime { date, time, zone }) = parsed else {
         return Err(if local_time::is_time_of_day(text) {
-            TimeError::NoDate(shown(text))
+            TimeError::NoDate(truncated(text))
         } else {
-            TimeError::Unknown(shown(text))
+            TimeError::Unknown(truncated(text))
         });
     };
-    let time = time.ok_or_else(|| TimeError::NoTimeOfDay(shown(text)))?;
+    let time = time.ok_or_else(|| TimeError::NoTimeOfDay(truncated(text)))?;
     let time = date.provisional().to_datetime(time);
     let ns = match zone.unwrap_or(Offset::UTC).to_timestamp(time) {
         Ok(timestamp) if UNIX_S.contains(&(timestamp.as_second() as f64)) => {
@@ -174,7 +174,7 @@ pub(super) fn parse_date_time(text: &str) -> Result<Moment, TimeError> {
         } else {
             Clock::Local
         },
-        ns: ns.ok_or_else(|| TimeError::Year(shown(text)))?,
+        ns: ns.ok_or_else(|| TimeError::Year(truncated(text)))?,
         date: Some(date),
     })
 }
@@ -187,7 +187,7 @@ fn iso_8601(text: &str) -> Result<Option<LocalTime>, TimeError> {
     let date = pieces.date();
     // A year like 0001 stands for an unknown time, and must not be mistaken for a two-digit year.
     if date.year() < 100 {
-        return Err(TimeError::Year(shown(text)));
+        return Err(TimeError::Year(truncated(text)));
     }
     let numbers = [date.year(), date.month().into(), date.day().into()];
     let date = WrittenDate::new(numbers, Orders::filter(|order| order == DateOrder::Ymd));

@@ -10,7 +10,7 @@ use super::date_order::{ChosenOrder, DateOrder};
 use super::layout::Layout;
 use super::time::{Clock, OFFSET_ZERO_NS};
 use super::{MAX_SEND_BYTES, Meaning, Trace};
-use crate::csv_reader::{Cause, shown};
+use crate::csv_reader::{Cause, truncated};
 use crate::workload::bounds::MIN_BODY_BYTES;
 use crate::workload::counted;
 use crate::workload::units::{duration_text, rounded_duration_text};
@@ -273,8 +273,8 @@ fn lookalike_warning(what: Meaning, names: &[String]) -> Option<String> {
         if !plain.is_empty()
             && let Some(earlier) = seen.insert(plain, name)
         {
-            let one = shown(earlier);
-            let other = shown(name);
+            let one = truncated(earlier);
+            let other = truncated(name);
             return Some(format!(
                 "{one:?} and {other:?} look alike, but count as two {what}s"
             ));

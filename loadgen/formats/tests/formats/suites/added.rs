@@ -126,7 +126,7 @@ fn loss_sweeps_for_telegraft_and_other_clusters_refuse_it() {
             format!(
                 "{} {:?}",
                 configuration.name,
-                configuration.added.node_arguments()
+                configuration.extra_settings.node_arguments()
             )
         })
         .collect();

@@ -52,7 +52,7 @@ pub struct ReceivedRequest {
 /// How the server answers a request.
 pub enum Reply {
     /// With a status and a body.
-    Answer(u16, String),
+    Response(u16, String),
     /// With a status, a body and the leader's URL.
     Leader(u16, String, String),
     /// It closes the connection.
@@ -64,14 +64,14 @@ pub enum Reply {
 }
 
 /// A server that answers every request as its script says. It ends when it is dropped.
-pub struct Scripted {
+pub struct ScriptedServer {
     pub url: String,
     requests: Arc<Mutex<Vec<ReceivedRequest>>>,
     connections: Arc<AtomicUsize>,
     task: tokio::task::JoinHandle<()>,
 }
 
-impl Scripted {
+impl ScriptedServer {
     pub async fn start(script: impl FnMut(&ReceivedRequest) -> Reply + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -95,7 +95,7 @@ impl Scripted {
                 });
             }
         });
-        Scripted {
+        ScriptedServer {
             url,
             requests,
             connections,
@@ -109,12 +109,12 @@ impl Scripted {
     }
 
     /// Returns all requests so far.
-    pub fn seen(&self) -> Vec<ReceivedRequest> {
+    pub fn requests(&self) -> Vec<ReceivedRequest> {
         self.requests.lock().unwrap().clone()
     }
 }
 
-impl Drop for Scripted {
+impl Drop for ScriptedServer {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -162,7 +162,7 @@ async fn serve(
             reply = later.await.unwrap_or(Reply::Reset);
         }
         let (status, body, leader) = match reply {
-            Reply::Answer(status, body) => (status, body, String::new()),
+            Reply::Response(status, body) => (status, body, String::new()),
             Reply::Leader(status, body, leader) => {
                 (status, body, format!("telegraft-leader: {leader}\r\n"))
             }

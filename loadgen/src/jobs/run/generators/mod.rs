@@ -57,7 +57,7 @@ pub(super) struct RemoteGenerator {
 
 impl Generators {
     pub(crate) fn on_hosts(hosts: Option<&Arc<Hosts>>) -> Generators {
-        let Some(hosts) = hosts.filter(|hosts| !hosts.roster.further_generators.is_empty()) else {
+        let Some(hosts) = hosts.filter(|hosts| !hosts.roster.extra_generators.is_empty()) else {
             return Generators::default();
         };
         let roster = &hosts.roster;
@@ -67,7 +67,7 @@ impl Generators {
         };
         Generators {
             first_host: roster.generator.map(|host| roster.names[host].clone()),
-            remotes: roster.further_generators.iter().map(remote).collect(),
+            remotes: roster.extra_generators.iter().map(remote).collect(),
         }
     }
 }
@@ -90,7 +90,7 @@ pub(crate) fn prepare_remote_generators(
     recordings: &[(PathBuf, PathBuf)],
 ) -> Result<(), HostError> {
     let testbed = testbed.expect("the command has surveyed its hosts");
-    let remotes = &hosts.roster.further_generators;
+    let remotes = &hosts.roster.extra_generators;
     for (host, generator) in remotes.iter().zip(&testbed.further_generators) {
         let order = Order::NoteDistances(Box::new(testbed.seen_from(generator)));
         hosts.ask::<()>(*host, Request::Order(json(order)))?;

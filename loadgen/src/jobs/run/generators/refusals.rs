@@ -30,7 +30,7 @@ fn obstacle(settings: &RunSettings) -> Option<String> {
     let workload = &settings.workload;
     let name = &workload.name;
     let has_gaps = promises.has(Promise::Stores) && !promises.has(Promise::Numbers);
-    if workload.is_closed() && settings.added.operations().is_some() {
+    if workload.is_closed() && settings.extra_settings.operations().is_some() {
         Some(format!(
             "they would end at different times with --operations in the closed loop {name}"
         ))

@@ -41,7 +41,7 @@ impl Nemesis<'_> {
         let at = fault.at;
         let leader = self.leader_for(action).await;
         let target = self
-            .picker(leader, action.kind(), fault.draw)
+            .picker(leader, action.kind(), fault.seed)
             .target(action);
         if let Some(why) = self.reason_to_skip(&target, is_required) {
             self.state.notes.push(format!("{action} at {at:?}: {why}"));

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{FaultId, Nemesis, POLL, RESTART_DELAY, Target, WRITE_BURST};
 use crate::check::interface::stall::StallDetector;
-use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
+use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::LEAD_IN;
 use crate::faults::targets::TargetPicker;
 use crate::hosts::lock;
@@ -249,8 +249,11 @@ impl Actions for SituationUnderLoad<'_, '_> {
 
     async fn block_replies_to(&mut self, leader: NodeId) -> ScriptResult {
         self.nemesis.set_write_burst(true).await;
-        self.switch_to(self.picker.target(silent_partition(Shape::LeaderDeaf)))
-            .await?;
+        self.switch_to(
+            self.picker
+                .target(silent_partition(PartitionShape::LeaderCannotReceive)),
+        )
+        .await?;
         let mut pause = MIN_DEAF_TIME;
         let longest = MAX_DEAF_TIME + self.nemesis.injector.margin;
         while self.nemesis.wait_until(Instant::now() + pause).await?
@@ -271,11 +274,11 @@ impl Actions for SituationUnderLoad<'_, '_> {
     async fn cut_off(&mut self, ids: &[NodeId]) -> ScriptResult {
         let leader = self.picker.replicas(ReplicaSelector::Leader);
         let shape = if ids == leader {
-            Shape::LeaderAlone
+            PartitionShape::LeaderAlone
         } else if ids.starts_with(&leader) {
-            Shape::LeaderInMinority
+            PartitionShape::LeaderInMinority
         } else {
-            Shape::LeaderInMajority
+            PartitionShape::LeaderInMajority
         };
         self.switch_to(self.picker.cut_off(ids, silent_partition(shape)))
             .await
@@ -410,9 +413,9 @@ fn stall_text(idle: Duration) -> String {
 }
 
 /// Returns a partition that no replica notices at once.
-fn silent_partition(shape: Shape) -> Action {
+fn silent_partition(shape: PartitionShape) -> Action {
     Action::Partition {
         shape,
-        style: Style::Silent,
+        style: CutStyle::Silent,
     }
 }
