@@ -129,7 +129,7 @@ fn scale_down_sweep(sweep: &mut Sweep, change_notes: &mut BTreeSet<String>) {
                     LONGEST_RTT.as_millis()
                 )
             }
-            (_, Value::Rate(rate)) => {
+            (Setting::Rate, Value::Rate(rate)) => {
                 // Scale all rates by the factor that turns the first one into `SCALED_RATE`.
                 *rate = *rate * SCALED_RATE / *first_rate.get_or_insert(*rate);
                 return true;
@@ -218,4 +218,24 @@ fn can_run(suite: &Suite, part: &Part, system: System) -> bool {
     let planned = single_system_part.configurations(suite, None);
     // A built-in system just skips the workloads that it does not support.
     planned.is_ok_and(|configurations| !configurations.is_empty() || system.file().is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sweep_with_rates(rates: [f64; 2]) -> Sweep {
+        let mut sweep = Sweep::default();
+        sweep.extend(Setting::Rate, &rates.map(Value::Rate));
+        sweep.extend(Setting::Reads, &[0.5, 0.9].map(Value::Rate));
+        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Rate));
+        sweep
+    }
+
+    #[test]
+    fn scaling_down_lowers_rates_and_keeps_reads_and_loss() {
+        let mut sweep = sweep_with_rates([2_000.0, 6_000.0]);
+        scale_down_sweep(&mut sweep, &mut BTreeSet::new());
+        assert_eq!(sweep, sweep_with_rates([20.0, 60.0]));
+    }
 }
