@@ -16,6 +16,7 @@ use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, SEND, is_pseudo_operation};
+use crate::input::shards::split_shard_texts;
 use crate::input::system::{delay_by, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
 use crate::lists::distinct;
@@ -342,11 +343,14 @@ impl Run {
         self.config().duration_s >= 20.0
     }
 
-    /// Whether the run failed the test for a steady state.
+    /// Whether the run, or one of its shards, failed the test for a steady state.
     pub(crate) fn is_unsteady(&self) -> bool {
         // Any text that is not a known word describes the drift, or says why there was no test.
         let steady = &self.config().steady;
-        !steady.is_known() && !steady.as_str().starts_with(STEADINESS_NOT_JUDGED)
+        !steady.is_known()
+            && split_shard_texts(steady.as_str())
+                .iter()
+                .any(|text| !text.starts_with(STEADINESS_NOT_JUDGED))
     }
 
     /// The number of leader changes. The samples miss a change within the first second, which only

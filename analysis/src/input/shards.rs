@@ -471,5 +471,17 @@ fn texts_by_shard<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) 
         .collect()
 }
 
+/// Splits a value of [`common_value_or_texts`] into the shards' own texts. A value that names no
+/// shard is returned whole.
+pub(super) fn split_shard_texts(value: &str) -> Vec<&str> {
+    let Some(entries) = value.strip_prefix("shard ") else {
+        return vec![value];
+    };
+    entries
+        .split("; shard ")
+        .map(|entry| entry.split_once(": ").map_or(entry, |(_shard, text)| text))
+        .collect()
+}
+
 #[cfg(test)]
 pub(crate) mod tests;

@@ -228,6 +228,32 @@ fn unchecked_shards_add_no_text() {
 }
 
 #[test]
+fn a_merged_run_is_unsteady_only_if_a_shard_drifts() {
+    const STEADY: &str = "steady";
+    const UNJUDGED: &str = "not judged: the load was too high";
+    const DRIFTS: &str = "the queue grows";
+    let mut runs = four_shards(0);
+    for (texts, is_unsteady) in [
+        ([STEADY; 4], false),
+        ([UNJUDGED; 4], false),
+        ([STEADY, UNJUDGED, STEADY, STEADY], false),
+        ([STEADY, UNJUDGED, UNJUDGED, STEADY], false),
+        ([DRIFTS; 4], true),
+        ([STEADY, DRIFTS, STEADY, STEADY], true),
+        ([STEADY, UNJUDGED, DRIFTS, STEADY], true),
+        ([STEADY, DRIFTS, UNJUDGED, STEADY], true),
+    ] {
+        for (run, text) in runs.iter_mut().zip(texts) {
+            for row in &mut run.rows {
+                row.steady = text.into();
+            }
+        }
+        let merged = merge_simultaneous(&runs, shards());
+        assert_eq!(merged.is_unsteady(), is_unsteady, "{texts:?}");
+    }
+}
+
+#[test]
 fn a_row_that_one_shard_lacks_is_missing() {
     let mut runs = four_shards(0);
     let complete = Shards {
