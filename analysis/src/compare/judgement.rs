@@ -20,7 +20,7 @@ pub struct Regressions {
     pub(super) rows: Vec<usize>,
     /// The indexes of the regressions in the comparison's stalls.
     pub(super) stalls: Vec<usize>,
-    /// The operations that the lines of `not_judged` name.
+    /// The operations whose statistics `not_judged` cites. The terminal lists their rows.
     pub(super) cited_operations: Vec<OperationKey>,
 }
 

@@ -331,7 +331,7 @@ impl<'a> ConfigurationHistory<'a> {
         let last = self.0.len() - 1;
         let first = self.0[0]?;
         let latest = self.0[last]?;
-        // Take the trials from the whole series: if any side lacks histograms, the first and last
+        // Take the trials from the whole history: if any side lacks histograms, the first and last
         // must not use theirs.
         let valid = self.trials();
         let side = |index: usize, configuration: &Configuration| -> Vec<Trial> {
@@ -360,7 +360,7 @@ impl<'a> ConfigurationHistory<'a> {
     /// Returns the rows of the configuration, without steps. `pair` is the index of the pair of its
     /// first and last side.
     fn rows(&self, comparison: &Comparison, pair: Option<usize>) -> Vec<TrendRow> {
-        let (_, configuration) = self.members().next().expect("a series has a member");
+        let (_, configuration) = self.members().next().expect("a history has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
         let row = |(op, statistic): &(&str, Statistic)| {

@@ -123,7 +123,7 @@ impl<'a> Comment<'a> {
     }
 }
 
-/// Splits a file into parts, and finds errors in its markers.
+/// Splits a file into segments, and finds errors in its markers.
 pub(super) fn parse_segments(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
     let mut parser = Parser::new(source);
     let mut from = 0;

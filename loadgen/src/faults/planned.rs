@@ -37,6 +37,7 @@ pub(crate) struct Injected {
     /// The cluster's resource usage in the measurement window.
     pub(crate) usage: ResourceUsage,
     /// For each fault, the time from its start to the next fault or to the window's end.
+    /// The list is empty if any fault changes the membership.
     pub(crate) fault_periods: Vec<Range<Instant>>,
     /// The longest time from a fault of the leader until another replica led; `None` unless every
     /// such fault led to a new leader.

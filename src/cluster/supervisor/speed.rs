@@ -82,6 +82,7 @@ mod tests {
         assert_eq!(speed.arguments(), given);
         speed.is_slow = true;
         assert_eq!(speed.arguments(), ["--batch=1", "--election-timeout=5s-8s"]);
+        assert_eq!(speed.election_timeout(), "5s-8s".parse().unwrap());
 
         let mut speed = Speed::new(
             vec!["--election-timeout=10s-20s".to_owned()],
@@ -90,5 +91,6 @@ mod tests {
         assert!(speed.is_slow);
         speed.is_slow = false;
         assert_eq!(speed.election_timeout(), ElectionTimeout::default());
+        assert!(speed.arguments().is_empty());
     }
 }

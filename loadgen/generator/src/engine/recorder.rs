@@ -279,7 +279,7 @@ pub struct Second {
     pub queued: u64,
 }
 
-/// The generator's own scheduling delays, in microseconds.
+/// The generator's scheduling delays and the waits for a connection, in microseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Timing {
     /// How late operations started although a connection was free.
@@ -342,7 +342,7 @@ pub struct Recorder {
     pub(super) endpoint: Option<usize>,
     /// When writes waited and succeeded.
     pub writes: Writes,
-    /// The generator's own scheduling delays.
+    /// The scheduling delays, and the waits for a connection.
     pub timing: Timing,
 }
 

@@ -87,12 +87,12 @@ fn read_stored_suite(
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
         (Some(testbed), Some(list)) => {
-            let remote_generators = testbed.further_generators.iter().map(|host| &*host.name);
+            let further_generators = testbed.further_generators.iter().map(|host| &*host.name);
             let names: Vec<_> = testbed
                 .generator
                 .as_deref()
                 .into_iter()
-                .chain(remote_generators)
+                .chain(further_generators)
                 .collect();
             if names.len() != list.generators() {
                 let before = match names[..] {

@@ -180,6 +180,7 @@ pub struct ClusterFacts {
 
 impl ClusterFacts {
     /// Returns for each fault the time from its start to the next fault or to the window's end.
+    /// The list is empty if any fault changes the membership.
     pub(super) fn fault_periods(&self) -> &[Range<Instant>] {
         self.injected
             .as_ref()

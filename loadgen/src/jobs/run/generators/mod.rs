@@ -1,5 +1,6 @@
 //! Distributed load generation. The first generator executes the run, and the remote ones act like
-//! additional threads of it.
+//! additional threads of it. "Remote" is relative to the first generator; result files say
+//! "further".
 //!
 //! Each generator has a share of the clients. The remote ones send per-second measurements during
 //! the load, and their totals and ledgers after it. The first one merges them, so the audit and
