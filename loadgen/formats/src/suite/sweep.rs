@@ -109,7 +109,8 @@ impl Sweep {
             let kind = setting.definition().kind;
             let values: Vec<String> = list.iter().map(|value| kind.short(*value)).collect();
             let name = setting.key().replace('_', " ");
-            format!("{name} over {}", values.join(", "))
+            let unit = if setting.is_share() { " (in %)" } else { "" };
+            format!("{name}{unit} over {}", values.join(", "))
         })
     }
 
@@ -252,4 +253,17 @@ pub(super) fn read_value(setting: Setting, item: &Item<'_>) -> Result<Value, Inv
             Value::Word(item.name_among(setting.key(), &words)?)
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sweep_of_percentages_names_its_unit() {
+        let mut sweep = Sweep::default();
+        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Rate));
+        let descriptions: Vec<String> = sweep.descriptions().collect();
+        assert_eq!(descriptions, ["loss (in %) over 0, 1"]);
+    }
 }
