@@ -27,9 +27,6 @@ pub(crate) struct Custom {
     pub(crate) svg_size: Option<[String; 2]>,
     /// Whether x and y are logarithmic. By default, the values decide.
     pub(crate) log: Option<[bool; 2]>,
-    /// Whether x is a metric. Each point then has its own x value, and a line joins the points in
-    /// their order.
-    pub(crate) is_x_measured: bool,
     /// Whether the plot is not part of a report, so that no report replaces its file.
     pub(crate) is_standalone: bool,
 }

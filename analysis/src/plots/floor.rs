@@ -7,13 +7,18 @@ use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::{Scale, extent};
 use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{finite, labelled, list, not_drawn, three_digits};
-use super::{Heading, Latency, Plot};
+use super::{Colour, Heading, Latency, Plot};
 
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;
 
 /// Configurations that differ in one condition.
-pub(crate) type Series = super::Series<Point>;
+#[derive(Clone, Debug)]
+pub(crate) struct Series {
+    pub(crate) label: String,
+    pub(crate) colour: Colour,
+    pub(crate) points: Vec<Point>,
+}
 
 /// The measurements of one configuration.
 #[derive(Clone, Copy, Debug)]

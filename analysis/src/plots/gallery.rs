@@ -6,13 +6,12 @@ use std::path::Path;
 use super::faults::{self, Faults};
 use super::floor;
 use super::lag::{self, Lag};
-use super::offered;
 use super::percentiles::{self, Percentiles};
 use super::stages::{self, StageMeans};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::escape;
 use super::timeline::{self, TimelinePlot};
-use super::{Colour, Heading, Latency, Mark, MarkKind, Plot, saturation};
+use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
 
 fn heading(name: &str, title: &str) -> Heading {
     Heading {
@@ -103,6 +102,7 @@ pub(super) fn replicas_input() -> Sweep {
         },
     };
     Sweep {
+        measured_x: None,
         heading: heading("replicas", "Throughput by number of replicas"),
         what: "Operations per second".to_owned(),
         axis: "replicas".to_owned(),
@@ -160,6 +160,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
     let mut p99 = quantity("p99", 2.4);
     p99.points[2][2].value = PointValue::BeyondTimeout;
     Sweep {
+        measured_x: None,
         heading: heading("latency-replicas", "Response time by number of replicas"),
         what: "Response time".to_owned(),
         axis: "replicas".to_owned(),
@@ -169,45 +170,6 @@ pub(super) fn latency_replicas_input() -> Sweep {
         series: workloads(&["write-heavy", "read-heavy", "chat"]),
         quantities: vec![quantity("p50", 1.0), p99],
     }
-}
-
-fn offered_plot() -> Plot {
-    let series = |label: &str, colour, capacity: f64, base: f64| {
-        let rates = [
-            1_000.0, 2_000.0, 4_000.0, 6_000.0, 8_000.0, 10_000.0, 12_000.0, 14_000.0,
-        ];
-        let points = rates.into_iter().map(|rate| {
-            let load = rate / capacity;
-            let wait = |factor: f64| {
-                if load < 1.0 {
-                    Latency::Ms(base * factor * (1.0 + load.powi(3) / (1.0 - load)))
-                } else if load < 1.2 {
-                    Latency::Ms(base * factor * 300.0 * load)
-                } else {
-                    Latency::BeyondTimeout
-                }
-            };
-            offered::Point {
-                offered_per_s: rate,
-                p50: wait(1.0),
-                p99: wait(2.6),
-                valid: load < 1.0,
-            }
-        });
-        offered::Series {
-            label: label.to_owned(),
-            colour,
-            points: points.collect(),
-        }
-    };
-    let all_series = [
-        series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
-        series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
-    ];
-    offered::draw(
-        &heading("offered", "Latency against offered load"),
-        &all_series,
-    )
 }
 
 fn marks() -> Vec<Mark> {
@@ -435,7 +397,6 @@ pub(super) fn all() -> Vec<Plot> {
         percentiles::draw(&percentiles_input()),
         sweep::draw(&replicas_input()),
         sweep::draw(&latency_replicas_input()),
-        offered_plot(),
         timeline::draw(&timeline_input(60)),
         timeline::draw(&timeline_input(3_600)),
         timeline::draw(&outage_input()),
@@ -483,46 +444,18 @@ pub(super) fn extremes() -> Vec<Plot> {
             kind: MarkKind::Leader,
         })
         .collect();
-    let single = offered::Series {
-        label: "one".to_owned(),
-        colour: Colour::Shade(0),
-        points: vec![offered::Point {
-            offered_per_s: 5_000.0,
-            p50: Latency::Ms(0.0),
-            p99: Latency::Ms(3.0),
-            valid: true,
-        }],
-    };
     vec![
         percentiles::draw(&crowd),
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&labels),
         sweep::draw(&Sweep::default()),
-        offered::draw(&heading("extreme-single", "One point"), &[single]),
-        offered::draw(&Heading::default(), &[]),
         timeline::draw(&marked),
         timeline::draw(&TimelinePlot::default()),
         stages::draw(&Heading::default(), &[]),
         lag::draw(&Lag::default()),
         faults::draw(&Faults::default()),
         floor::draw(&Heading::default(), &[]),
-        saturation::draw(&Heading::default(), &[]),
-        saturation::draw(&Heading::default(), &[extreme_clients()]),
     ]
-}
-
-fn extreme_clients() -> saturation::Series {
-    let points = [(0.0, 0.0), (f64::NAN, 1.0), (1e9, 1e-9), (5.0, 1e9)];
-    let point = |(ok_per_s, p50_ms)| saturation::Point {
-        clients: 10_000,
-        ok_per_s,
-        p50_ms,
-    };
-    saturation::Series {
-        label: "three replicas".to_owned(),
-        colour: Colour::Shade(0),
-        points: points.map(point).into(),
-    }
 }
 
 /// Writes all plots, and two pages with them, to the directory that the environment variable

@@ -1,8 +1,8 @@
 //! Draws plots as SVG, PDF and PNG from plain numbers, without touching files.
 //!
-//! Each plot has its own module with its input: [`percentiles`], [`sweep`], [`bars`], [`offered`],
-//! [`timeline`], [`faults`], [`stages`], [`cumulative`], [`saturation`],
-//! [`search`], [`floor`], [`trend`] and [`lag`]. The names of the inputs contain their units.
+//! Each plot has its own module with its input: [`percentiles`], [`sweep`], [`bars`], [`timeline`],
+//! [`faults`], [`stages`], [`cumulative`], [`search`], [`floor`], [`trend`] and [`lag`].
+//! The names of the inputs contain their units.
 //! Unknown values are `None`; numbers that are not finite count as unknown. Every input can be
 //! drawn: an empty plot says that there is no data.
 //!
@@ -34,10 +34,8 @@ pub(crate) mod cumulative;
 pub(crate) mod faults;
 pub(crate) mod floor;
 pub(crate) mod lag;
-pub(crate) mod offered;
 pub(crate) mod percentiles;
 pub(crate) mod replica_lanes;
-pub(crate) mod saturation;
 pub(crate) mod search;
 pub(crate) mod stages;
 pub(crate) mod sweep;
@@ -128,14 +126,6 @@ impl fmt::Display for Latency {
             Latency::Unknown => f.write_str("unknown"),
         }
     }
-}
-
-/// A line of a plot.
-#[derive(Clone, Debug)]
-pub(crate) struct Series<P> {
-    pub(crate) label: String,
-    pub(crate) colour: Colour,
-    pub(crate) points: Vec<P>,
 }
 
 /// An event during a run.

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use super::canvas::{WIDTH, line};
 use super::custom::{Custom, axis_name};
+use super::drawing::Anchor;
 use super::legend::Symbol;
 use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
 use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{
-    FontStyle, LINE_HEIGHT, finite, float, labelled, list, width, with_interval, wrap,
+    FontStyle, LINE_HEIGHT, finite, fit, float, labelled, list, width, with_interval, wrap,
 };
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
@@ -54,6 +55,9 @@ pub(crate) struct Sweep {
     /// The same as numbers, for a linear or logarithmic axis. Without them, the values are evenly
     /// spaced, and no line joins them.
     pub(crate) numbers: Vec<f64>,
+    /// If x is a metric, each point has its own x value, and a line joins the points in their
+    /// order. This has the text beside each point, which may be empty.
+    pub(crate) measured_x: Option<Vec<String>>,
     /// Whether the values are names. Names get bars, and numbers get lines.
     pub(crate) bars: bool,
     /// The series of all panels, with their colours. An empty label is not in the legend.
@@ -191,6 +195,17 @@ impl Quantity {
 }
 
 impl Sweep {
+    /// Whether the plot shows `null`, as a series or as a horizontal line.
+    pub(crate) fn has_ceiling(&self) -> bool {
+        self.series
+            .iter()
+            .any(|(_, colour)| *colour == Colour::Null)
+            || self
+                .quantities
+                .iter()
+                .any(|panel| !panel.ceilings.is_empty())
+    }
+
     fn points(&self) -> impl Iterator<Item = &Point> {
         self.quantities.iter().flat_map(Quantity::all_points)
     }
@@ -208,7 +223,7 @@ impl Sweep {
             return Scale::named(labels);
         }
         let is_log = custom.log.map(|[x, _]| x);
-        if !custom.is_x_measured {
+        if self.measured_x.is_none() {
             let is_log = is_log.unwrap_or(grows_geometrically(values));
             Scale::around(values, &self.x_labels, is_log)
         } else if is_log == Some(true) {
@@ -360,7 +375,7 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
             left + column_width,
         );
         let panel = Panel::new(&canvas, frame, input.x_scale(quantity, custom), y);
-        draw_quantity(&panel, input, quantity, &looks, custom);
+        draw_quantity(&panel, input, quantity, &looks);
     }
     let drawing = custom.finish(canvas);
     let caption = caption(input, custom);
@@ -445,13 +460,7 @@ fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
     })
 }
 
-fn draw_quantity(
-    panel: &Panel,
-    input: &Sweep,
-    quantity: &Quantity,
-    looks: &[Look],
-    custom: &Custom,
-) {
+fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Look]) {
     let (name, x_labels) = input.x_axis(quantity);
     let Frame {
         edge, left, right, ..
@@ -465,7 +474,7 @@ fn draw_quantity(
     // Series are drawn next to each other, so that equal intervals do not overlap.
     let slot_width = match input.positions() {
         [] => (right - left) / float(x_labels.len().max(1)),
-        _ if custom.is_x_measured => 0.0,
+        _ if input.measured_x.is_some() => 0.0,
         values => {
             let x = |value| panel.pixel_x(value);
             let gaps = values
@@ -490,6 +499,7 @@ fn draw_quantity(
         let layout = SeriesLayout {
             panel,
             numbers: input.positions(),
+            labels: input.measured_x.as_deref().unwrap_or_default(),
             tooltip: &tooltip,
             x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
             bar: input.bars.then_some(0.85 * series_width),
@@ -531,6 +541,8 @@ struct SeriesLayout<'a> {
     panel: &'a Panel<'a>,
     /// See [`Sweep::positions`].
     numbers: &'a [f64],
+    /// See [`Sweep::measured_x`].
+    labels: &'a [String],
     tooltip: &'a dyn Fn(&Point) -> String,
     /// The distance from the setting's value, in pixels.
     x_offset: f64,
@@ -583,6 +595,14 @@ impl SeriesLayout<'_> {
             canvas.rect((left, top), bottom_right, solid.faint(BAR_OPACITY));
             canvas.draw_rect((left, top), bottom_right, line(solid, 1.3));
             canvas.tooltip_within((left, top - 4.0), bottom_right, (self.tooltip)(point));
+        }
+        if let Some(label) = self.labels.get(point.x_index)
+            && !label.is_empty()
+        {
+            let label = fit(label, MAX_NAME_WIDTH);
+            let left = (x + 7.0).min(self.panel.frame.right - width(&label));
+            let middle = (top + 11.0).min(self.panel.frame.bottom - 9.0);
+            canvas.text((left, middle), &label, Anchor::Start);
         }
         if point.is_lower_bound() {
             canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);

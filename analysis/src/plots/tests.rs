@@ -14,7 +14,6 @@ use super::gallery::{
     timeline_input,
 };
 use super::lag::{self, Lag};
-use super::offered;
 use super::percentiles::{self, Percentiles};
 use super::search;
 use super::stages::{self, StageMeans};
@@ -188,7 +187,6 @@ fn empty_plots_say_so() {
     for plot in [
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&Sweep::default()),
-        offered::draw(&Heading::default(), &[]),
         timeline::draw(&TimelinePlot::default()),
         stages::draw(&Heading::default(), &[]),
         lag::draw(&Lag::default()),
@@ -589,24 +587,10 @@ proptest! {
         numbers in vec(amount(), 0..16),
         series in vec((label(), colour()), 0..12),
         quantities in vec(quantity(), 0..4),
+        measured_x in option::of(vec(label(), 0..8)),
     ) {
         let numbers = numbers.into_iter().take(x_labels.len()).collect();
-        check(&sweep::draw(&Sweep { heading, what, axis, x_labels, numbers, bars, series, quantities }));
-    }
-
-    #[test]
-    #[ignore = "slow: CI runs it"]
-    fn any_offered_load_can_be_drawn(
-        heading in heading(),
-        series in vec((label(), colour(), vec((amount(), latency(), latency(), any::<bool>()), 0..8)), 0..12),
-    ) {
-        let point = |(offered_per_s, p50, p99, valid)| offered::Point { offered_per_s, p50, p99, valid };
-        let series = series.into_iter().map(|(label, colour, points)| offered::Series {
-            label,
-            colour,
-            points: points.into_iter().map(point).collect(),
-        });
-        check(&offered::draw(&heading, &series.collect::<Vec<_>>()));
+        check(&sweep::draw(&Sweep { heading, what, axis, x_labels, numbers, measured_x, bars, series, quantities }));
     }
 
     #[test]

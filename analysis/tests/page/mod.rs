@@ -157,12 +157,21 @@ fn no_warning_and_no_file_is_lost() {
 }
 
 #[test]
+fn sweep_plots_have_their_ceilings_and_commands() {
+    let Pages { dir, markdown, .. } = pages("well");
+    let plot = read(dir.path(), "plots/throughput-replicas.svg");
+    assert!(plot.contains(">ceiling, write-heavy</text>"), "{plot}");
+    assert!(!read(dir.path(), "plots/latency-replicas.svg").contains("ceiling"));
+    assert!(markdown.contains("\ntelegraft plot . --x workload --y throughput"));
+}
+
+#[test]
 fn captions_are_short_and_files_keep_the_definitions() {
     for name in ["well", "open", "search", "stress"] {
         let html = pages(name).html;
         for caption in html.split("</strong>").skip(1) {
             let (caption, _) = caption.split_once("<span class=\"files\">").unwrap();
-            assert!(caption.matches(". ").count() <= 3, "{caption}");
+            assert!(caption.matches(". ").count() <= 2, "{caption}");
         }
     }
     let Pages { dir, markdown, .. } = pages("well");

@@ -101,7 +101,7 @@ pub(crate) const MARK: &str = "⚠";
 
 /// Explains the mark of [`Cell::Sparse`].
 pub(crate) const FEW_SAMPLES: &str =
-    "⚠ Too few samples: such a percentile is just the maximum (a p99 needs 100).";
+    "⚠ Too few samples: this is just the maximum (p99 needs 100, p99.9 1,000).";
 
 impl Column {
     const fn new(

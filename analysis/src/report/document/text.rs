@@ -65,6 +65,8 @@ impl Text {
 
     /// Removes spaces at the beginning.
     pub(crate) fn trim_start(mut self) -> Self {
+        self.0
+            .retain(|span| !matches!(span, Span::Plain(text) if text.is_empty()));
         if let Some(Span::Plain(first)) = self.0.first_mut() {
             *first = first.trim_start().to_owned();
         }

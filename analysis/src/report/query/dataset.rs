@@ -49,6 +49,16 @@ pub(crate) trait Dataset {
         Vec::new()
     }
 
+    /// Whether a row measures the `null` system.
+    fn is_null_system(&self, _row: Row) -> bool {
+        false
+    }
+
+    /// Returns the row of `null` that bounds a row's metric.
+    fn ceiling(&self, _row: Row, _metric: &MetricInfo) -> Option<Row> {
+        None
+    }
+
     /// Returns the latencies of a row's single operations, if they are known.
     fn distribution(&self, _row: Row) -> Option<Distribution> {
         None
@@ -180,8 +190,12 @@ pub(crate) enum Flag {
 /// What a reader must know about some rows.
 #[derive(Default)]
 pub(crate) struct Annotations {
-    /// The number and length of the trials.
+    /// What the rows are.
     pub(crate) caption: Text,
+    /// The number and length of the trials. It begins with a space.
+    pub(crate) trials: Text,
+    /// A sentence with the operation and the filters. It begins with a space.
+    pub(crate) scope: Text,
     pub(crate) conditions: String,
     /// The notes below a table.
     pub(crate) notes: Vec<Text>,

@@ -48,8 +48,7 @@ impl Selection<'_> {
         }
         let scope = self.scope(annotations.operation.clone());
         if !scope.is_empty() {
-            let sentence = Text::plain(format!(" Selection: {scope}."));
-            annotations.caption = annotations.caption.then(sentence);
+            annotations.scope = Text::plain(format!(" Selection: {scope}."));
         }
         for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
             annotations

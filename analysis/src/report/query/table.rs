@@ -112,6 +112,10 @@ pub(super) fn build(
     let row_dimensions = [row_dimensions, &further].concat();
     let mut annotations =
         selection.annotate(&metrics, &[&row_dimensions, column_dimensions].concat());
+    let caption = annotations
+        .caption
+        .then(annotations.trials)
+        .then(annotations.scope);
     annotations
         .notes
         .extend(selection.implied_values_note(&implied, column_dimensions));
@@ -130,7 +134,7 @@ pub(super) fn build(
             conditions: annotations.conditions,
             notes: annotations.notes,
             rows: vec![Vec::new(); lines.len()],
-            ..Table::new(latex_name(&layout.name), annotations.caption, &[])
+            ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },
         selection,
         format: layout.format,

@@ -7,9 +7,11 @@ use super::dataset::{Dataset, Dimension, DimensionKind, Row, as_argument};
 use super::plot::sweep::Plotter;
 use super::selection::Selection;
 use super::{Filter, PlotLayout, Query, QueryError, TableLayout, command, table};
-use crate::plots::sweep::{self, Sweep};
-use crate::plots::{MAX_LINES, WIDTH};
+use crate::plots::{Heading, MAX_LINES, WIDTH, sweep};
 use crate::report::document::{Figure, Table, Text};
+use crate::report::wording::cells::{self, numbered};
+
+const CEILING_NOTE: &str = " The ceiling is `null`: the same server without consensus or a log.";
 
 /// A dataset, with the options that `table` and `plot` share.
 #[derive(Clone)]
@@ -18,16 +20,6 @@ pub(crate) struct View<'a> {
     dimensions: Rc<[Dimension]>,
     inputs: Vec<String>,
     query: Query,
-}
-
-/// A table, or the input of a plot.
-pub(crate) struct Shown<T> {
-    pub(crate) content: T,
-    /// The command that shows the same values, quoted for a shell.
-    pub(crate) command: String,
-    /// Names the trials, the operation and the filters.
-    pub(crate) caption: Text,
-    pub(crate) notes: Vec<Text>,
 }
 
 impl<'a> View<'a> {
@@ -90,34 +82,42 @@ impl<'a> View<'a> {
         command::table(&self.inputs, &self.query, layout)
     }
 
-    pub(crate) fn table(&self, layout: &TableLayout) -> Result<Shown<Table>, QueryError> {
-        let table = table::build(&mut self.select()?, layout)?;
-        Ok(Shown {
+    pub(crate) fn table(&self, layout: &TableLayout) -> Result<Table, QueryError> {
+        Ok(Table {
             command: self.table_command(layout),
-            caption: table.caption.clone(),
-            notes: table.notes.clone(),
-            content: table,
+            ..table::build(&mut self.select()?, layout)?
         })
     }
 
-    pub(crate) fn plot(&self, layout: &PlotLayout) -> Result<Shown<Sweep>, QueryError> {
-        let mut plotter = Plotter::new(self.select()?, layout)?.with_trials();
-        let (content, annotations) = plotter.build()?;
-        Ok(Shown {
-            content,
-            command: command::plot(&self.inputs, &self.query, layout),
-            caption: annotations.caption,
-            notes: annotations.notes,
-        })
-    }
-
-    /// Like [`View::plot`], but distributes many lines over several plots.
-    pub(crate) fn plots(&self, layout: &PlotLayout) -> Result<Vec<Shown<Sweep>>, QueryError> {
+    /// Draws a plot. Many lines are distributed over several figures, with numbered files.
+    pub(crate) fn figures(
+        &self,
+        layout: &PlotLayout,
+        heading: &Heading,
+    ) -> Result<Vec<Figure>, QueryError> {
         let parts = Plotter::new(self.select()?, layout)?.readable_parts(MAX_LINES, WIDTH);
-        parts
-            .into_iter()
-            .map(|part| self.with_filters(part.filters).plot(layout))
-            .collect()
+        let mut figures = Vec::new();
+        for (nth, part) in parts.into_iter().enumerate() {
+            let heading = cells::heading(numbered(&heading.name, nth), &heading.title);
+            figures.push(self.with_filters(part.filters).figure(layout, heading)?);
+        }
+        Ok(figures)
+    }
+
+    fn figure(&self, layout: &PlotLayout, heading: Heading) -> Result<Figure, QueryError> {
+        let (mut input, annotations) =
+            Plotter::new(self.select()?, layout)?.for_report().build()?;
+        input.heading = heading;
+        let mut figure = Figure::from_plot(sweep::draw(&input), "").with_note(annotations.trials);
+        figure.caption = annotations.caption.then(annotations.scope).trim_start();
+        figure.command = command::plot(&self.inputs, &self.query, layout);
+        if input.has_ceiling() {
+            figure = figure.with_note(Text::parse(CEILING_NOTE));
+        }
+        for note in annotations.notes {
+            figure = figure.with_note(Text::plain(" ").then(note));
+        }
+        Ok(figure)
     }
 }
 
@@ -127,18 +127,4 @@ fn rows_like(wanted: &[Row], rows: &[Row], dimension: &Dimension) -> Vec<Row> {
     let mut kept = rows.to_vec();
     kept.retain(|row| values.contains(dimension.spelled(*row)));
     kept
-}
-
-impl Shown<Sweep> {
-    /// Draws the plot for the file `name` in `plots/`.
-    pub(crate) fn figure(mut self, name: &str) -> Figure {
-        name.clone_into(&mut self.content.heading.name);
-        let mut figure = Figure::from_plot(sweep::draw(&self.content), "");
-        figure.caption = self.caption;
-        figure.command = self.command;
-        for note in self.notes {
-            figure = figure.with_note(Text::plain(" ").then(note));
-        }
-        figure
-    }
 }

@@ -1,31 +1,19 @@
-//! The plots of a report that compare configurations.
-
-use std::collections::BTreeSet;
-
-use telegraft_formats::settings::Setting;
+//! The plots of latency percentiles and of the stages of a write.
 
 use super::results::{latency, stages};
-use crate::groups::differences::{same_but, same_but_replicas};
+use super::sweep_figures;
+use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
-use crate::groups::id;
-use crate::input::run::{P50, P99};
-use crate::input::system::with_replicas;
-use crate::lists::{evenly, grouped_by_fit};
+use crate::lists::evenly;
 use crate::plots::{self, MAX_LINES};
 use crate::report::document::{Block, Figure, Section, Text};
-use crate::report::wording::cells::{heading, latency_in_plot, ms, numbered, response};
+use crate::report::wording::cells::{heading, ms};
 use crate::report::wording::colours;
 use crate::report::wording::context::{Context, by_workload};
 use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
 const MAX_PERCENTILE_PLOTS: usize = 8;
-
-/// The minimum number of points of a curve. Fewer do not show its shape.
-const MIN_CURVE_POINTS: usize = 3;
-
-/// The most series in a plot by offered load. Each has two lines.
-const MAX_OFFERED_SERIES: usize = MAX_LINES / 2;
 
 /// With more configurations, the plot of stages is so tall that the page collapses it.
 const MAX_STAGE_CONFIGURATIONS: usize = 5;
@@ -35,7 +23,7 @@ const MAX_STAGE_CONFIGURATIONS: usize = 5;
 pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     let usual = latency::usual(context);
     let mut percentiles = percentiles(context, usual).into_iter();
-    section.figures(offered(context).into_iter().chain(percentiles.next()));
+    section.figures(percentiles.next());
     let mut staged = stages::with_stages(context);
     let mut full_plot = stage_means("stages", &staged);
     if staged.len() > MAX_STAGE_CONFIGURATIONS {
@@ -45,6 +33,7 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
         section.figures(stage_means("stages-usual", &staged));
     }
     section.figures(full_plot.into_iter().chain(percentiles));
+    section.figures(sweep_figures::offered(context));
 }
 
 /// Plots latency by percentile, with one plot per workload, beginning with the workload of `first`.
@@ -106,75 +95,6 @@ fn percentile_series(
         colour: colours::of_system(context, group),
         points: points.collect(),
         beyond_timeout: pooled.missed > 0,
-    })
-}
-
-/// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the
-/// rate.
-fn system_label(context: &Context<'_>, group: &Group<'_>) -> String {
-    let row = group.config();
-    let named = context.named_in_label(group).into_iter();
-    let named = named.filter(|setting| *setting != Setting::Rate);
-    named.fold(with_replicas(row), |text, setting| {
-        text + ", " + &id::in_row(setting, row)
-    })
-}
-
-/// Plots response time by offered load, for configurations that differ only in the rate.
-pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
-    let is_probe = |group: &&Group<'_>| context.source(group).is_search();
-    let others = context.groups.iter().filter(|group| !is_probe(group));
-    let with_rate = others.filter(|group| group.config().target_rate_per_s.is_some());
-    // The configurations of a curve differ only in the offered rate.
-    let mut curves = grouped_by_fit(with_rate, |curve, group| {
-        same_but(group, curve[0], &[Setting::Rate])
-    });
-    curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS);
-    let workloads: BTreeSet<_> = curves
-        .iter()
-        .map(|curve| &curve[0].config().workload)
-        .collect();
-    // Curves of one workload differ in the system.
-    let colour = |group: &Group<'_>| match workloads.len() {
-        0 | 1 => colours::of_system(context, group),
-        _ => colours::of_workload(context, &group.config().workload),
-    };
-    let series = curves.iter().map(|curve| plots::offered::Series {
-        label: format!(
-            "{}, {}",
-            curve[0].config().workload,
-            system_label(context, curve[0])
-        ),
-        colour: colour(curve[0]),
-        points: curve.iter().copied().filter_map(offered_point).collect(),
-    });
-    let series: Vec<_> = series.collect();
-    let caption = "Response times of all operations, pooled over the trials of each rate.";
-    let is_split = series.len() > MAX_OFFERED_SERIES;
-    // The plots of searches share this file name, and take the first numbers.
-    let sources = context.data.sources.iter();
-    let searches = sources.filter(|source| source.is_search()).count();
-    let figure = |(nth, series): (usize, &[plots::offered::Series])| {
-        let mut series = series.to_vec();
-        colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
-        let name = numbered("offered-load", searches + nth);
-        let heading = heading(name, "Response time vs offered load");
-        Figure::from_plot(plots::offered::draw(&heading, &series), caption)
-    };
-    evenly(&series, MAX_OFFERED_SERIES)
-        .enumerate()
-        .map(figure)
-        .collect()
-}
-
-/// Returns the point of a configuration that has a fixed rate.
-fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
-    let percentile = |per_mille| latency_in_plot(response(group, main_op(group), per_mille));
-    Some(plots::offered::Point {
-        offered_per_s: group.config().target_rate_per_s?,
-        p50: percentile(P50),
-        p99: percentile(P99),
-        valid: !group.valid_runs.is_empty(),
     })
 }
 

@@ -2,27 +2,27 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::results::settings::twin_without_fsync;
 use super::results::sweep::command_paths;
-use super::results::{latency, sharing};
+use super::results::{latency, sharing, transports};
 use crate::groups::differences::same_but_replicas;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, ceiling};
+use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
-use crate::input::run::P50;
 use crate::lists::text_if;
+use crate::plots::Heading;
 use crate::plots::sweep::{self, Point};
-use crate::plots::{Heading, saturation};
 use crate::report::document::{Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, Results, View};
-use crate::report::wording::cells::{estimate_in_plot, heading, numbered, response_ms};
-use crate::report::wording::context::{Context, USUAL_REPLICAS};
+use crate::report::wording::cells::{estimate_in_plot, heading, numbered};
+use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::varied::Varied;
-use crate::report::wording::{colours, trials};
 
 pub(super) const LATENCY: &[Metric] = &[Metric::P50, Metric::P99];
 
-/// The fewest points of a curve of response time against throughput. Fewer do not show its shape.
-const MIN_CLIENT_COUNTS: usize = 3;
+/// The fewest points of a curve of response time against load. Fewer do not show its shape.
+const MIN_CURVE_POINTS: usize = 3;
 
 type Curve<'c, 'a> = Vec<&'c Group<'a>>;
 
@@ -38,6 +38,9 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
         || (varied.setting == Setting::System && curves.iter().any(is_fault_free))
     {
         curves.retain(is_fault_free);
+    }
+    if varied.setting == Setting::System && !context.is_sweep() {
+        drop_other_client_counts(context, &mut curves);
     }
     let cost = if varied.setting == Setting::Replicas {
         sharing::figure(context)
@@ -77,10 +80,15 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     system_limited.retain(|curve| {
         !curve[0].is_open() || context.is_sweep() && curve.iter().any(|group| group.is_overloaded())
     });
+    let mut groups = system_limited.concat();
+    // These settings change the ceiling too, so it is a curve.
+    if varied.setting.is_load() || varied.setting == Setting::ClientRtt {
+        groups.extend(ceilings(context, &groups));
+    }
     figures.extend(along(
         context,
         varied.setting,
-        &system_limited.concat(),
+        &groups,
         &[Metric::AchievedPerS],
     ));
     figures.extend(along(context, varied.setting, &curves.concat(), LATENCY));
@@ -88,6 +96,16 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
         figures.extend(saturation(context));
     }
     figures
+}
+
+/// Leaves the unusual numbers of clients to the plots by clients, which have a line per system.
+fn drop_other_client_counts(context: &Context<'_>, curves: &mut Vec<Curve<'_, '_>>) {
+    let by_clients = context.curves_of(Setting::Clients).concat();
+    if let Some(usual) = context.usual_closed().first() {
+        curves.retain(|curve| {
+            curve[0].config().clients == usual.config().clients || !by_clients.contains(&curve[0])
+        });
+    }
 }
 
 /// Counts the points that have a valid run, or a result that does not need one.
@@ -133,16 +151,6 @@ pub(super) fn along(
     groups: &[&Group<'_>],
     metrics: &[Metric],
 ) -> Vec<Figure> {
-    if groups.is_empty() {
-        return Vec::new();
-    }
-    let results = Results::new(context);
-    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(groups));
-    let layout = PlotLayout {
-        x: setting.name().to_owned(),
-        y: metrics.iter().map(|metric| metric.name()).collect(),
-        ..PlotLayout::default()
-    };
     let subject = match metrics[0] {
         Metric::Response(_) => "Response time".to_owned(),
         Metric::ElectionTime => "Median election time".to_owned(),
@@ -153,10 +161,39 @@ pub(super) fn along(
         Setting::Rtt => format!("{subject} by added RTT"),
         _ => format!("{subject} by {}", setting.names().title),
     };
-    let figures = draw(&view, &layout, &heading(name(metrics[0], setting), title));
-    figures
+    let heading = heading(name(metrics[0], setting), title);
+    plot(context, groups, &layout(setting.name(), metrics), &heading)
+}
+
+pub(super) fn layout(x: &str, metrics: &[Metric]) -> PlotLayout {
+    PlotLayout {
+        x: x.to_owned(),
+        y: metrics.iter().map(|metric| metric.name()).collect(),
+        ..PlotLayout::default()
+    }
+}
+
+fn plot(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    layout: &PlotLayout,
+    heading: &Heading,
+) -> Vec<Figure> {
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    let results = Results::new(context);
+    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(groups));
+    draw(&view, layout, heading)
         .into_iter()
         .map(|figure| figure.with_note(shared_settings(context, groups)))
+        .collect()
+}
+
+fn ceilings<'c, 'a>(context: &'c Context<'a>, groups: &[&Group<'_>]) -> Vec<&'c Group<'a>> {
+    groups
+        .iter()
+        .filter_map(|group| ceiling(group, &context.groups))
         .collect()
 }
 
@@ -175,19 +212,11 @@ fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
 
 /// Returns no figure if the results lack a metric of the layout. Any other error is shown.
 pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> Vec<Figure> {
-    let plots = match view.plots(layout) {
-        Ok(plots) => plots.into_iter(),
-        Err(QueryError::Unknown { given, .. }) if layout.y.contains(&given) => return Vec::new(),
-        Err(error) => return vec![error_figure(heading, &error)],
-    };
-    let figures = plots.enumerate().map(|(nth, mut plot)| {
-        plot.content.heading = heading.clone();
-        Figure {
-            command: plot.command.clone(),
-            ..plot.figure(&numbered(&heading.name, nth))
-        }
-    });
-    figures.collect()
+    match view.figures(layout, heading) {
+        Ok(figures) => figures,
+        Err(QueryError::Unknown { given, .. }) if layout.y.contains(&given) => Vec::new(),
+        Err(error) => vec![error_figure(heading, &error)],
+    }
 }
 
 /// Stands in for a plot, so that the rest of the report is still written.
@@ -211,7 +240,7 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
             !group.valid_runs.is_empty() && !group.is_open() && !context.is_overload(group)
         });
     }
-    curves.retain(|curve| curve.len() >= MIN_CLIENT_COUNTS);
+    curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS);
     let first = curves.first().cloned().unwrap_or_default();
     curves.retain(|curve| {
         curve
@@ -222,49 +251,67 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
     curves
 }
 
-/// Returns the ends of the usual cluster's curve, or else of the smallest one's.
-pub(crate) fn fewest_and_most_clients<'c, 'a>(
-    context: &'c Context<'a>,
-) -> Option<[&'c Group<'a>; 2]> {
-    let curves = client_curves(context).into_iter();
-    let curve = curves.min_by_key(|curve| curve[0].config().replicas != USUAL_REPLICAS)?;
-    Some([curve.first()?, curve.last()?])
-}
-
 /// Plots the response time against the throughput, as the clients grow.
 pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
-    let curves = client_curves(context);
-    let first = curves.first()?[0];
-    let point = |group: &&Group<'_>| {
-        Some(saturation::Point {
-            clients: group.config().clients,
-            ok_per_s: group.ok_per_s(main_op(group))?,
-            p50_ms: response_ms(group, main_op(group), P50)?,
-        })
-    };
-    let series = curves.iter().map(|curve| saturation::Series {
-        label: phrases::replicas(context, curve[0]),
-        colour: colours::of_system(context, curve[0]),
-        points: curve.iter().filter_map(point).collect(),
-    });
-    let plot = saturation::draw(
-        &heading("latency-by-throughput", "Response time vs throughput"),
-        &series.collect::<Vec<_>>(),
+    let groups = client_curves(context).concat();
+    let mut layout = layout(&Metric::AchievedPerS.name(), &[Metric::P50]);
+    // The plot shows one system, which needs a name if the results have others.
+    if !context.curves_of(Setting::System).is_empty() {
+        layout.series.push(Setting::System.name().to_owned());
+    }
+    let heading = heading("latency-by-throughput", "Response time vs throughput");
+    let note = " Point labels give the number of clients. Where a line turns upwards, more \
+                clients mostly add queueing delay.";
+    let figure = plot(context, &groups, &layout, &heading)
+        .into_iter()
+        .next()?;
+    Some(figure.with_note(Text::plain(note)))
+}
+
+/// Plots response time by offered load, for configurations that differ only in the rate.
+pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
+    let mut curves = context.curves_of(Setting::Rate);
+    curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS && !context.source(curve[0]).is_search());
+    // The plots of searches share this file name, and take the first numbers.
+    let sources = context.data.sources.iter();
+    let searches = sources.filter(|source| source.is_search()).count();
+    let heading = heading(
+        numbered("offered-load", searches),
+        "Response time vs offered load",
     );
-    let caption = "Each line is one cluster with an increasing number of clients.";
-    let mut load = vec![first.config().workload.clone()];
-    load.extend(phrases::settings(
+    plot(
         context,
-        first,
-        &[Setting::Clients, Setting::Transport],
-    ));
-    let load = format!(
-        " Where a line turns upwards, more clients mostly add queueing delay. The workload is {}, {}.",
-        load.join(", "),
-        phrases::over_transport(first)
-    );
-    let note = Text::plain(load).then(trials::in_caption(&curves.concat()));
-    Some(Figure::from_plot(plot, caption).with_note(note))
+        &curves.concat(),
+        &layout(Setting::Rate.name(), LATENCY),
+        &heading,
+    )
+}
+
+/// Plots the throughput of each workload beside its ceiling, and beside that of a cluster without
+/// fsync. A single bar gets no plot.
+pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
+    let mut usual = transports::with_ceilings(context);
+    if usual.is_empty() {
+        usual = context.usual_closed();
+    }
+    let mut groups = ceilings(context, &usual);
+    for group in usual {
+        groups.push(group);
+        groups.extend(twin_without_fsync(context, group));
+    }
+    if groups.len() < 2 {
+        return Vec::new();
+    }
+    let layout = PlotLayout {
+        series: vec![Setting::System.name().to_owned()],
+        ..layout(Key::Workload.name(), &[Metric::AchievedPerS])
+    };
+    plot(
+        context,
+        &groups,
+        &layout,
+        &heading("throughput-workload", "Throughput by workload"),
+    )
 }
 
 pub(crate) fn throughput(group: &Group<'_>) -> Point {

@@ -4,17 +4,27 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
 use super::figures::{Measure, columns, has_failures, phrase, setting_name};
+use super::tables;
 use crate::lists::text_if;
 use crate::report::document::MARK;
+use crate::report::document::text::one_line;
+use crate::report::query::View;
 use crate::report::wording::effects::{self, Comparison, Ratio};
 use crate::stats::NOISE;
+
+pub(super) struct Effect {
+    pub(super) comparison: Comparison,
+    /// Shows the ratio. Empty if several settings change, because `--relative-to` takes one.
+    pub(super) command: String,
+}
 
 /// Compares each rate, or else the first latency.
 pub(super) fn compare(
     table: &RunTable,
+    view: &View<'_>,
     axes: &[Axis<'_>],
     measures: &[Measure<'_>],
-) -> Vec<Comparison> {
+) -> Vec<Effect> {
     let rates = measures
         .iter()
         .filter(|measure| measure.column.meaning == Meaning::Rate);
@@ -23,7 +33,7 @@ pub(super) fn compare(
     for axis in axes {
         for measure in main_measures {
             for curve in &axis.curves {
-                comparisons.extend(compare_along(table, axis, curve, measure));
+                comparisons.extend(compare_along(table, view, axis, curve, measure));
             }
         }
     }
@@ -32,16 +42,18 @@ pub(super) fn compare(
 
 fn compare_along(
     table: &RunTable,
+    view: &View<'_>,
     axis: &Axis<'_>,
     curve: &Curve<'_>,
     measure: &Measure<'_>,
-) -> Vec<Comparison> {
+) -> Vec<Effect> {
     // Settings that change together share their effect.
     let mut changing = axis.changing.clone();
     let first_rows = [curve.iter().map(|rows| rows[0]).collect()];
     changing.retain(|setting| setting.varies_in(&first_rows));
     let mut points = Vec::new();
     let mut samples = Vec::new();
+    let mut values = Vec::new();
     for rows in curve {
         if let Some(estimate) = measure.shown(rows)
             && !are_failed_requests(table, rows)
@@ -53,6 +65,7 @@ fn compare_along(
             let label = labels.join("/") + &text_if(has_errors(table, rows), MARK);
             points.push((label, estimate.value));
             samples.push(measure.sample(rows));
+            values.push(&axis.setting.texts[rows[0]]);
         }
     }
     let heads: Vec<String> = changing.into_iter().map(setting_name).collect();
@@ -63,14 +76,24 @@ fn compare_along(
         is_numeric: is_numeric(axis.setting),
         points,
     };
-    curve.comparisons(|from, to| {
+    let comparisons = curve.comparisons(|from, to| {
         Some(Ratio {
             mean: samples[to]
                 .as_ref()?
                 .divided_by(samples[from].as_ref()?, false),
             noise: NOISE,
         })
-    })
+    });
+    let effect = |comparison: Comparison| {
+        let baseline = values[comparison.from];
+        let relative = view.relative_to(&one_line(&axis.setting.name), baseline);
+        let command = tables::command(&relative, vec![measure.name.clone()]);
+        Effect {
+            comparison,
+            command: text_if(heads.len() == 1 && !baseline.is_empty(), command),
+        }
+    };
+    comparisons.into_iter().map(effect).collect()
 }
 
 /// Whether the rows hold a log's failed requests. Failure is an outcome and not a setting, so such

@@ -15,7 +15,7 @@ use telegraft_formats::run_table::{Choices, RunTable};
 
 use crate::AnalysisError;
 use crate::input::locate::unreadable;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, join_filled};
 use crate::report::document::text::shortened;
 use crate::report::document::{
     Block, Cell, Column, ColumnKind, Document, MARK, OPEN_PLOTS, Section, Table, TableId, Text,
@@ -93,7 +93,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     }
     add_effects(
         table,
-        &comparisons::compare(table, &axes, &metrics),
+        &comparisons::compare(table, &view, &axes, &metrics),
         &mut lead,
         &mut terminal_blocks,
     );
@@ -126,15 +126,17 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
 /// request log gets none, because its label may be an operation or an outcome and not a setting.
 fn add_effects(
     table: &RunTable,
-    compared: &[effects::Comparison],
+    rows: &[comparisons::Effect],
     lead: &mut Section,
     terminal_blocks: &mut Vec<Block>,
 ) {
-    if compared.is_empty() {
+    if rows.is_empty() {
         return;
     }
-    let mut whole = effects::table(compared);
-    let mut short = effects::short_table(compared);
+    let compared: Vec<_> = rows.iter().map(|row| row.comparison.clone()).collect();
+    let mut whole = effects::table(&compared);
+    whole.command = join_filled(distinct(rows.iter().map(|row| row.command.clone())), "\n");
+    let mut short = effects::short_table(&compared);
     let has_errors = table
         .configurations
         .iter()
@@ -153,7 +155,7 @@ fn add_effects(
     terminal_blocks.push(Block::Table(short));
 
     let is_simple = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
-    if is_simple && let Some(finding) = effects::finding(compared) {
+    if is_simple && let Some(finding) = effects::finding(&compared) {
         terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {

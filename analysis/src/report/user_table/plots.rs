@@ -53,17 +53,18 @@ fn sweeps(
             .collect(),
         ..PlotLayout::default()
     };
-    let mut plots = Vec::new();
-    for (part, mut shown) in view.plots(&layout)?.into_iter().enumerate() {
-        shown.content.heading.title = format!("Results by {}", setting_name(axis.setting));
-        for twin in &axis.twins {
-            shown
-                .notes
-                .push(Text::plain(format!("{} changes too.", setting_name(twin))));
-        }
-        plots.push(shown.figure(&numbered(&axis.file, part)));
-    }
-    Ok(plots)
+    let title = format!("Results by {}", setting_name(axis.setting));
+    let twins = axis
+        .twins
+        .iter()
+        .map(|twin| format!(" {} changes too.", setting_name(twin)));
+    let note = join_filled(twins, "");
+    let figures = view
+        .figures(&layout, &heading(&axis.file, title))?
+        .into_iter();
+    Ok(figures
+        .map(|figure| figure.with_note(Text::plain(&note)))
+        .collect())
 }
 
 /// Draws a horizontal bar for each configuration, which leaves room for long names. Plots the main

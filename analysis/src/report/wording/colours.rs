@@ -1,4 +1,4 @@
-//! Assigns the colours of plots. A workload, system or operation keeps its colour throughout the
+//! Assigns the colours of plots. A system or operation keeps its colour throughout the
 //! report, unless two lines of one plot would then look the same. Plots by setting come from the
 //! query code, which colours its lines in the report's order.
 
@@ -12,18 +12,6 @@ use crate::groups::group::Group;
 use crate::input::op::Op;
 use crate::lists::distinct;
 use crate::plots::Colour;
-
-/// Returns the colour of a workload, by the report's order of workloads.
-pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
-    let groups = context.groups.iter();
-    let mut workloads: Vec<&str> = groups
-        .map(|group| group.config().workload.as_str())
-        .collect();
-    // The groups of a workload follow each other.
-    workloads.dedup();
-    let at = workloads.iter().position(|other| *other == workload);
-    Colour::Hue(at.unwrap_or(workloads.len()))
-}
 
 /// Returns the colour of a group's system: a shade for its number of replicas, or grey for `null`.
 pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {

@@ -143,7 +143,6 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
 pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
     match key {
         Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
-        Key::Of(Setting::Build) => format!("the {} build", Setting::Build.amount(group.config())),
         key => key.phrase(group),
     }
 }

@@ -76,7 +76,6 @@ impl<'a> Picture<'a> {
             height: layout.size.map(|size| size.sides[1]),
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
-            is_x_measured: false,
             is_standalone: true,
         };
         Picture {

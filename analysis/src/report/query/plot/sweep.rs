@@ -3,16 +3,22 @@
 use super::PlotLayout;
 use super::lines::{Cut, Lines, Part, readable_parts, require_one};
 use super::picture::{JsonPoint, Picture, with_unit};
-use crate::lists::join_filled;
+use crate::lists::{distinct, join_filled, text_if};
 use crate::number::sig3;
-use crate::plots::sweep::{self, Point, PointValue, Quantity, Sweep};
+use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
 use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH};
 use crate::report::query::dataset::{
-    Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, partition,
+    Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, label,
+    partition,
 };
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError, table};
 use crate::report::wording::cells::estimate_in_plot;
+use crate::report::wording::colours;
+use crate::stats::Interval;
+
+/// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
+const MAX_CEILINGS: usize = 2;
 
 enum XAxis<'a> {
     Setting(&'a Dimension),
@@ -38,14 +44,13 @@ pub(crate) struct Plotter<'a> {
     x: XAxis<'a>,
     metrics: Vec<MetricInfo>,
     series: Vec<&'a Dimension>,
-    shows_trials: bool,
+    is_for_report: bool,
 }
 
 pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Output, QueryError> {
     let mut plotter = Plotter::new(selection, layout)?;
     let (input, annotations) = plotter.build()?;
     let mut picture = Picture::new(layout, &plotter.selection, annotations);
-    picture.custom.is_x_measured = matches!(plotter.x, XAxis::Metric(_));
     let needed = sweep::width_for(&input.x_labels);
     if input.bars && layout.size.is_none() && needed > WIDTH {
         picture.custom.width = Some(needed);
@@ -94,6 +99,20 @@ impl Arrangement<'_> {
             .iter()
             .map(|position| position.name.clone())
             .collect()
+    }
+
+    /// Labels the rightmost point of each value of a dimension.
+    fn point_labels(&self, dimension: &Dimension) -> Vec<String> {
+        let value = |position: &XPosition| dimension.shown(position.rows[0]).unwrap_or_default();
+        let mut labels = Vec::new();
+        for position in &self.positions {
+            let is_rightmost = self
+                .positions
+                .iter()
+                .all(|other| other.number <= position.number || value(other) != value(position));
+            labels.push(text_if(is_rightmost, value(position)));
+        }
+        labels
     }
 
     /// Returns the width at which each group of bars has its name.
@@ -146,13 +165,13 @@ impl<'a> Plotter<'a> {
             x,
             metrics,
             series,
-            shows_trials: false,
+            is_for_report: false,
         })
     }
 
-    /// Adds a dot for each trial, unless the plot shows ratios.
-    pub(crate) fn with_trials(mut self) -> Self {
-        self.shows_trials = self.selection.references.is_none();
+    /// Adds what a report's notes explain: single trials, ceilings and the labels of points.
+    pub(crate) fn for_report(mut self) -> Self {
+        self.is_for_report = true;
         self
     }
 
@@ -188,7 +207,9 @@ impl<'a> Plotter<'a> {
             let max_series = if arranged.has_bars() {
                 MAX_LINES
             } else {
-                max_lines
+                // A single point crosses no line, and only needs room in the legend.
+                let single_points = arranged.lines.rows.iter().filter(|line| line.len() == 1);
+                (max_lines + single_points.count()).min(MAX_SERIES)
             };
             match arranged.lines.cut(max_series) {
                 None if arranged.min_width() > width => {
@@ -282,6 +303,12 @@ impl<'a> Plotter<'a> {
             bars: arranged.has_bars(),
             ..Sweep::default()
         };
+        if matches!(self.x, XAxis::Metric(_)) {
+            input.measured_x = Some(match arranged.lines.along {
+                Some(along) if self.is_for_report => arranged.point_labels(along),
+                _ => Vec::new(),
+            });
+        }
         let are_latencies = self
             .metrics
             .iter()
@@ -296,8 +323,18 @@ impl<'a> Plotter<'a> {
     }
 
     fn add_panels(&self, input: &mut Sweep, arranged: &Arrangement<'_>) {
-        let names = arranged.lines.names().into_iter();
-        input.series.extend(names.zip((0..).map(Colour::Hue)));
+        for (nth, name) in arranged.lines.names().into_iter().enumerate() {
+            let is_null = arranged.lines.rows[nth]
+                .iter()
+                .all(|row| self.selection.dataset.is_null_system(*row));
+            let colour = if is_null {
+                Colour::Null
+            } else {
+                Colour::Hue(nth)
+            };
+            input.series.push((name, colour));
+        }
+        colours::tell_apart(input.series.iter_mut().map(|(_, colour)| colour), false);
         for metric in &self.metrics {
             let mut panel = self.empty_panel(&metric.head, metric.unit);
             for line in &arranged.lines.rows {
@@ -305,7 +342,45 @@ impl<'a> Plotter<'a> {
                     .points
                     .push(self.points(line, metric, &arranged.positions));
             }
+            if self.is_for_report && self.selection.references.is_none() {
+                panel.ceilings = self.ceilings(&arranged.lines, metric);
+            }
             input.quantities.push(panel);
+        }
+    }
+
+    /// Returns the ceilings that hold along a whole line. Systems and workloads share none.
+    fn ceilings(&self, lines: &Lines<'_>, metric: &MetricInfo) -> Vec<Ceiling> {
+        let nulls = distinct(
+            lines
+                .rows
+                .iter()
+                .filter_map(|line| self.shared_ceiling(line, metric)),
+        );
+        let is_by_subject = lines
+            .along
+            .is_some_and(|along| along.kind == DimensionKind::Subject);
+        if is_by_subject || nulls.len() > MAX_CEILINGS {
+            return Vec::new();
+        }
+        // Each name says which lines the ceiling belongs to.
+        let naming = self.selection.further(lines.along.as_slice());
+        let ceiling = |row: &Row| {
+            Some(Ceiling {
+                label: join_filled(["ceiling".to_owned(), label(*row, &naming)], ", "),
+                value: self.selection.read(*row, metric)?.estimate?.into(),
+            })
+        };
+        nulls.iter().filter_map(ceiling).collect()
+    }
+
+    fn shared_ceiling(&self, line: &[Row], metric: &MetricInfo) -> Option<Row> {
+        let ceilings = line
+            .iter()
+            .map(|row| self.selection.dataset.ceiling(*row, metric));
+        match distinct(ceilings)[..] {
+            [shared] if line.len() > 1 => shared,
+            _ => None,
         }
     }
 
@@ -357,8 +432,18 @@ impl<'a> Plotter<'a> {
         {
             reading.flags.push(Flag::RunsWithErrors);
         }
+        if self.is_for_report
+            && self.selection.reference(row) == Some(row)
+            && let Some(ratio) = &mut reading.estimate
+        {
+            // This ratio is exact. Without a CI, the notes would say that it lacks trials.
+            ratio.interval = Some(Interval {
+                low: 1.0,
+                high: 1.0,
+            });
+        }
         let mut trials = self.selection.dataset.trials(row, metric);
-        if !self.shows_trials || trials.len() == 1 {
+        if !self.is_for_report || self.selection.references.is_some() || trials.len() == 1 {
             trials.clear();
         }
         Some(Point {

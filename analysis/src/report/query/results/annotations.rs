@@ -62,7 +62,9 @@ impl Results<'_> {
 
         let described = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
-            caption: Text::plain((common_subject(&groups) + &extent.terminal()).trim_start()),
+            caption: Text::plain(common_subject(&groups)),
+            trials: extent,
+            scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described).line(),
             notes,
             operation: (!self.split.by_op).then(|| operation(&groups)),
@@ -101,7 +103,11 @@ fn differ_in(groups: &[&Group<'_>], property: fn(&Run) -> usize) -> bool {
 /// For example `All with chat, 3 replicas.`
 fn common_subject(groups: &[&Group<'_>]) -> String {
     let common = [Key::Workload, Key::Of(Setting::Replicas)].map(|key| {
-        let phrases = distinct(groups.iter().map(|group| key.phrase(group)));
+        // `null` has no replicas, and must not hide the size of the clusters beside it.
+        let with_value = groups
+            .iter()
+            .filter(|group| key.value(group).is_some() || !group.is_null_system());
+        let phrases = distinct(with_value.map(|group| key.phrase(group)));
         text_if(phrases.len() == 1, phrases.concat())
     });
     let common = join_filled(common, ", ");

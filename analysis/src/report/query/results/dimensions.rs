@@ -124,10 +124,9 @@ impl Entry<'_> {
                 .is_some_and(|usual| setting.shown(usual) == value),
             value,
             spelled,
-            phrase: if setting == Setting::MessageBytes {
-                setting.phrase(line)
-            } else {
-                setting.label(line)
+            phrase: match setting {
+                Setting::MessageBytes | Setting::Build | Setting::Cpus => key.phrase(&self.group),
+                _ => setting.label(line),
             },
             rank: setting.rank(line),
         })

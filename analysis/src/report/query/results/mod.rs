@@ -12,7 +12,7 @@ use telegraft_formats::settings::Setting;
 
 use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
 use crate::groups::differences::are_comparable;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::Op;
@@ -130,6 +130,18 @@ impl Dataset for Results<'_> {
             changed.push(Setting::Rate);
         }
         are_comparable(&entry.group, &base.group, &changed)
+    }
+
+    fn is_null_system(&self, row: Row) -> bool {
+        self.entries[row].group.is_null_system()
+    }
+
+    fn ceiling(&self, row: Row, metric: &MetricInfo) -> Option<Row> {
+        if metric.run_metric != Some(Metric::AchievedPerS) {
+            return None;
+        }
+        let null = ceiling(&self.entries[row].group, &self.context.groups)?;
+        self.rows_of(&[null]).first().copied()
     }
 
     fn distribution(&self, row: Row) -> Option<Distribution> {

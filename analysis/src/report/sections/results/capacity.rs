@@ -11,7 +11,7 @@ use crate::groups::search::{Capacity, capacities};
 use crate::lists::{distinct, grouped_by, join_filled, listed, present, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
-use crate::report::query::{MAX_RATE, PlotLayout, Results, View};
+use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{heading, warning};
 use crate::report::wording::context::Context;
@@ -145,6 +145,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     if named.len() < 2 {
         return table.without_empty_columns();
     }
+    let layout = TableLayout {
+        metrics: vec![MAX_RATE.to_owned()],
+        ..TableLayout::default()
+    };
+    table.command =
+        View::new(&Results::new(context), command_paths(context)).table_command(&layout);
     let mut named_caveats = Vec::new();
     for (name, capacity) in &named {
         let rate = capacity.rate_per_s();

@@ -1,23 +1,20 @@
 //! Detects and plots CPU contention: on one machine, the followers take CPU time from the leader.
 
-use std::collections::BTreeSet;
-
 use telegraft_formats::settings::Setting;
 
 use super::replicas;
+use super::sweep::command_paths;
 use crate::groups::group::Group;
 use crate::groups::limit::{Limit, Resource, has_busy_processors, limit};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
 use crate::input::system::has_system_file;
-use crate::plots::Colour;
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
 use crate::report::document::{Figure, Text};
+use crate::report::query::{Results, View};
 use crate::report::sections::preconditions::Claim;
-use crate::report::wording::cells::{self, heading};
+use crate::report::sections::sweep_figures;
+use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op};
-use crate::report::wording::{site, trials};
+use crate::report::wording::site;
 use crate::stats;
 
 /// Returns the leader's CPU time per operation, in microseconds.
@@ -63,56 +60,28 @@ pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<
 
 /// Plots relative throughput by number of replicas, with and without CPU limits.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
-    let curves = <[_; 2]>::try_from(replicas::curves(context)).ok()?;
-    let first = curves[0][0];
-    if first.is_open() {
+    let [limited, unlimited] = <[_; 2]>::try_from(replicas::curves(context)).ok()?;
+    if limited[0].is_open() {
         return None;
     }
-    let sizes: BTreeSet<usize> = curves
+    let size = |group: &&Group<'_>| Results::spelled(group, Setting::Replicas);
+    let unlimited_sizes: Vec<String> = unlimited.iter().map(size).collect();
+    let smallest_shared = limited
         .iter()
-        .flatten()
-        .map(|group| group.config().replicas)
-        .collect();
-    let sizes: Vec<usize> = sizes.into_iter().collect();
-    let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
-        x_index: sizes.partition_point(|size| *size < group.config().replicas),
-        value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
-            _ if group == smallest => PointValue::Known(DrawnEstimate {
-                value: 1.0,
-                interval: Some((1.0, 1.0)),
-            }),
-            comparison => cells::estimate_in_plot(comparison.map(|change| change.ratio)),
-        },
-        trials: Vec::new(),
-    };
-    let points =
-        (curves.iter()).map(|curve| curve.iter().map(|group| point(group, curve[0])).collect());
-    let series = (curves.iter().zip(0..)).map(|(curve, nth)| {
-        (
-            phrases::setting(Setting::Cpus, curve[0].config()),
-            Colour::Hue(nth),
-        )
-    });
-    let plot = sweep::draw(&sweep::Sweep {
-        heading: heading("cost-replicas", "Cost of replication"),
-        what: "Relative throughput by number of replicas".to_owned(),
-        axis: "replicas".to_owned(),
-        x_labels: sizes.iter().map(usize::to_string).collect(),
-        numbers: sizes.iter().map(|size| *size as f64).collect(),
-        series: series.collect(),
-        quantities: vec![Quantity {
-            axis: "relative throughput".to_owned(),
-            points: points.collect(),
-            ..Quantity::default()
-        }],
-        ..sweep::Sweep::default()
-    });
-    let caption = "Each curve is normalized to its smallest cluster.";
-    let note = Text::plain(format!(
-        " A CPU limit emulates one slow machine per replica. The workload is {}.",
-        first.config().workload
-    ));
-    Some(
-        Figure::from_plot(plot, caption).with_note(note.then(trials::in_caption(&curves.concat()))),
+        .map(size)
+        .find(|size| unlimited_sizes.contains(size))?;
+    let results = Results::new(context);
+    let view = View::new(&results, command_paths(context))
+        .covering(&results.rows_of(&[limited, unlimited].concat()))
+        .relative_to(Setting::Replicas.name(), &smallest_shared);
+    let layout = sweep_figures::layout(Setting::Replicas.name(), &[Metric::AchievedPerS]);
+    let figure = sweep_figures::draw(
+        &view,
+        &layout,
+        &heading("cost-replicas", "Cost of replication"),
     )
+    .pop()?;
+    Some(figure.with_note(Text::plain(
+        " A CPU limit emulates one slow machine per replica.",
+    )))
 }

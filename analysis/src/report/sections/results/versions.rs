@@ -113,7 +113,7 @@ impl Pair<'_, '_> {
     /// `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
         let [before, after] = self.all_trials.map(|group| group.config().system.as_str());
-        let comparison = self.difference(self.after.main_metric())?;
+        let comparison = self.difference(self.after.load_metric())?;
         let change = if self.after.is_open() {
             let effect = phrases::latency(comparison);
             format!("from {before} to {after}, median latency is {effect}")
@@ -137,7 +137,7 @@ impl Pair<'_, '_> {
         let named = [("median latency", Metric::P50), ("p99", Metric::P99)];
         let rest = named
             .iter()
-            .filter(|(_, metric)| *metric != self.after.main_metric());
+            .filter(|(_, metric)| *metric != self.after.load_metric());
         let sentences = rest.filter_map(|(name, metric)| {
             let effect = phrases::latency(self.difference(*metric)?);
             Some(format!("The {name} is {effect}."))

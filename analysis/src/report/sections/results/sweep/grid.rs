@@ -29,7 +29,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     if !groups.iter().all(|group| group.is_open()) {
         groups.retain(|group| !group.is_open());
     }
-    let metric = groups.first()?.main_metric();
+    let metric = groups.first()?.load_metric();
     let mut column_groups = groups.clone();
     column_groups.sort_by(|a, b| Key::Of(setting).order(a, b));
     let column_groups = grouped_by_fit(column_groups, |same_value, group| {
