@@ -73,7 +73,11 @@ async fn the_advantage_of_a_baseline_is_a_regression() {
     let report = run(&["report", out]).await.exits_with(0).stdout;
     let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        report.contains("Changing build from baseline to current lowers throughput"),
+        report.contains("Effects on throughput") && report.contains("baseline → current 0."),
+        "{report}"
+    );
+    assert!(
+        report.contains("ops/s with the baseline build") && !report.contains("build baseline"),
         "{report}"
     );
 

@@ -195,7 +195,7 @@ fn pair_count(count: usize) -> usize {
 
 /// Returns the points of a curve at which a metric is meaningful. An open loop that keeps up has
 /// the throughput that it was offered, and one that falls behind has a latency that grows with the
-/// run's duration.
+/// run's duration. An outage without a quorum lasts as long as its fault.
 fn points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
     let mut points = curve.to_vec();
     if metric == Metric::AchievedPerS {
@@ -205,6 +205,8 @@ fn points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
         }
     } else if let Metric::Response(_) = metric {
         points.retain(|group| group.keeps_up() && !group.measure(ALL, metric).has_few_samples);
+    } else if metric == Metric::Outage {
+        points.retain(|group| !any_lost_quorum(group));
     }
     points.retain(|group| group.pooled(ALL, metric).known().is_some());
     points

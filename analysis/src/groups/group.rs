@@ -136,16 +136,6 @@ impl<'a> Group<'a> {
         self.runs.iter().any(|run| run.has_faults())
     }
 
-    /// Returns the metric that sums up the group: throughput for a closed loop, and median latency
-    /// for an open loop, whose rate is fixed.
-    pub(crate) fn main_metric(&self) -> Metric {
-        if self.is_open() {
-            Metric::P50
-        } else {
-            Metric::OkPerS
-        }
-    }
-
     /// Whether the runs measure elections, which follow the load.
     pub(crate) fn has_elections(&self) -> bool {
         self.runs.iter().any(|run| !run.elections.is_empty())

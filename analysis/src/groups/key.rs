@@ -66,6 +66,9 @@ impl Key {
     pub(crate) fn phrase(self, group: &Group<'_>) -> String {
         match self {
             Key::Workload => group.config().workload.clone(),
+            Key::Of(Setting::Build) => {
+                format!("the {} build", Setting::Build.amount(group.config()))
+            }
             Key::Of(setting) => setting.phrase(group.config()),
         }
     }

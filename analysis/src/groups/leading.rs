@@ -16,7 +16,14 @@ impl Group<'_> {
             Metric::Outage
         } else if self.has(Metric::DeliveryLatency) {
             Metric::DeliveryLatency
-        } else if self.is_open() {
+        } else {
+            self.load_metric()
+        }
+    }
+
+    /// Returns the leading metric of the load alone. An open loop's throughput is given.
+    pub(crate) fn load_metric(&self) -> Metric {
+        if self.is_open() {
             Metric::P50
         } else {
             Metric::AchievedPerS

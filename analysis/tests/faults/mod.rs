@@ -243,10 +243,10 @@ fn a_sweep_shows_and_plots_every_outage() {
 }
 
 #[test]
-fn a_long_sweep_is_summarised_by_its_extremes() {
+fn many_outages_are_summarised_by_their_extremes() {
     // The gaps are 510, 520, …, 600 ms, shuffled.
     let runs: Vec<_> = (1..=10_u32)
-        .map(|rtt_ms| run(3, rtt_ms.into(), 500 + rtt_ms * 7 % 11 * 10))
+        .map(|step| run(2 + step as usize, 1, 500 + step * 7 % 11 * 10))
         .collect();
     let mut shown = numbers_in_answer(&json(with_fault("kill", "leader", &runs).path()));
     shown.retain(|number| *number > 500);
@@ -306,10 +306,12 @@ fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
         let dir = with_fault("kill", "leader", &[run(replicas, 1, 2_000), run(5, 1, 400)]);
         let summary = json(dir.path())["summary"].to_string();
         assert_eq!(
-            summary.contains("lowers write outage"),
+            summary.contains("and 400 ms with 5 replicas"),
             has_quorum,
             "{summary}"
         );
+        let effects = json(dir.path())["effects"].to_string();
+        assert_eq!(effects.contains("failover_ms"), has_quorum, "{effects}");
         let text = paper(dir.path())("abstract");
         assert_eq!(text.contains("are unavailable"), has_quorum, "{text}");
     }

@@ -154,16 +154,8 @@ fn header(csv: &str) -> Vec<&str> {
     csv.lines().next().unwrap_or_default().split(',').collect()
 }
 
-/// Whether the columns begin with the pinned ones. New columns may only precede those that the CSV
-/// writer appends to every table.
+/// Whether every pinned column has kept its position.
 fn has_in_order(columns: Vec<&str>, pinned: &str) -> bool {
-    let mut columns = columns.into_iter();
-    pinned.split(',').all(|key| {
-        let is_appended = key == "marked" || key.ends_with("replicas") || key.ends_with("_of");
-        if is_appended {
-            columns.any(|column| column == key)
-        } else {
-            columns.next() == Some(key)
-        }
-    })
+    let pinned: Vec<&str> = pinned.split(',').collect();
+    columns.starts_with(&pinned)
 }

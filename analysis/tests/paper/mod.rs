@@ -267,16 +267,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
-        ("replicas-answer", "In the write-heavy workload"),
-        ("replicas-answer", "In the read-heavy workload"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 13900"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 18200"),
         ("replicas-table", "read-heavy &"),
+        ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "a fresh, loaded cluster of 3 replicas without added delays",
-        ),
-        (
-            "elections-answer",
-            "an idle cluster of 5 replicas with 1~ms RTT",
+            "to 167~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
@@ -290,12 +287,12 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         );
     }
     // In this run, only the intervals of the last two steps include 1.
-    let steps = generated("replicas-answer");
+    let steps = generated("replicas-table");
     for step in [
-        "significant from 1 to 3",
-        "and from 3 to 5",
-        "inconclusive from 5 to 7",
-        "and from 7 to 9",
+        "\\num{0.742}, \\num{0.985}",
+        "\\num{0.791}, \\num{0.895}",
+        "\\num{0.885}, \\num{1.01}",
+        "\\num{0.889}, \\num{1.02}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
@@ -350,7 +347,7 @@ fn a_comparison_names_its_change_once() {
     };
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
-    let expected = "Changing clients from 1 to 4,096 raises throughput 2×.";
+    let expected = "The throughput is 2,750 ops/s with 1 client and 5,500 ops/s with 4,096 clients (difference: significant).";
     assert!(markdown.contains(expected), "{markdown}");
 }
 

@@ -161,5 +161,6 @@ fn an_rtt_sweep_gets_a_plot_and_no_redundant_throughput_table() {
     let figures = &files["latency-figure.tex"];
     let tables = &files["speed-table.tex"];
     assert!(figures.contains("Response time by added RTT"), "{figures}");
+    assert_eq!(tables.matches("\\toprule").count(), 1, "{tables}");
     assert!(!tables.contains("tab:throughput"), "{tables}");
 }

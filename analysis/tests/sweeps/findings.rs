@@ -45,7 +45,7 @@ fn replicas_by_rtt() -> [Variant; 4] {
 #[test]
 fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
     let (dir, draft) = reported(3, &replicas_by_rtt());
-    let in_paper = paper(&dir.path().join("results"))("speed-table");
+    let in_paper = paper(&dir.path().join("results"))("conclusions");
     assert_has(&in_paper, &["tab:effects", "0.800", "0.099"]);
     assert!(!in_paper.contains("--metric"), "{in_paper}");
     for text in [draft.styled_summary(""), file(&dir, "report.html")] {
@@ -83,8 +83,10 @@ fn a_peak_in_the_middle_has_its_rise_and_its_fall_and_null_has_no_peak() {
         })
     }));
     let (_dir, draft) = reported(3, &variants);
-    assert_has(answer(&draft, Question::Speed), &["11,000", "8 clients"]);
-    assert_has(answer(&draft, Question::Sweep), &["from 1 to 8", "4×"]);
+    assert_has(
+        answer(&draft, Question::Sweep),
+        &["2,750 ops/s with 1 client and 11,000 ops/s with 8 clients"],
+    );
     assert_has(
         &draft.report().markdown,
         &["| 1 → 8 | 4.00 |", "| 8 → 64 | 0.500 |"],
@@ -133,11 +135,15 @@ fn a_p99_of_fewer_than_100_operations_is_marked_but_stays_a_number() {
 #[test]
 fn a_ratio_says_if_it_spans_directories() {
     type Edit = fn(&mut RunRow);
-    let changes: [(Question, Edit); 2] = [
-        (Question::Replicas, |row| row.replicas = 5),
-        (Question::Sweep, |row| row.clients = 128),
+    let changes: [(Question, &str, Edit); 2] = [
+        (Question::Replicas, "90 %", |row| row.replicas = 5),
+        (
+            Question::Sweep,
+            "2,750 ops/s with 64 clients and 27",
+            |row| row.clients = 128,
+        ),
     ];
-    for (question, change) in changes {
+    for (question, values, change) in changes {
         let changed = || {
             variant(move |row| {
                 change(row);
@@ -151,7 +157,7 @@ fn a_ratio_says_if_it_spans_directories() {
         sweep(&paths[1], 3, &[changed()]);
         assert_has(
             answer(&report::draft(&paths).unwrap(), question),
-            &["90 %", "directories"],
+            &[values, "directories"],
         );
         let (_dir, together) = reported(3, &[variant(|_| {}), changed()]);
         assert!(!answer(&together, question).contains("directories"));
@@ -203,7 +209,7 @@ fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
         },
     );
     let (dir, draft) = reported(5, &variants);
-    assert_has(answer(&draft, Question::Speed), &["8 clients"]);
+    assert_has(answer(&draft, Question::Sweep), &["with 8 clients"]);
     for table in ["tables/summary.md", "tables/results.md"] {
         let text = file(&dir, table);
         let rows = text.lines().filter(|line| line.starts_with('|')).skip(2);
@@ -250,6 +256,10 @@ fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
     assert_eq!(row["sustained_per_s"].as_f64(), Some(1_000.0), "{row}");
     assert_eq!(row["overloaded_per_s"].as_f64(), Some(2_000.0), "{row}");
     assert_eq!(report["effects"][0]["metric"], "p50_ms");
+    assert_eq!(
+        report["summary"]["answers"][1]["text"],
+        "Throughput keeps up with 1,000 ops/s offered, but not with 2,000."
+    );
 }
 
 #[test]
@@ -265,7 +275,7 @@ fn a_peak_within_the_noise_is_not_named() {
 }
 
 #[test]
-fn a_finding_that_disagrees_with_the_results_is_left_out() {
+fn a_finding_quotes_the_results_even_if_the_paired_ratio_differs() {
     let lacks_first_trial = variant(|row| {
         row.clients = 1;
         if row.trial == 1 {
@@ -274,7 +284,10 @@ fn a_finding_that_disagrees_with_the_results_is_left_out() {
     });
     let has_fast_first_trial = variant(|row| row.ok = if row.trial == 1 { 9_300 } else { 1_860 });
     let (_dir, draft) = reported(3, &[lacks_first_trial, has_fast_first_trial]);
-    assert_has(answer(&draft, Question::Sweep), &["tables/effects.md"]);
+    assert_has(
+        answer(&draft, Question::Sweep),
+        &["2,750 ops/s with 1 client and 12,800 ops/s with 64"],
+    );
 }
 
 #[test]
@@ -289,4 +302,62 @@ fn a_printed_command_has_the_rate_as_it_was_typed() {
     sweep(dir.path(), 3, &variants);
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     assert_has(&draft.report().markdown, &["--relative-to rate=2000"]);
+}
+
+#[test]
+fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
+    type Edit = fn(&mut RunRow);
+    let changes: [(Question, Edit); 2] = [
+        (Question::Replicas, |row| row.replicas = 5),
+        (Question::Systems, |row| row.system = "etcd".into()),
+    ];
+    for (question, change) in changes {
+        for (suite, is_sweep) in [("mine", true), ("default", false)] {
+            let base = variant(move |row| row.suite = suite.to_owned());
+            let changed = variant(move |row| {
+                row.suite = suite.to_owned();
+                row.ok = 1_860;
+                change(row);
+            });
+            let (dir, draft) = reported(3, &[base, changed]);
+            let text = draft.styled_summary("");
+            assert_eq!(text.contains("Effects on throughput"), is_sweep, "{text}");
+            assert_eq!(
+                answer(&draft, question).contains("5,500 ops/s with"),
+                is_sweep,
+                "{text}"
+            );
+            assert_eq!(
+                answer(&draft, Question::Latency).contains("tables/results.md"),
+                is_sweep
+            );
+            if question == Question::Replicas {
+                let conclusions = paper(&dir.path().join("results"))("conclusions");
+                assert_eq!(
+                    conclusions.contains("from 3 to 5 replicas"),
+                    !is_sweep,
+                    "{conclusions}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_remark_leaves_room_for_the_ceiling_and_the_audit() {
+    let null = variant(|row| {
+        row.system = "null".into();
+        row.replicas = 0;
+        row.ok = 9_300;
+    });
+    let partly_valid = variant(|row| {
+        if row.trial > 3 {
+            row.verdict = "invalid:generator-saturated".into();
+        }
+    });
+    let (_dir, draft) = reported(5, &[null, partly_valid]);
+    assert_has(
+        &draft.styled_summary(""),
+        &["ceiling  p50 ms  p99 ms  audit", "⚠ 2,750", "⚠ 3/5 valid"],
+    );
 }

@@ -106,7 +106,7 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     assert_has(&summary.verdict, "each audited replica (1 of 3 for nats)");
     assert_has(
         answer(&draft, Question::Systems),
-        "(only sends, 64 clients, no added RTT, fsync), telegraft reaches 6,530 ops/s, nats 3,260 and etcd 2,180",
+        "(only sends, 64 clients), telegraft reaches 6,530 ops/s, nats 3,260 and etcd 2,180",
     );
     assert_eq!(
         answer(&draft, Question::Failover),
@@ -239,8 +239,10 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let last_write = format!("1,etcd-3-failover-t2,1.0,{LAST_WRITE},0,\n");
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
     let draft = reported(&paths);
-    // With the bound, the sentence is too long for a finding.
-    assert_has(answer(&draft, Question::Failover), "tables/failover.md");
+    assert_has(
+        answer(&draft, Question::Failover),
+        "more than 1,300 ms with etcd",
+    );
     let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
     assert_has(&draft.report().markdown, "In a run of etcd, no write");

@@ -4,7 +4,7 @@ use anstyle::{AnsiColor, Style};
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::systems::System;
 
-use crate::lists::text_if;
+use crate::lists::{join_filled, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN};
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
@@ -42,7 +42,7 @@ impl Summary {
             .collect();
         let text = paragraphs(&[
             self.styled_verdict() + &warnings(&self.warnings),
-            styled_table(&table(&self.rows)) + &self.sample_note(),
+            styled_table(&table(&self.rows)) + &self.row_notes(),
             labelled(&answers, LABEL),
             self.notes.iter().map(|text| note(text)).collect(),
             end.to_owned(),
@@ -58,7 +58,7 @@ impl Summary {
         let main = table(&self.rows);
         let results = match &layout.results {
             Some(results) => with_notes(results),
-            None => styled_table(&main) + &self.sample_note(),
+            None => styled_table(&main) + &self.row_notes(),
         };
         let further: Vec<String> = layout.further_tables.iter().map(titled).collect();
         let marked_notes: String = layout
@@ -85,9 +85,16 @@ impl Summary {
         ])
     }
 
-    fn sample_note(&self) -> String {
-        let is_marked = self.rows.iter().any(|row| !row.sparse.is_empty());
-        text_if(is_marked, note(FEW_SAMPLES))
+    /// Explains the marks below the table, because a terminal has no room for another column.
+    fn row_notes(&self) -> String {
+        let marked = self.rows.iter().filter(|row| row.remark.is_marked());
+        let remarks = join_filled(marked.map(|row| row.remark.shown()), "; ");
+        let remarks = text_if(
+            !remarks.is_empty(),
+            note(&format!("Marked ops/s, from the top: {remarks}.")),
+        );
+        let is_sparse = self.rows.iter().any(|row| !row.sparse.is_empty());
+        remarks + &text_if(is_sparse, note(FEW_SAMPLES))
     }
 
     fn styled_verdict(&self) -> String {
@@ -333,20 +340,16 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
         let cell = |row: &Row| row.interruption().shown();
         columns.push(TextColumn::names("interrupted", rows, cell));
     }
-    if rows.iter().any(|row| row.remark.is_marked()) {
-        let cell = |row: &Row| text_if(row.remark.is_marked(), row.remark.shown());
-        columns.push(TextColumn::names("remark", rows, cell));
-    }
     columns
 }
 
 /// Formats the throughput, for example `18,800 (16,700–21,000)`. An open loop gets no interval.
 fn rate(row: &Row) -> String {
-    match estimate(row.ops_per_s) {
-        [rate, Cell::Interval(low, high)] if !row.open_loop => {
-            format!("{} ({low}–{high})", rate.shown())
-        }
-        [rate, _] => rate.shown(),
+    let [rate, interval] = estimate(row.ops_per_s);
+    let rate = rate.marked_if(row.remark.is_marked()).shown();
+    match interval {
+        Cell::Interval(low, high) if !row.open_loop => format!("{rate} ({low}–{high})"),
+        _ => rate,
     }
 }
 

@@ -4,7 +4,6 @@ use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
 use super::latency::{loads, sentence};
-use super::replicas::step_verdicts;
 use super::speed::{clients, usual};
 use super::workloads::mostly;
 use crate::groups::differences::same_but_replicas;
@@ -441,7 +440,6 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),
         cpu_reason,
-        step_verdicts(context),
         replicas::contention_finding(context),
         fault_tolerance,
     ];

@@ -123,7 +123,8 @@ pub fn write_paper_with(
         ("threats".to_owned(), threats_section(&context)),
         (
             "conclusions".to_owned(),
-            lessons(&conclusions::conclusions(&context, &summary, versions)),
+            lessons(&conclusions::conclusions(&context, &summary, versions))
+                + &sweep::effects(&context, &document).unwrap_or_default(),
         ),
     ];
     let mut files = Vec::new();
@@ -135,12 +136,11 @@ pub fn write_paper_with(
         texts.push(("parts".to_owned(), String::new()));
     }
     for part in &parts {
-        let tables = part.tables.iter().map(Table::latex_on_wide_page);
         let floats = figures(part).map(|(name, figure)| float(&name, figure));
         texts.extend([
             (format!("{}-answer", part.name), answer(part, &data)),
             (format!("{}-figure", part.name), floats.collect()),
-            (format!("{}-table", part.name), tables.collect()),
+            (format!("{}-table", part.name), tables(part)),
         ]);
         files.extend(
             figures(part).map(|(name, figure)| (format!("{name}.pdf"), figure.pdf.clone())),
@@ -411,6 +411,19 @@ fn answer(part: &PaperSection, data: &Data) -> String {
         text.trim_end(),
         list(&part.details)
     )
+}
+
+fn tables(part: &PaperSection) -> String {
+    let mut sources: Vec<String> = part.tables.iter().map(Table::latex_on_wide_page).collect();
+    if let Some(first) = sources.first_mut() {
+        for name in &part.replaced_tables {
+            // Outside a float, a label would get the number of the section.
+            *first += &format!(
+                "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\thetable}}\\label{{tab:{name}}}}}\n"
+            );
+        }
+    }
+    sources.concat()
 }
 
 /// Returns the figures of a part, with the names of their files and labels.

@@ -12,7 +12,7 @@ use crate::report::sections::results::{
     self, actors, consistency, elections, failover, floor, places, stress, systems, transports,
 };
 use crate::report::sections::summary::{self, Fact, Label, Summary};
-use crate::report::sections::{own_program, sweep_figures, workload_figure};
+use crate::report::sections::{own_program, sweep_figures};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, english, phrases, site};
@@ -38,6 +38,8 @@ pub(super) struct PaperSection {
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
     pub(super) tables: Vec<Table>,
+    /// The names of omitted tables. Their labels refer to the first table, which has their values.
+    pub(super) replaced_tables: Vec<String>,
     /// The macro that tells `main.tex` that there is an answer. The five main questions are there
     /// in any case.
     pub(super) switch: Option<&'static str>,
@@ -88,7 +90,7 @@ pub(super) fn parts(
     parts
 }
 
-fn typeset(table: &mut Table) {
+pub(super) fn typeset(table: &mut Table) {
     // The method has the workloads and the machine.
     table.conditions.clear();
     table.caption = table.caption.typeset();
@@ -195,12 +197,11 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
         .swept()
         .find(|varied| varied.is_general_setting() && context.is_sweep());
     let plot = |metric| figure(document, &format!("{metric}-{}", swept?.setting.name()));
-    let by_clients = present([speed::by_clients(context)]);
     PaperSection {
         name: "speed",
-        answer: [rates, by_clients, further].map(paragraph).concat(),
+        answer: [rates, further].map(paragraph).concat(),
         figures: present([
-            workload_figure::figure(context),
+            sweep_figures::workloads(context).into_iter().next(),
             sweep_figures::saturation(context),
             plot("throughput").or_else(|| plot("latency")),
         ]),
@@ -277,14 +278,13 @@ fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
 
 fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
-        .chain(results::replicas::explanation(context))
-        .chain(replicas::step_verdicts(context));
+        .chain(results::replicas::explanation(context));
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = Some(replicas::table(context)).filter(|table| !table.is_empty());
     let steps = steps.or_else(|| table(document, TableId::Replicas));
     PaperSection {
         name: "replicas",
-        answer: [paragraph(sentences), paragraph(replicas::by_load(context))].concat(),
+        answer: paragraph(sentences),
         figures: present(plots.map(|name| figure(document, name))),
         tables: with_ack_caveat(context, present([steps])),
         ..PaperSection::default()

@@ -2,14 +2,13 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::speed;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{Change, difference};
+use crate::groups::pairing::difference;
 use crate::input::run::{P50, P99};
-use crate::lists::{grouped_by, join_filled, listed, text_if};
-use crate::number::{Number, signed_percent};
+use crate::lists::grouped_by;
+use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
 use crate::report::sections::results::replica_costs::change;
 use crate::report::sections::results::replicas::{curves, further_evidence, sizes_of};
@@ -40,36 +39,6 @@ const COLUMNS: [Column; 13] = [
     Column::number("messages_per_op", "messages", ""),
 ];
 
-/// Judges each step between neighbouring sizes. The main answer compares at most three sizes.
-pub(super) fn step_verdicts(context: &Context<'_>) -> Option<String> {
-    let curves = curves(context);
-    let sizes = curves.first().filter(|curve| curve.len() > 3)?;
-    let limited = text_if(sizes[0].config().cpus().is_some(), " under CPU limits");
-    let steps = sizes.windows(2).filter_map(|pair| {
-        let comparison = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
-        let (outcome, range) = match comparison.change() {
-            Change::Inconclusive(range) => ("inconclusive", range),
-            Change::Negligible(range) => ("negligible", range),
-            Change::Small(range) => ("not significant", range),
-            Change::Significant(range) => ("significant", range),
-            Change::Untested => return None,
-        };
-        let [from, to] = [pair[0], pair[1]].map(|group| group.config().replicas);
-        let percent = signed_percent(comparison.ratio.value);
-        let range = range.as_changes();
-        let step = format!("from {from} to {to} replicas ({percent} %, 95 % CI {range})");
-        Some((outcome, step))
-    });
-    let sentences = grouped_by(steps, |(outcome, _)| *outcome)
-        .into_iter()
-        .map(|same_outcome| {
-            let (outcome, _) = same_outcome[0];
-            let steps = listed(same_outcome.iter().map(|(_, step)| step), "and");
-            format!("The change in throughput{limited} is {outcome} {steps}.")
-        });
-    Some(join_filled(sentences, " ")).filter(|text| !text.is_empty())
-}
-
 /// Returns the clusters of each size under a write-heavy load, and under a read-heavy one.
 fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut curves = context.curves_of(Setting::Replicas);
@@ -80,20 +49,6 @@ fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
         .into_iter()
         .map(|mut curves| curves.remove(0))
         .collect()
-}
-
-/// Gives throughput and response time of the smallest and the largest cluster under each of these
-/// loads.
-pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
-    let sentence = |curve: &Vec<&Group<'_>>| {
-        let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
-        let ends = [*valid.next()?, *valid.next_back()?];
-        let load = phrases::with_clause(&phrases::load(context, ends[0], &[]));
-        speed::change(ends, load.trim(), |group| {
-            Setting::Replicas.phrase(group.config())
-        })
-    };
-    loads(context).iter().filter_map(sentence).collect()
 }
 
 /// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to

@@ -119,38 +119,6 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
     phrases::ended_with_load(context, &text, group, &Setting::ALL)
 }
 
-/// Says how throughput and response time change from the fewest clients to the most.
-pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
-    let ends = sweep_figures::fewest_and_most_clients(context)?;
-    let already_named = [Setting::Clients, Setting::Transport];
-    let with = phrases::with_clause(&phrases::settings(context, ends[0], &already_named));
-    change(
-        ends,
-        &format!("on {}{with}", replicas(context, ends[0])),
-        clients,
-    )
-}
-
-/// Gives throughput and response time of two configurations. `name` tells them apart, and `shared`
-/// is true of both.
-pub(super) fn change(
-    [few, many]: [&Group<'_>; 2],
-    shared: &str,
-    name: impl Fn(&Group<'_>) -> String,
-) -> Option<String> {
-    Some(format!(
-        "In the {} workload {shared}, throughput goes from {} ops/s with {} to {} with {}, \
-         and median latency from {} to {}.",
-        few.config().workload,
-        rate(few)?,
-        name(few),
-        rate(many)?,
-        name(many),
-        median(few)?,
-        median(many)?
-    ))
-}
-
 /// Tabulates the usual and the fastest configuration, and those of the plot by clients. If the
 /// overview already has them all, the table gets caveats but no rows.
 pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option<Table> {

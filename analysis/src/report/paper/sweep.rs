@@ -2,13 +2,14 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::questions::PaperSection;
+use super::questions::{PaperSection, typeset};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::lists::{distinct, listed};
 use crate::report::document::{Document, Table, TableId, Text};
 use crate::report::sections::results::{failover, sweep};
+use crate::report::wording::caveats;
 use crate::report::wording::context::Context;
 
 /// A sentence lists this many values of a setting. For more, it gives the first and the last.
@@ -16,6 +17,17 @@ const MAX_LISTED: usize = 6;
 
 /// These sections state checks and comparisons that hold for any runs.
 const UNCHANGED_SECTIONS: [&str; 3] = ["consistency", "versions", "systems"];
+
+/// The table of results has the values of these tables.
+const REPLACED_TABLES: [TableId; 4] = [
+    TableId::Summary,
+    TableId::Sweep,
+    TableId::Throughput,
+    TableId::LatencyTypical,
+];
+
+/// The same for these columns of the table of replicas.
+const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
 /// Says what was varied and what was measured. Returns `None` if nothing was varied.
 pub(super) fn set_up(context: &Context<'_>) -> Option<String> {
@@ -86,7 +98,7 @@ pub(super) fn show_only_results(
 ) {
     let groups = sweep::groups(context);
     let leading_section = match groups.first().map(|group| group.leading_metric()) {
-        Some(Metric::OkPerS | Metric::AchievedPerS) => "speed",
+        Some(Metric::AchievedPerS) => "speed",
         Some(Metric::ElectionTime) => "elections",
         _ => "latency",
     };
@@ -96,34 +108,80 @@ pub(super) fn show_only_results(
     for shown in sections.iter().flat_map(|section| &section.figures) {
         figures.retain(|figure| figure.name != shown.name);
     }
-    for section in sections {
-        if UNCHANGED_SECTIONS.contains(&section.name) {
-            continue;
-        }
-        section.lack = None;
-        section.answer.clear();
-        section.tables.retain(|table| !table.is_empty());
-        for table in &mut section.tables {
-            // The paper's versions of these tables have only selected rows.
-            if let Some(id @ (TableId::Throughput | TableId::Latency)) = table.id()
-                && let Some(full_table) = document.table(id)
-            {
-                table.clone_from(&full_table.brief());
-            }
-        }
-        if section.name == leading_section {
-            section.answer.extend(set_up(context).map(Text::plain));
-            let ids = [TableId::Results, TableId::Saturation, TableId::Effects];
-            let tables = ids.into_iter().filter_map(|id| document.table(id));
-            section.tables.splice(..0, tables.map(Table::brief));
-            section.figures.extend(figures.iter().copied().cloned());
-        } else if !section.tables.is_empty() {
-            // The references to the tables and figures are the whole answer.
-            section.answer.push(Text::default());
-        } else if section.name == "replicas" && !context.curves_of(Setting::Replicas).is_empty() {
-            section
-                .answer
-                .push(Text::plain("The table of results has each cluster size."));
+    let mut replaced_tables = Vec::new();
+    for section in sections.iter_mut() {
+        if !UNCHANGED_SECTIONS.contains(&section.name) {
+            replaced_tables.extend(remove_repetitions(context, document, section));
         }
     }
+    let section = sections
+        .iter_mut()
+        .find(|section| section.name == leading_section)
+        .expect("every paper has these sections");
+    let findings = context
+        .swept()
+        .filter_map(|varied| sweep::effects::finding(context, varied.setting));
+    section.answer = set_up(context)
+        .into_iter()
+        .chain(findings)
+        .map(Text::plain)
+        .collect();
+    let ids = [TableId::Results, TableId::Saturation];
+    let tables = ids.into_iter().filter_map(|id| document.table(id));
+    section.tables.splice(..0, tables.map(Table::brief));
+    if let Some(results) = section.tables.first_mut() {
+        results.caveats = caveats::sentences(context, &groups);
+        results.caveats.extend(caveats::delayed_ack(&groups));
+    }
+    section.figures.extend(figures.into_iter().cloned());
+    section.replaced_tables = replaced_tables;
+}
+
+/// Removes a section's findings and what the table of results has. Returns the names of the removed
+/// tables.
+fn remove_repetitions(
+    context: &Context<'_>,
+    document: &Document,
+    section: &mut PaperSection,
+) -> Vec<String> {
+    section.lack = None;
+    section.answer.clear();
+    let mut replaced = Vec::new();
+    for table in std::mem::take(&mut section.tables) {
+        match table.id() {
+            _ if table.is_empty() => {}
+            Some(id) if REPLACED_TABLES.contains(&id) => replaced.push(table.name),
+            // The paper's version of this table has only selected rows.
+            Some(id @ TableId::Latency) => {
+                section.tables.extend(document.table(id).map(Table::brief))
+            }
+            Some(TableId::Replicas) => section
+                .tables
+                .push(table.without_columns(|column, _| REPLACED_COLUMNS.contains(&&*column.key))),
+            _ => section.tables.push(table),
+        }
+    }
+    let is_varied = section.name == "replicas" && !context.curves_of(Setting::Replicas).is_empty();
+    if !section.tables.is_empty() {
+        // The references to the tables and figures are the whole answer.
+        section.answer.push(Text::default());
+    } else if is_varied || !replaced.is_empty() {
+        section
+            .answer
+            .push(Text::plain("The table of results has these values."));
+    }
+    replaced
+}
+
+/// Returns the table of effects as LaTeX. It precedes the author's conclusions, which rest on it.
+pub(super) fn effects(context: &Context<'_>, document: &Document) -> Option<String> {
+    if !context.is_sweep() {
+        return None;
+    }
+    let mut table = document.table(TableId::Effects)?.brief();
+    typeset(&mut table);
+    Some(format!(
+        "Table~\\ref{{tab:effects}} shows the effect of each setting.\n\n{}",
+        table.latex_on_wide_page()
+    ))
 }

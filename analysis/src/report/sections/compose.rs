@@ -84,10 +84,10 @@ const METHOD: [&str; 3] = [
      In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
      logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
      pooled value. A run without faults or planned overload counts as *stalled* if an operation took at least 100 ms, and at least 20 times the \
-     median latency of the best trial. Measured rates and times are rounded to 3 significant digits.",
+     median latency of the slowest operation type in the best trial. Measured rates and times are rounded to 3 significant digits.",
     "Comparisons pair trials that ran close together in time, to control for drift in the machine's performance. Unpaired trials are dropped; without \
      any pairs, Welch's interval is used. Because one stall can dominate a pooled percentile, percentiles are compared by their \
-     geometric mean over trials. If the compared values differ from the pooled values in the tables, the text states them. \
+     geometric mean over trials. So a ratio can differ from the quotient of the pooled values in the tables. \
      A difference is *significant* if the 95 % CI of the ratio excludes 1, so 1 in 20 comparisons of identical configurations \
      is a false positive. If the whole CI is within 2 % of 1, the difference counts as *negligible* instead. \
      A result is *inconclusive* if its CI includes 1 and extends \
@@ -97,7 +97,8 @@ const METHOD: [&str; 3] = [
 /// Where readers find what the report leaves out.
 const FILES: &str = "\
 These tables aggregate all operations. The files in `tables/` also have a row per operation type. \
-Run the command below a table or plot in the result directory, or beside several.";
+The command below a table or plot shows the same values. Run it in the result directory or, for a \
+report of several directories, in their parent.";
 
 /// Follows the name of the baseline.
 const NULL_SYSTEM: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \

@@ -8,7 +8,7 @@
 //! | `summary/`, `results/`, `original.rs` | the results |
 //! | `design.rs`, `generators.rs`, `reproduce.rs` | the method, and how to repeat it |
 //! | `threats.rs`, `not_counted.rs`, `runs.rs` | the threats to validity, and the single runs |
-//! | `figures.rs`, `sweep_figures.rs`, `workload_figure.rs`, `over_time.rs` | the plots |
+//! | `figures.rs`, `sweep_figures.rs`, `over_time.rs` | the plots |
 //! | `left_out.rs` | results that the summary does not show |
 //! | `warnings.rs`, `disturbed.rs` | why a result may be wrong, and notes on harmless noise |
 //! | `own_program.rs` | the warnings and hints on a user's program |
@@ -37,4 +37,3 @@ pub(crate) mod sweep_figures;
 pub(crate) mod threats;
 pub(crate) mod topics;
 pub(crate) mod warnings;
-pub(crate) mod workload_figure;

@@ -50,7 +50,7 @@ fn is_benchmark_in(group: &Group<'_>, source: usize) -> bool {
 /// Returns the half width of the widest confidence interval among a group's ratios. A group without
 /// a ratio uses the interval of its own value.
 fn half_width<'a>(group: &Group<'a>, pairs: &[(&Group<'a>, &Group<'a>)]) -> f64 {
-    let metric = group.main_metric();
+    let metric = group.load_metric();
     let op = main_op(group);
     let mut intervals: Vec<_> = pairs
         .iter()

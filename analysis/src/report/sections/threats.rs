@@ -109,7 +109,7 @@ fn generator(runs: &[Run]) -> Option<String> {
     let max_share = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
     let percent = sig3(max_share * 100.0);
     Some(format!(
-        "The load generator accounted for up to {percent} % of the CPU time used."
+        "The load generator accounted for up to {percent} % of the CPU time that it and the replicas used."
     ))
 }
 

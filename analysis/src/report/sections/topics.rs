@@ -8,12 +8,12 @@ use super::results::{
     actors, capacity, delivery, efficiency, elections, failover, find_max, floor, growth, latency,
     places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems, transports,
 };
-use super::{figures, original, over_time, runs, sweep_figures, workload_figure};
+use super::{figures, original, over_time, runs, sweep_figures};
 use crate::groups::metric::Metric;
 use crate::lists::distinct;
 use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::{if_short, pointer};
+use crate::report::wording::effects::pointer;
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::varied::Varied;
 
@@ -21,7 +21,7 @@ use crate::report::wording::varied::Varied;
 struct Topic {
     anchor: &'static str,
     title: &'static str,
-    /// The table that replaces a long answer in a sweep.
+    /// The table that replaces the answer in a sweep.
     table: TableId,
     /// The sentences that begin the section and appear in the summary. The first context has only
     /// the subject's results ([`Context::for_answers`]). The second has those of all systems, for
@@ -63,13 +63,10 @@ const TOPICS: [Topic; 11] = [
             section.figures(capacity::figures(context));
             section.table(capacity::table(context));
             section.figures(find_max::figures(context));
-            section.figures(workload_figure::figure(context));
+            section.figures(sweep_figures::workloads(context));
             section.figures(over_time::timelines(context, false));
-            if !context.is_sweep() {
-                section.list(speed::findings(context));
-            }
             section.table(transports::table(context));
-            section.table(speed::throughput(context));
+            add_table_as_answer(section, speed::throughput(context));
             section.table(efficiency::table(context));
             section.table(find_max::table(context));
         },
@@ -84,7 +81,6 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.table(delivery::table(context));
-            section.list(latency::findings(context));
             figures::add_to_latency(context, section);
             add_table_as_answer(section, latency::response(context));
             section.appendix(latency::intervals(context));
@@ -231,6 +227,10 @@ const TOPICS: [Topic; 11] = [
         table: TableId::Systems,
         answers: |_, all_systems| {
             let rank = setting_rank(all_systems, Setting::System);
+            if all_systems.is_sweep() && rank != Rank::Usual {
+                let text = sweep::effects::answer(all_systems, Setting::System);
+                return ranked(rank, Question::Systems, [text]);
+            }
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
         content: |context, section| {
@@ -252,7 +252,7 @@ const TOPICS: [Topic; 11] = [
 
 fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
-        ranked(Rank::Peak, Question::Speed, [sweep::speed(context)])
+        ranked(Rank::Peak, Question::Speed, [pointer(TableId::Results)])
     } else {
         ranked(Rank::Usual, Question::Speed, speed::answer(context))
     };
@@ -307,19 +307,18 @@ impl Headline {
 /// Returns the answers that readers see in a summary. A sweep gets one only if it varies a single
 /// setting. Otherwise it has just its tables.
 pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
-    let subject = context.for_answers();
-    if !subject.is_sweep() {
+    if !context.is_sweep() {
         return all_headlines(context);
     }
-    let findings = subject
-        .swept()
-        .filter_map(|varied| sweep::effects::finding(subject, varied.setting));
-    let headlines = findings.map(|text| Headline {
-        anchor: "settings",
-        answer: Answer {
-            question: Question::Sweep,
-            text,
-        },
+    let headlines = context.swept().filter_map(|varied| {
+        let (anchor, question) = match varied.setting {
+            Setting::Replicas => ("replicas", Question::Replicas),
+            Setting::System => ("systems", Question::Systems),
+            _ => ("settings", Question::Sweep),
+        };
+        let text = sweep::effects::finding(context, varied.setting)?;
+        let answer = Answer { question, text };
+        Some(Headline { anchor, answer })
     });
     headlines.collect()
 }
@@ -391,9 +390,11 @@ fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     }
     if context.is_sweep() {
         for (topic, answers) in TOPICS.iter().zip(&mut all) {
-            for (_, answer) in answers {
-                if answer.question != Question::Limit {
-                    answer.text = if_short(answer.text.clone()).unwrap_or(pointer(topic.table));
+            for (rank, answer) in answers {
+                // The other answers describe a main configuration, which a sweep lacks.
+                let is_on_swept_setting = matches!(rank, Rank::Swept { follows: false, .. });
+                if !is_on_swept_setting && answer.question != Question::Limit {
+                    answer.text = pointer(topic.table);
                 }
             }
         }

@@ -1,6 +1,9 @@
 //! The data that all parts of a report are made from.
 
+use std::sync::LazyLock;
+
 use telegraft_formats::settings::Setting;
+use telegraft_formats::suite::{BuiltIn, built_in_suites};
 use telegraft_formats::workload::Workload;
 
 use super::cells::invalid_reason_in_words;
@@ -131,10 +134,10 @@ impl<'a> Context<'a> {
         let first_directory = self.groups.iter().map(Group::directory).min().unwrap_or(0);
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
-            varied.is_general_setting()
-                && first.directory() == first_directory
-                && !self.source(first).is_search()
-                && !has_headline(first)
+            // Every built-in suite is designed to compare cluster sizes and systems.
+            let is_designed = has_headline(first)
+                || !varied.is_general_setting() && is_from_built_in_suite(first);
+            !is_designed && first.directory() == first_directory && !self.source(first).is_search()
         })
     }
 
@@ -271,6 +274,13 @@ impl<'a> Context<'a> {
             )
         })
     }
+}
+
+fn is_from_built_in_suite(group: &Group<'_>) -> bool {
+    static SUITES: LazyLock<Vec<BuiltIn>> = LazyLock::new(built_in_suites);
+    SUITES
+        .iter()
+        .any(|suite| suite.name == group.config().suite)
 }
 
 /// Splits the groups of a report, in which those of a workload follow each other.

@@ -65,16 +65,16 @@ pub(crate) struct Ratio {
 /// A row of the table.
 #[derive(Clone, Debug)]
 pub(crate) struct Comparison {
-    curve: Curve,
+    pub(crate) curve: Curve,
     /// Indexes into the curve's points.
     pub(crate) from: usize,
-    to: usize,
+    pub(crate) to: usize,
     ratio: Ratio,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, strum::Display)]
 #[strum(serialize_all = "lowercase")]
-enum Verdict {
+pub(crate) enum Verdict {
     Significant,
     /// The CI excludes 1, but the result does not survive the correction for multiple comparisons.
     Borderline,
@@ -138,7 +138,7 @@ impl Curve {
         comparisons.collect()
     }
 
-    fn value(&self, at: usize) -> f64 {
+    pub(crate) fn value(&self, at: usize) -> f64 {
         let (_label, value) = &self.points[at];
         *value
     }
@@ -156,7 +156,7 @@ impl Comparison {
         }
     }
 
-    fn is_quotient_of_rows(&self) -> bool {
+    pub(crate) fn is_quotient_of_rows(&self) -> bool {
         let quotient = self.curve.value(self.to) / self.curve.value(self.from);
         (self.ratio.estimate().value / quotient - 1.0).abs() < VISIBLE_GAP
     }
@@ -274,13 +274,19 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     table.without_empty_columns()
 }
 
-/// Describes the largest of one setting's comparisons. A significant one goes before a larger one
-/// that is not. Returns `None` if the sentence would be long, or disagree with the results.
-pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
+/// Returns the largest of one setting's comparisons. A significant one goes before a larger one
+/// that is not.
+pub(crate) fn largest(all: &[Comparison]) -> Option<(&Comparison, Verdict)> {
     let mut judged = judge(all);
     judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
     judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
-    let (row, verdict) = judged.pop()?;
+    judged.pop()
+}
+
+/// Gives the [`largest`] ratio in a user's table, whose units may be unknown. Returns `None` if the
+/// sentence would be long, or disagree with the results.
+pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
+    let (row, verdict) = largest(all)?;
     if !row.is_quotient_of_rows() {
         return None;
     }

@@ -12,7 +12,9 @@
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠.
 
 use crate::number::Number;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
+use crate::report::document::{
+    BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, TableId, UNKNOWN,
+};
 
 /// The unit suffixes of keys. The first match wins, so `_per_s` must come before `_s`.
 const UNITS: [&str; 15] = [
@@ -36,6 +38,16 @@ const UNITS: [&str; 15] = [
 /// The number of significant digits.
 const DIGITS: usize = 9;
 
+/// Columns that were added to the end of released tables. They follow the extra columns, because
+/// scripts may read those by position.
+const ADDED_COLUMNS: [(TableId, &str); 5] = [
+    (TableId::Actors, "ops_per_s_95"),
+    (TableId::Actors, "heartbeat_95_ms"),
+    (TableId::Actors, "p99_95_ms"),
+    (TableId::Efficiency, "memory_mb"),
+    (TableId::Summary, "remark"),
+];
+
 /// A column that only the CSV format has.
 struct ExtraColumn {
     key: String,
@@ -52,19 +64,35 @@ impl Table {
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
         let extra = self.extra_columns();
+        let released = self
+            .columns
+            .iter()
+            .take_while(|column| !self.is_added(column));
+        let extra_at = released.flat_map(heads).count();
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
-        head.extend(extra.iter().map(|column| column.key.clone()));
+        head.splice(
+            extra_at..extra_at,
+            extra.iter().map(|column| column.key.clone()),
+        );
         write_record(head);
         for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
                 .flat_map(|(column, cell)| fields(column, cell))
                 .collect();
-            record.extend(extra.iter().map(|column| column.fields[at].clone()));
+            record.splice(
+                extra_at..extra_at,
+                extra.iter().map(|column| column.fields[at].clone()),
+            );
             write_record(record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
+    }
+
+    fn is_added(&self, column: &Column) -> bool {
+        self.id()
+            .is_some_and(|id| ADDED_COLUMNS.contains(&(id, &*column.key)))
     }
 
     /// Returns the extra columns that have values.

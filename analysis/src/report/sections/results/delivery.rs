@@ -7,11 +7,12 @@ use telegraft_formats::results::LatencyUs;
 use crate::groups::group::Group;
 use crate::input::op::{SEND, seen};
 use crate::input::run::{P50, P99, sum};
-use crate::lists::listed;
+use crate::lists::text_if;
 use crate::number::{count, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::varied::label_among;
 
 const CAPTION: &str = "\
 Time from a send's scheduled start until a room member receives the message, by polling or subscription. There is one sample per \
@@ -28,9 +29,6 @@ const COLUMNS: [Column; 7] = [
     Column::text("trials", "trials"),
 ];
 
-/// The most configurations in the answer.
-const MAX_NAMED: usize = 6;
-
 fn has_deliveries(group: &Group<'_>) -> bool {
     group.runs.iter().any(|run| run.row(&seen()).is_some())
 }
@@ -41,39 +39,29 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     usual.peek().is_some() && usual.all(|group| has_deliveries(group))
 }
 
-/// Names the median of each configuration of a directory.
+/// Gives the lowest and the highest median of a directory.
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
     let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
-    let median = |group: &&Group<'_>| {
-        let workload = &group.config().workload;
-        let same_workload = groups
-            .iter()
-            .filter(|other| other.config().workload == *workload);
-        let name = if same_workload.count() == 1 {
-            workload.clone()
-        } else {
-            format!("{workload}, {}", group.system())
+    let mut medians = Vec::new();
+    for group in &groups {
+        let (us, time) = match cells::response(group, &seen(), P50) {
+            LatencyUs::Known(us) => (us, format!("{} ms", sig3(ms(us)))),
+            LatencyUs::BeyondTimeout => (u64::MAX, "longer than the run".to_owned()),
+            LatencyUs::None => continue,
         };
-        let times = group.latencies(&seen(), "")?;
-        let percentile = |per_mille| match times.at(per_mille) {
-            LatencyUs::Known(us) => Some(format!("{} ms", sig3(ms(us)))),
-            LatencyUs::BeyondTimeout => Some("longer than the run".to_owned()),
-            LatencyUs::None => None,
-        };
-        Some(match groups.len() {
-            1 => format!("{}, and p99 is {}", percentile(P50)?, percentile(P99)?),
-            _ => format!("{} ({name})", percentile(P50)?),
-        })
-    };
-    let medians: Vec<String> = groups.iter().filter_map(median).collect();
-    if medians.len() > MAX_NAMED {
-        return Some(format!("See the table “{}”.", TableId::Delivery.title()));
+        let label = label_among(group, &groups, None);
+        medians.push((
+            us,
+            time + &text_if(!label.is_empty(), format!(" ({label})")),
+        ));
     }
-    let text = format!(
-        "Median end-to-end delivery latency is {}.",
-        listed(&medians, "and")
-    );
-    (!medians.is_empty()).then_some(text)
+    medians.sort();
+    let range = match &medians[..] {
+        [] => return None,
+        [(_, only)] => format!("is {only}"),
+        [(_, lowest), .., (_, highest)] => format!("ranges from {lowest} to {highest}"),
+    };
+    Some(format!("Median end-to-end delivery latency {range}."))
 }
 
 /// Warns if online members never got some messages.
@@ -92,7 +80,7 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(has_deliveries);
-    // The answer quotes the usual percentiles, so they stay beside the chosen ones.
+    // Programs read the usual percentiles, so they stay beside the chosen ones.
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentile_columns = percentiles.iter().map(|percentile| Column {
         head: Column::percentile("", *percentile).head,

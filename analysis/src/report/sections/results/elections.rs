@@ -3,12 +3,12 @@
 use telegraft_formats::results::{ElectionRow, RunLine};
 use telegraft_formats::settings::Setting;
 
-use super::failover::{self, election_timeout};
+use super::failover;
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::input::run::Run;
-use crate::lists::{distinct, join_filled, listed, text_if};
+use crate::lists::{distinct, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
@@ -45,8 +45,9 @@ const COLUMNS: [Column; 13] = [
 /// Split votes are named as a cause if the mean number of terms is higher by at least this much.
 const CLEARLY_MORE_TERMS: f64 = 0.5;
 
-/// The most configurations in the answer.
-const MAX_NAMED: usize = 8;
+const SEPARATE_EXPERIMENT: &str = "\
+The write outage comes from a separate experiment under load, whose cluster and election timeout \
+may differ. Elections are timed in an idle cluster.";
 
 /// The elections of one configuration. There is at least one.
 struct Elections<'c, 'a> {
@@ -67,6 +68,20 @@ impl Elections<'_, '_> {
 
     fn election_times_ms(&self) -> Vec<f64> {
         self.times(|row| row.elected_ms)
+    }
+
+    fn median_ms(&self) -> f64 {
+        percentile(&self.election_times_ms(), 50)
+    }
+
+    /// For example `158 ms (timeout 150–300 ms)`.
+    fn median_phrase(&self) -> String {
+        let time = match self.median_ms() {
+            ms if ms.is_finite() => sig3(ms),
+            _ => format!("over {}", all_digits(self.limit_ms())),
+        };
+        let name = text_if(timeout(self.group)[0].is_some(), "timeout ");
+        format!("{time} ms ({name}{})", timeout_label(self.group))
     }
 
     /// Returns the mean election time of each trial, if every election had a winner.
@@ -114,6 +129,14 @@ fn usable_runs<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
 /// Whether a setting describes the cluster: its size, its network or its disks.
 fn is_cluster_setting(setting: Setting) -> bool {
     setting == Setting::Replicas || setting.is_condition()
+}
+
+fn is_same_cluster(one: &Group<'_>, other: &Group<'_>) -> bool {
+    let mut settings = Setting::ALL
+        .into_iter()
+        .filter(|setting| is_cluster_setting(*setting));
+    one.config().system == other.config().system
+        && !settings.any(|setting| setting.varies([one.config(), other.config()]))
 }
 
 fn timeout(group: &Group<'_>) -> [Option<u64>; 2] {
@@ -195,60 +218,22 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     context.groups.iter().all(Group::has_elections)
 }
 
-/// The medians of configurations that differ only in their timeouts.
-struct Clause {
-    settings: Vec<String>,
-    medians: Vec<String>,
-}
-
-impl Clause {
-    fn text(&self) -> String {
-        let medians = listed(&self.medians, "and");
-        if self.settings.is_empty() {
-            return medians;
-        }
-        let each = text_if(self.medians.len() > 1, "each with ");
-        format!("{medians} ({each}{})", self.settings.join(", "))
-    }
-}
-
-/// Names the median for each timeout, and the elections that did not end.
+/// Gives the range of the medians over the timeouts of the last configuration's cluster, and counts
+/// the elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let all = keep_first_directory(measured(context), |elections| elections.group.directory());
     let reference = all.last()?.group;
-    if all.len() > MAX_NAMED {
-        return Some(format!("See the table “{}”.", TableId::Elections.title()));
-    }
-    let is_shared =
-        |setting: Setting| !setting.varies(all.iter().map(|elections| elections.group.config()));
-    let mut clauses: Vec<Clause> = Vec::new();
-    for (nth, elections) in all.iter().enumerate() {
-        let time = match percentile(&elections.election_times_ms(), 50) {
-            ms if ms.is_finite() => sig3(ms),
-            _ => format!("more than {}", all_digits(elections.limit_ms())),
-        };
-        let is_named = nth == 0 && timeout(elections.group)[0].is_some();
-        let name = if is_named { "a timeout of " } else { "" };
-        let median = format!("{time} ms with {name}{}", timeout_label(elections.group));
-        let groups = all.iter().map(|elections| elections.group);
-        let settings = differences(
-            elections.group,
-            groups,
-            |setting| !is_shared(setting),
-            phrases::setting,
-        );
-        match clauses
-            .iter_mut()
-            .find(|clause| clause.settings == settings)
-        {
-            Some(clause) => clause.medians.push(median),
-            None => clauses.push(Clause {
-                settings,
-                medians: vec![median],
-            }),
+    let mut curve: Vec<_> = all
+        .iter()
+        .filter(|elections| is_same_cluster(elections.group, reference))
+        .collect();
+    curve.sort_by(|a, b| a.median_ms().total_cmp(&b.median_ms()));
+    let time = match curve[..] {
+        [fastest, .., slowest] => {
+            format!("{} to {}", fastest.median_phrase(), slowest.median_phrase())
         }
-    }
-    let clauses: Vec<String> = clauses.iter().map(Clause::text).collect();
+        _ => curve.first()?.median_phrase(),
+    };
     let unended = match all.iter().map(Elections::unended).sum() {
         0 => String::new(),
         unended => format!(
@@ -261,16 +246,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         ),
     };
     let conditions = Setting::further()
-        .filter(|setting| {
-            setting.is_condition() && setting.is_unusual(reference.config()) && is_shared(*setting)
-        })
+        .filter(|setting| setting.is_condition() && setting.is_unusual(reference.config()))
         .map(|setting| phrases::setting(setting, reference.config()));
-    let size = text_if(is_shared(Setting::Replicas), replicas(context, reference));
-    let setup = join_filled([size].into_iter().chain(conditions), ", ");
-    let setup = text_if(!setup.is_empty(), format!(" ({setup})"));
+    let mut setup = vec![replicas(context, reference)];
+    setup.extend(conditions);
     Some(format!(
-        "After a leader crash{setup}, the median election takes {}.{unended}",
-        clauses.join("; ")
+        "The median election takes {time}{}.{unended}",
+        phrases::with_clause(&setup)
     ))
 }
 
@@ -301,63 +283,10 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     })
 }
 
-/// Names the size of a cluster, and those of the `conditions` that it has.
-fn cluster_phrase(group: &Group<'_>, conditions: &[Setting]) -> String {
-    let config = group.config();
-    let added: Vec<String> = conditions
-        .iter()
-        .filter(|setting| setting.is_unusual(config))
-        .map(|setting| phrases::setting(*setting, config))
-        .collect();
-    let size = phrases::size(config.replicas);
-    if added.is_empty() && !conditions.is_empty() {
-        size + " without added delays"
-    } else {
-        size + &phrases::with_clause(&added)
-    }
-}
-
-/// Explains how this experiment differs from the failover experiment. Readers would expect an
-/// outage to last at least as long as an election.
+/// Readers would expect an outage to last at least as long as an election.
 pub(crate) fn contrast_with_failover(context: &Context<'_>) -> Option<String> {
-    let all = keep_first_directory(measured(context), |elections| elections.group.directory());
-    let mut loaded = failover::usual(context)?.into_iter();
-    let loaded = loaded.find(|group| context.is_subject(group))?;
-    let idle = all.last()?;
-    let outage = cells::rounded(failover::outage_ms(loaded)?);
-    let configs = all
-        .iter()
-        .map(|elections| elections.group.config())
-        .chain([loaded.config()]);
-    let conditions: Vec<Setting> = Setting::ALL
-        .into_iter()
-        .filter(|setting| setting.is_condition() && setting.varies(configs.clone()))
-        .collect();
-    let timeouts_differ = all
-        .iter()
-        .any(|elections| timeout(elections.group) != timeout(loaded));
-    let failover_timeout = match election_timeout(loaded.config()) {
-        Some(text) if timeouts_differ => format!(" ({text})"),
-        _ => String::new(),
-    };
-    let terms = idle
-        .mean_terms()
-        .filter(|terms| *terms >= 1.0 + CLEARLY_MORE_TERMS);
-    let terms = terms.map_or(String::new(), |terms| {
-        format!(
-            " With {}, an election took {} terms on average, so the first attempt often had no winner.",
-            idle.label,
-            sig3(terms)
-        )
-    });
-    let bound = text_if(failover::unended(loaded) > 0, "over ");
-    Some(format!(
-        "The write outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
-         fresh, loaded cluster of {}{failover_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
-         and end when a new leader is elected.{terms}",
-        cluster_phrase(loaded, &conditions),
-        cluster_phrase(idle.group, &conditions)
-    ))
+    let has_both = !measured(context).is_empty() && failover::usual(context).is_some();
+    has_both.then(|| SEPARATE_EXPERIMENT.to_owned())
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {

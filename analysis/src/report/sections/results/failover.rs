@@ -26,10 +26,6 @@ const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
     writes have resumed.";
 
-/// A sentence lists the outages of at most this many configurations. For more, it gives the
-/// shortest and the longest.
-const MAX_LISTED: usize = 4;
-
 /// A sentence mentions the new leader if the outage lasted this many times as long as the election.
 const LONGER_THAN_ELECTION: f64 = 1.5;
 
@@ -363,7 +359,7 @@ fn actual_outage_ms(group: &Group<'_>) -> Option<Estimate> {
     }
 }
 
-/// Lists the outages of several configurations with the same faults.
+/// Gives the outage of each system, or else the range over configurations with the same faults.
 fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool) -> String {
     let first = groups[0];
     let fault = faults(first);
@@ -391,7 +387,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
         notes.extend(early_leader_ms(group).map(|ms| format!("new leader after {} ms", sig3(ms))));
         text + &text_if(!notes.is_empty(), format!(" ({})", notes.join("; ")))
     };
-    let times = if groups.len() <= MAX_LISTED {
+    let times = if only_systems_differ {
         listed(groups.iter().map(item), "and")
     } else {
         let mut sorted = groups.to_vec();

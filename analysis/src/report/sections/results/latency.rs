@@ -336,11 +336,3 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     parts.extend(sparse.map(|percentile| format!("too few samples for a {}", percentile.name())));
     Some(parts.join(", "))
 }
-
-/// Gives the response times of each workload's main configuration.
-pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let usual = context.usual_groups().into_iter();
-    let sentences =
-        usual.filter_map(|group| latency_sentence(context, group, &group.config().workload));
-    sentences.map(Text::plain).collect()
-}

@@ -250,10 +250,8 @@ fn lower_bound_finding(rows: &[Row<'_, '_>]) -> Option<String> {
 /// Answers the questions about places that the runs can answer.
 pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     let rows = rows(context);
-    // A sweep may also make the leader slow. Its findings give the effect of each setting.
-    let minority_findings = minority_findings(if context.is_sweep() { &[] } else { &rows });
     let mut all = [
-        minority_findings,
+        minority_findings(&rows),
         leader_findings(&rows),
         read_findings(&rows),
     ]

@@ -55,7 +55,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for groups in rows {
         let base = groups[0];
         let name = name(context, base);
-        let metric = base.main_metric();
+        let metric = base.load_metric();
         let mut compared_values = Vec::new();
         let cell = |size: &usize| {
             let group = groups

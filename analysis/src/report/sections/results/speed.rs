@@ -1,4 +1,4 @@
-//! The throughput table, and the findings on throughput and its ceiling.
+//! The throughput table, and the findings on throughput.
 
 use super::transports;
 use crate::groups::group::{Group, ceiling};
@@ -6,9 +6,9 @@ use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::op::{ALL, Op};
 use crate::lists::{listed, text_if};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::audit::Audit;
-use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
+use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{
     self, PER_SECOND, ended_comparison, ended_with_load, main_op, mix, share_of_sends,
@@ -145,29 +145,4 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     let mut load = phrases::load(context, reads, &[]);
     load.insert(0, phrases::replicas(context, reads));
     Some(ended_comparison(&text, &load, &[comparison]))
-}
-
-/// Names the throughput of each workload's usual cluster, and its share of the ceiling.
-pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let usual = context.usual_groups();
-    let closed = usual.into_iter().filter(|group| !group.is_open());
-    closed.filter_map(|group| finding(group, context)).collect()
-}
-
-fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
-    let op = main_op(group);
-    let share = share_of_ceiling(group, op, context).map_or(String::new(), |share| {
-        let values = ratio_basis(share);
-        format!(
-            " That is {} % of the ceiling{values}.",
-            percent_of_ceiling(share.ratio)
-        )
-    });
-    Some(Text::plain(format!(
-        "In {}, {} {}{PER_SECOND}{}.{share}",
-        group.config().workload,
-        phrases::with_verb(context, group, "handle"),
-        rounded(group.throughput(op)?),
-        phrases::with_clause(&phrases::load(context, group, &[])),
-    )))
 }

@@ -17,7 +17,6 @@ use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
-use crate::report::wording::effects;
 
 type MakeTable = fn(&Context<'_>) -> Table;
 
@@ -106,7 +105,7 @@ impl Layout {
         if context.is_sweep() {
             results = document.table(TableId::Results).map(with_leading_interval);
             tables.extend(document.table(TableId::Saturation).cloned());
-            tables.push(effects::short_table(&sweep::effects::comparisons(context)));
+            tables.push(sweep::effects::short_table(context));
             tables.retain(|table| !table.is_empty());
         } else {
             for headline in &headlines {

@@ -4,22 +4,26 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::{command_paths, label};
-use crate::groups::findings::judged_by;
+use crate::groups::findings::{Saturation, judged_by};
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, share_directory};
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::number::{Number, sig3};
 use crate::report::document::{Table, TableId};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
+use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
+use crate::report::wording::varied::phrase;
 
-/// A comparison, with what `table --relative-to` needs to repeat it.
+/// A comparison, with the configurations on both sides.
 struct Effect<'c> {
     comparison: Comparison,
     metric: Metric,
     baseline: &'c Group<'c>,
+    changed: &'c Group<'c>,
 }
 
 fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
@@ -68,6 +72,7 @@ fn curve_effects<'c>(
     });
     let effects = comparisons.into_iter().map(|comparison| Effect {
         baseline: points[comparison.from],
+        changed: points[comparison.to],
         comparison,
         metric,
     });
@@ -84,13 +89,21 @@ fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     (setting.amount(group.config()), value)
 }
 
-/// Returns the comparisons of all varied settings.
-pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
+/// Returns the table for a terminal. A single setting is named once, in the header.
+pub(crate) fn short_table(context: &Context<'_>) -> Table {
     let all = context
         .varied
         .iter()
         .flat_map(|varied| setting_effects(context, varied.setting));
-    all.map(|effect| effect.comparison).collect()
+    let comparisons: Vec<_> = all.map(|effect| effect.comparison).collect();
+    let mut table = effects::short_table(&comparisons);
+    if context.varied.len() == 1
+        && let Some(at) = table.position("setting")
+    {
+        table.remove_column(at);
+        table.columns[at].head = comparisons[0].curve.setting.clone().into();
+    }
+    table
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -122,22 +135,63 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
     if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    let effects = setting_effects(context, setting).into_iter();
-    effects::finding(&effects.map(|effect| effect.comparison).collect::<Vec<_>>())
+    let curves = context.curves_of(setting);
+    if setting == Setting::Rate && context.is_sweep() && !curves.first()?[0].has_faults() {
+        return saturation_finding(&curves);
+    }
+    largest_effect(&setting_effects(context, setting), setting)
+}
+
+/// Quotes two values of the results. Their ratio is in the table of effects.
+fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
+    let comparisons: Vec<_> = all.iter().map(|effect| effect.comparison.clone()).collect();
+    let (row, verdict) = effects::largest(&comparisons)?;
+    let effect = &all[comparisons
+        .iter()
+        .position(|other| std::ptr::eq(other, row))?];
+    let Curve { metric, label, .. } = &row.curve;
+    let unit = effect.metric.unit();
+    let [before, after] = [row.from, row.to].map(|at| sig3(row.curve.value(at)));
+    let [from, to] = [effect.baseline, effect.changed].map(|group| phrase(Key::Of(setting), group));
+    let verdict = match verdict {
+        Verdict::Untested => "too few trials for a CI".to_owned(),
+        _ if row.is_quotient_of_rows() => format!("difference: {verdict}"),
+        _ => format!("per-trial difference: {verdict}"),
+    };
+    let remarks = join_filled([label.clone(), verdict], "; ");
+    effects::if_short(format!(
+        "The {metric} is {before} {unit} with {from} and {after} {unit} with {to} ({remarks})."
+    ))
+}
+
+fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {
+    let [curve] = curves else {
+        return None;
+    };
+    let saturation = Saturation::find(curve);
+    let sustained = saturation.sustained_per_s.map(Number::setting);
+    let overloaded = saturation.overloaded_per_s.map(Number::setting);
+    Some(match (sustained, overloaded) {
+        (Some(low), Some(high)) => {
+            format!("Throughput keeps up with {low} ops/s offered, but not with {high}.")
+        }
+        (Some(rate), None) => format!("Throughput still keeps up with {rate} ops/s offered."),
+        (None, Some(rate)) => format!("Throughput already falls behind at {rate} ops/s offered."),
+        (None, None) => return None,
+    })
 }
 
 /// Returns the finding on a setting, or else refers to the table with its results.
 pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
-    if setting_effects(context, setting).is_empty() {
-        let curves = context.curves_of(setting);
-        let table = if context.is_sweep() {
-            TableId::Results
-        } else if curves.iter().any(|curve| curve[0].has(Metric::Outage)) {
-            TableId::Failover
-        } else {
-            TableId::Summary
-        };
-        return effects::pointer(table);
-    }
-    finding(context, setting).unwrap_or_else(|| effects::pointer(TableId::Effects))
+    let curves = context.curves_of(setting);
+    let table = if context.is_sweep() {
+        TableId::Results
+    } else if !setting_effects(context, setting).is_empty() {
+        TableId::Effects
+    } else if curves.iter().any(|curve| curve[0].has(Metric::Outage)) {
+        TableId::Failover
+    } else {
+        TableId::Summary
+    };
+    finding(context, setting).unwrap_or_else(|| effects::pointer(table))
 }

@@ -16,20 +16,16 @@ use std::path::Path;
 use telegraft_formats::settings::Setting;
 
 use super::failover;
-use crate::groups::findings::peaks;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
-use crate::input::op::ALL;
 use crate::input::run::{P50, P99, missed};
 use crate::lists::{distinct, grouped_by, join_filled, present, span, text_if};
-use crate::number::{all_digits, sig3};
+use crate::number::all_digits;
 use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::pointer;
 use crate::report::wording::varied::label_among;
 
 /// Returns the tables of a sweep's summary.
@@ -95,8 +91,8 @@ fn results(context: &Context<'_>) -> Option<Table> {
     let mut table = Table {
         name: TableId::Results.into(),
         own_title: None,
-        command: shown.command,
-        ..shown.content
+
+        ..shown
     };
     // Text columns name a row, in write-ups and in each part of a wide table.
     for column in &mut table.columns {
@@ -181,33 +177,6 @@ fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> St
         format!("in {}", context.source(group).name),
     );
     join_filled([label_among(group, &groups, along), directory], ", ")
-}
-
-/// Gives the highest throughput of a sweep of closed loops, or else names the table that has it.
-pub(crate) fn speed(context: &Context<'_>) -> String {
-    match &peaks(&context.groups)[..] {
-        [peak]
-            if peak.group.leading_metric() == Metric::AchievedPerS
-                && is_clear_winner(context, peak.group) =>
-        {
-            format!(
-                "The highest mean throughput of the valid runs is {} ops/s ({}).",
-                sig3(peak.throughput.value),
-                label(context, peak.group, None)
-            )
-        }
-        _ if saturation::table(context).is_empty() => pointer(TableId::Results),
-        _ => pointer(TableId::Saturation),
-    }
-}
-
-/// Whether `best` has a significantly higher throughput than every other configuration.
-fn is_clear_winner(context: &Context<'_>, best: &Group<'_>) -> bool {
-    groups(context)
-        .into_iter()
-        .filter(|other| *other != best)
-        .filter_map(|other| difference(best, other, ALL, Metric::OkPerS))
-        .all(|lead| lead.is_significant() && lead.ratio.value > 1.0)
 }
 
 /// Names the figure of the leading metric by the main swept setting.
