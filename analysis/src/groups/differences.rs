@@ -13,8 +13,8 @@ use crate::number::all_digits;
 /// What must agree besides the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Policy {
-    /// Both sides get their delays from the same mechanism, and `null` is no system to compare
-    /// with.
+    /// Both sides get their delays from the same mechanism, and `null` is never compared with a
+    /// real system.
     Report,
     /// `compare --by` only warns of different delay mechanisms, and accepts `null`. Its result can
     /// fail a CI job, so the trial durations must agree.
@@ -63,7 +63,7 @@ pub(crate) fn differ_only_in(
 }
 
 /// Rounds the duration, because measured ones differ in their last digits. With an operation limit,
-/// the duration is a result and no setting.
+/// the duration is a result, not a setting.
 fn planned_duration(row: &RunLine) -> Option<String> {
     (!Setting::Operations.is_unusual(row)).then(|| all_digits(row.duration_s))
 }
@@ -79,7 +79,7 @@ pub(crate) fn changed<'s>(
 
 /// Whether two groups of a report ran on the same machine and build, and differ only in the `free`
 /// aspects.
-pub(crate) fn same_unless(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
+fn same_but_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
     let (a, b) = (one.runs[0], other.runs[0]);
     let sides = [one, other].map(|group| (group.config(), &group.settings));
     a.machine_and_build == b.machine_and_build
@@ -87,10 +87,10 @@ pub(crate) fn same_unless(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -
         && differ_only_in(sides, free, Policy::Report)
 }
 
-/// Like [`same_unless`], for settings.
+/// Like [`same_but_aspects`], for settings.
 pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
     let free: Vec<Aspect> = free.iter().copied().map(Aspect::Of).collect();
-    same_unless(one, other, &free)
+    same_but_aspects(one, other, &free)
 }
 
 pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
@@ -104,7 +104,7 @@ pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Sett
     if !changed.contains(&Setting::System) {
         free.extend([Aspect::WarmUp, Aspect::Connections]);
     }
-    same_unless(one, other, &free)
+    same_but_aspects(one, other, &free)
 }
 
 /// Whether two of `all` groups are points of one curve along a setting.
@@ -138,7 +138,7 @@ fn has_interleaved_rival(group: &Group<'_>, rival: &Group<'_>, all: &[Group<'_>]
         .any(|other| share_directory(&group.runs, &other.runs) && same_but_system(group, other))
 }
 
-/// Whether two clusters did the same under the same conditions, on different systems.
+/// Whether two clusters ran the same load under the same conditions, on different systems.
 fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
     one.config().system != other.config().system && are_comparable(one, other, &[Setting::System])
 }

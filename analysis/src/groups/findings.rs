@@ -169,13 +169,13 @@ pub(crate) fn effects<'g>(
     let mut p_values = Vec::new();
     let mut tests = 0;
     for metric in distinct(leading.chain(standard_metrics)) {
-        let curves = curves.iter().map(|curve| points(curve, metric));
+        let curves = curves.iter().map(|curve| meaningful_points(curve, metric));
         let curves: Vec<_> = curves.filter(|curve| curve.len() > 1).collect();
         let mut steps = Vec::new();
         for curve in &curves {
             // The candidates were picked by their values, so every pair counts as a test.
             tests += pair_count(curve.len());
-            steps.extend(candidates(curve, metric));
+            steps.extend(candidate_steps(curve, metric));
         }
         p_values.extend(steps.iter().filter_map(|step| step.difference.p()));
         by_metric.push((curves, steps));
@@ -196,7 +196,7 @@ fn pair_count(count: usize) -> usize {
 /// Returns the points of a curve at which a metric is meaningful. An open loop that keeps up has
 /// the throughput that it was offered, and one that falls behind has a latency that grows with the
 /// run's duration. An outage without a quorum lasts as long as its fault.
-fn points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
+fn meaningful_points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
     let mut points = curve.to_vec();
     if metric == Metric::AchievedPerS {
         let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
@@ -214,7 +214,7 @@ fn points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
 
 /// Returns the steps between neighbours, and those that begin or end at a curve's lowest or highest
 /// point.
-fn candidates<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
+fn candidate_steps<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
     let value = |group: &Group<'_>| {
         group
             .pooled(ALL, metric)
@@ -283,8 +283,8 @@ fn effect<'g>(
     others.retain(|other| other.from != from);
     let smallest = farthest(&others, largest.difference.ratio.value).unwrap_or(largest);
     let ratio_of_ratios = largest.difference.mean.divided_by(smallest.difference.mean);
-    let gap_tests = pair_count(parallel.len()).max(1);
-    let interaction = Change::classify(ratio_of_ratios.estimate(gap_tests as f64), NOISE);
+    let interaction_tests = pair_count(parallel.len()).max(1);
+    let interaction = Change::classify(ratio_of_ratios.estimate(interaction_tests as f64), NOISE);
 
     Some(Effect {
         setting,

@@ -350,7 +350,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                         differs(&all_settings[0]) && !aspect.is_implied(groups[*at].config())
                     };
                 if is_named {
-                    label += &format!(", {}", aspect.label(value));
+                    label += &format!(", {}", aspect.label(groups[*at].config()));
                     groups[*at].labelled.push(*aspect);
                 }
             }

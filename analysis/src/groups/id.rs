@@ -4,27 +4,38 @@
 //! ⚠ Users' documents depend on these words, so they never change. Sentences have their own words
 //! for settings.
 
-use telegraft_formats::results::RunLine;
+use telegraft_formats::results::{RunLine, SettingValue};
 use telegraft_formats::settings::{NO_CONDITION, Setting};
+
+use crate::lists::text_if;
 
 /// Identifies a setting's value in the macros of the summary's rows.
 pub(crate) fn in_macro(setting: Setting, row: &RunLine) -> String {
+    let Some(value) = setting.of(row) else {
+        return String::new();
+    };
     let name = setting.definition().label;
-    let value = setting.amount(row);
-    let plural = if value == "1" { "" } else { "s" };
-    match (setting, value.as_str()) {
-        (_, "") | (Setting::HttpClient, _) => value,
-        (Setting::Reads, _) => format!("{value} reads"),
-        (Setting::Operations, _) => format!("a limit of {value} operation{plural}"),
-        (Setting::Clients, _) => format!("{value} client{plural}"),
-        (Setting::Elections, _) => format!("{value} election{plural}"),
-        (Setting::Rate, _) => format!("{value} operation{plural} a second"),
-        (Setting::Cpus, "all") => "the whole machine".to_owned(),
-        (Setting::Cpus, _) => format!("{value} processor{plural} for each replica"),
-        (Setting::MessageBytes, _) => format!("{}-byte messages", row.message_bytes),
-        (_, NO_CONDITION) if setting.is_condition() => format!("no {name}"),
-        _ => format!("{name} {value}"),
+    let amount = setting.amount(row);
+    let plural = text_if(value != SettingValue::Number(1.0), "s");
+    let is_off = value == SettingValue::Number(0.0) || is_word(&value, NO_CONDITION);
+    match setting {
+        _ if is_word(&value, "") => String::new(),
+        Setting::HttpClient => amount,
+        Setting::Reads => format!("{amount} reads"),
+        Setting::Operations => format!("a limit of {amount} operation{plural}"),
+        Setting::Clients => format!("{amount} client{plural}"),
+        Setting::Elections => format!("{amount} election{plural}"),
+        Setting::Rate => format!("{amount} operation{plural} a second"),
+        Setting::Cpus if is_word(&value, "all") => "the whole machine".to_owned(),
+        Setting::Cpus => format!("{amount} processor{plural} for each replica"),
+        Setting::MessageBytes => format!("{}-byte messages", row.message_bytes),
+        _ if is_off && setting.is_condition() => format!("no {name}"),
+        _ => format!("{name} {amount}"),
     }
+}
+
+fn is_word(value: &SettingValue, expected: &str) -> bool {
+    matches!(value, SettingValue::Word(word) if word == expected)
 }
 
 /// Identifies a setting's value in the name of a row: `at 500 ops/s`.

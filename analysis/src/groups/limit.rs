@@ -47,14 +47,14 @@ pub(crate) enum Limit {
     By(Resource, f64),
     /// Operations waited for the generator's connections.
     Connections,
-    /// No resource was used much, or the run did all that it was offered.
+    /// No resource was saturated, or the run served all of its offered load.
     Nothing,
     /// The run had simulated delays whose part in the latency is not measured.
     Undetermined,
 }
 
-/// Returns what limited a run. `None` if its files do not say how much was used, because an earlier
-/// version wrote them or because the system has no metrics of its disk.
+/// Returns what limited a run. `None` if its files do not record the utilization, because an
+/// earlier version wrote them or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.config();
     let cpu_used = processors_used(row)?;
@@ -93,8 +93,8 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     } else if cpu_used >= SCARCE {
         cpu_bottleneck
     } else {
-        let knows_disk = is_null_system(row) || row.promises().has(Promise::Metrics);
-        return knows_disk.then_some(Limit::Nothing);
+        let is_disk_use_known = is_null_system(row) || row.promises().has(Promise::Metrics);
+        return is_disk_use_known.then_some(Limit::Nothing);
     };
     Some(Limit::By(resource, utilization.min(1.0)))
 }
@@ -165,12 +165,12 @@ struct DiskUse {
 /// Returns the disk that completes a majority, counted from the busiest one.
 fn quorum_disk(run: &Run) -> Option<DiskUse> {
     let row = run.config();
-    let mut shares: BTreeMap<u64, f64> = BTreeMap::new();
+    let mut utilization_by_replica: BTreeMap<u64, f64> = BTreeMap::new();
     for stage in run.stages.iter().filter(|stage| stage.stage == "log_sync") {
         let busy_us = stage.count as f64 * stage.mean_us.unwrap_or(0.0);
-        *shares.entry(stage.replica).or_default() += busy_us / 1e6 / row.duration_s;
+        *utilization_by_replica.entry(stage.replica).or_default() += busy_us / 1e6 / row.duration_s;
     }
-    let mut disks: Vec<DiskUse> = shares
+    let mut disks: Vec<DiskUse> = utilization_by_replica
         .into_iter()
         .map(|(replica, utilization)| DiskUse {
             replica,
@@ -193,10 +193,11 @@ fn network_fraction(run: &Run) -> f64 {
     } else {
         0
     };
-    let added_us = peer_rtt_us + row.client_rtt_us.unwrap_or(0);
-    let trips_us = added_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
+    let simulated_rtt_us = peer_rtt_us + row.client_rtt_us.unwrap_or(0);
+    let round_trips_us =
+        simulated_rtt_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
     row.response_mean_us
-        .map_or(0.0, |mean_us| trips_us / mean_us.max(1.0))
+        .map_or(0.0, |mean_us| round_trips_us / mean_us.max(1.0))
 }
 
 #[cfg(test)]

@@ -48,8 +48,8 @@ pub(crate) enum Metric {
     Memory(Replicas),
 }
 
-/// Latencies below twice this value, in microseconds, have a bucket for each microsecond.
-const FINE_US: f64 = 1_024.0;
+/// The number of buckets between two powers of two in the latency histogram.
+const BUCKETS_PER_DOUBLING: f64 = 1_024.0;
 
 /// One trial's contribution to a metric of its group.
 #[derive(Clone, Debug, PartialEq)]
@@ -307,7 +307,11 @@ impl Metric {
     /// step at each power of two from there on.
     pub(crate) fn step(self, value: f64) -> f64 {
         match self.percentile() {
-            Some(_) => (value / FINE_US).log2().floor().max(0.0).exp2(),
+            Some(_) => (value / BUCKETS_PER_DOUBLING)
+                .log2()
+                .floor()
+                .max(0.0)
+                .exp2(),
             None => 0.0,
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
-//! A row shows all its valid trials, and a ratio uses the trials that both rows have ([`SharedTrials`]).
+//! A row shows all its valid trials, and a ratio uses the trials that both rows have
+//! ([`SharedTrials`]).
 //!
 //! A difference is significant exactly if its confidence interval excludes 1 and does not lie
 //! wholly within the noise.
@@ -24,7 +25,7 @@ const DISPLAY_PRECISION: f64 = 5e-4;
 /// Divides a metric of `op` in the group `numerator` by the same in the group `denominator`.
 ///
 /// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials,
-/// or if a figure is 0, unknown or beyond the timeout.
+/// or if a value is 0, unknown or beyond the timeout.
 pub(crate) fn difference(
     numerator: &Group<'_>,
     denominator: &Group<'_>,
@@ -105,10 +106,11 @@ impl<'a> SharedTrials<'a> {
     /// that lists a configuration twice has two trials in a turn, which make no independent pairs.
     pub(crate) fn new(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
         let mut sides = sides.map(usable_trials);
-        let one = turns(&sides[0]);
-        let other = turns(&sides[1]);
-        let interleaved = !directories(&one).is_disjoint(&directories(&other));
-        let common = &one & &other;
+        let numerator_turns = turns(&sides[0]);
+        let denominator_turns = turns(&sides[1]);
+        let interleaved =
+            !directories(&numerator_turns).is_disjoint(&directories(&denominator_turns));
+        let common = &numerator_turns & &denominator_turns;
         if interleaved {
             for side in &mut sides {
                 side.retain(|(turn, _)| common.contains(turn));

@@ -27,7 +27,7 @@ pub(crate) enum Cap {
 pub(crate) struct Capacity<'a> {
     pub(crate) source: &'a Source,
     pub(crate) runs: Vec<&'a Run>,
-    /// The finished searches, from the lowest result.
+    /// The finished searches, in ascending order of their rates.
     pub(crate) searches: Vec<Search<'a>>,
 }
 
@@ -71,7 +71,7 @@ impl<'a> Capacity<'a> {
         runs.find(|run| run.config().trial as usize == probe.nth)
     }
 
-    /// Returns the search whose result is the answer.
+    /// Returns the search with the median rate, which is the reported result.
     pub(crate) fn median(&self) -> Option<&Search<'a>> {
         self.searches.get(self.searches.len().checked_sub(1)? / 2)
     }

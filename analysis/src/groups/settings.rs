@@ -98,14 +98,18 @@ impl Aspect {
         self == Aspect::Connections && row.connections == row.clients
     }
 
-    /// Returns a value for a label. The name is left out if the value is clear without it.
-    pub(crate) fn label(self, value: &str) -> String {
+    /// Returns a row's value for a label. The name is left out if the value is clear without it.
+    pub(crate) fn label(self, row: &RunLine) -> String {
         use Setting::{Clients, Consistency, Mailbox, Rate, Transport};
+        let value = self.value(row);
         match self {
-            Aspect::Of(Consistency | Mailbox | Transport) => value.to_owned(),
-            Aspect::Of(Rate) => value.replace("open at", "at"),
-            Aspect::Of(Clients) if value == NOTHING => "clients as needed".to_owned(),
-            Aspect::Of(Clients) if value == "1" => "1 client".to_owned(),
+            Aspect::Of(Consistency | Mailbox | Transport) => value,
+            Aspect::Of(Rate) => match Rate.of(row) {
+                Some(rate) if row.arrival == ArrivalModel::Open => format!("at {rate} ops/s"),
+                _ => value,
+            },
+            Aspect::Of(Clients) if row.clients == AS_NEEDED => "clients as needed".to_owned(),
+            Aspect::Of(Clients) if row.clients == 1 => "1 client".to_owned(),
             Aspect::Of(Clients) | Aspect::Connections => format!("{value} {self}"),
             _ => format!("{self} {value}"),
         }

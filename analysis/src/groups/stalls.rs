@@ -10,7 +10,7 @@ use crate::input::run::{Run, known_us};
 /// The shortest wait that is called a stall, in microseconds.
 const STALL_US: u64 = 100_000;
 
-/// A stall is at least so many times as long as the median response time of the best trial.
+/// A stall is at least this multiple of the median response time of the best trial.
 const STALL_MEDIANS: u64 = 20;
 
 /// How long the operations of a trial waited.
@@ -51,11 +51,11 @@ impl Waits {
 
     /// Returns the shortest wait that is a stall among these trials.
     pub(crate) fn stall_us(trials: impl Iterator<Item = Waits>) -> u64 {
-        let best_us = trials
+        let best_median_us = trials
             .filter_map(|waits| waits.median_us)
             .min()
             .unwrap_or(0);
-        STALL_US.max(best_us.saturating_mul(STALL_MEDIANS))
+        STALL_US.max(best_median_us.saturating_mul(STALL_MEDIANS))
     }
 
     /// Whether the longest wait is at least `stall_us`, or no response came at all.

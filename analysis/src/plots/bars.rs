@@ -86,7 +86,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         top += row_height(lines);
     }
     if bars.is_empty() {
-        panel.empty();
+        panel.draw_no_data();
     }
     let mut caption = Vec::new();
     if bars.iter().any(|(_, estimate)| estimate.interval.is_some()) {

@@ -138,7 +138,7 @@ impl Canvas {
         hollow: bool,
         size: f64,
     ) {
-        let paint = paint.dashed(0);
+        let paint = paint.solid();
         let fill = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
             Marker::Circle => {

@@ -4,7 +4,7 @@ use super::custom::{Custom, axis_name};
 use super::legend::{MAX_SERIES, series_entries};
 use super::panel::{Frame, Panel, Segments, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::Scale;
-use super::style::looks;
+use super::style::series_styles;
 use super::text::{float, labelled, list, three_digits};
 use super::{Colour, Drawing, Heading, Plot};
 
@@ -33,7 +33,7 @@ pub(crate) struct Distributions {
 
 pub(crate) struct Curve {
     pub(crate) label: String,
-    /// Ascending times in milliseconds, each with the percentage that took at most so long.
+    /// Ascending times in milliseconds, each with the cumulative percentage.
     pub(crate) points: Vec<(f64, f64)>,
 }
 
@@ -79,9 +79,9 @@ pub(crate) fn draw_custom(heading: &Heading, input: &Distributions, custom: &Cus
 
 fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     let shown = &input.curves[..input.curves.len().min(MAX_SERIES)];
-    let looks = looks((0..shown.len()).map(Colour::Hue));
+    let styles = series_styles((0..shown.len()).map(Colour::Hue));
     let labels = input.curves.iter().map(|curve| curve.label.as_str());
-    let header = custom.header(series_entries(labels, &looks));
+    let header = custom.header(series_entries(labels, &styles));
     let top = header.height() + Y_NAME_HEIGHT + 4.0;
     let bottom = top
         + custom
@@ -91,9 +91,10 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
 
     let lines: Vec<Segments> = shown.iter().map(|curve| vec![curve.corners()]).collect();
     let times = lines.iter().flatten().flatten().map(|&(ms, _)| ms);
-    let x = match custom.log {
-        Some([false, _]) => Scale::linear(times, 6),
-        _ => Scale::tight_log(times),
+    let x = if custom.log_x().unwrap_or(true) {
+        Scale::tight_log(times)
+    } else {
+        Scale::linear(times, 6)
     };
     // The scale ends at the next round number above 95, which is 100 %.
     let y = Scale::linear([95.0].into_iter(), 5);
@@ -101,7 +102,7 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     let x_name = axis_name(&input.axes[0], &x, frame.right - frame.left);
     let panel = Panel::new(&canvas, frame, x, y);
     panel.axes(Some(&x_name), &input.axes[1]);
-    panel.lines(&lines, &looks, |index| &shown[index].label, ["ms", "%"]);
+    panel.lines(&lines, &styles, |index| &shown[index].label, ["ms", "%"]);
     custom.finish(canvas)
 }
 

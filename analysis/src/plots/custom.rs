@@ -40,6 +40,16 @@ pub(super) struct Header {
 }
 
 impl Custom {
+    /// Whether the x axis is logarithmic; `None` if the user did not choose.
+    pub(super) fn log_x(&self) -> Option<bool> {
+        self.log.map(|[x, _]| x)
+    }
+
+    /// Whether the y axis is logarithmic; `None` if the user did not choose.
+    pub(super) fn log_y(&self) -> Option<bool> {
+        self.log.map(|[_, y]| y)
+    }
+
     pub(super) fn header(&self, mut entries: Vec<(Symbol, String)>) -> Header {
         let width = self.width.unwrap_or(WIDTH);
         entries.retain(|(_, label)| !label.is_empty());

@@ -7,9 +7,9 @@ use super::panel::{Frame, Panel, Segments, Y_NAME_HEIGHT, values};
 use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
-use super::style::{Marker, Paint, Role, looks};
+use super::style::{Marker, Paint, Role, series_styles};
 use super::text::{finite, fit, float, list, three_digits, width};
-use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, describe_rates, extent, rate};
+use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, bucket_and_end_s, describe_rates, rate_curve};
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
 use crate::number::all_digits;
@@ -73,7 +73,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let leader_changes_s = input.leaders_s.iter().copied().filter_map(finite);
     let leader_changes_s: Vec<f64> = leader_changes_s.take(MAX_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
-    let (bucket_s, end_s) = extent(seconds.map(|&(at_s, _)| at_s));
+    let (bucket_s, end_s) = bucket_and_end_s(seconds.map(|&(at_s, _)| at_s));
     let fault_ends_s = lanes
         .iter()
         .flat_map(|(_, bands)| bands)
@@ -86,7 +86,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         .iter()
         .map(|series| {
             let seconds = series.seconds.iter().map(|(at_s, ok)| (*at_s, Some(*ok)));
-            rate(seconds, &series.tenths, bucket_s)
+            rate_curve(seconds, &series.tenths, bucket_s)
         })
         .collect();
     let throughput_scale = Scale::linear(values(&lines), 4);
@@ -102,13 +102,13 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     for label in &mut labels {
         *label = fit(label, MAX_LABEL_WIDTH);
     }
-    let widest = labels.iter().map(|label| width(label)).fold(0.0, f64::max);
+    let labels_width = labels.iter().map(|label| width(label)).fold(0.0, f64::max);
 
-    let looks = looks(shown.iter().map(|series| series.colour));
+    let styles = series_styles(shown.iter().map(|series| series.colour));
     let mut entries = replica_lanes::legend(replicas);
     if input.series.len() > 1 {
         let names = input.series.iter().map(|series| &*series.label);
-        entries.extend(series_entries(names, &looks));
+        entries.extend(series_entries(names, &styles));
     }
     let band = Paint::from(Role::Ink);
     if lanes.iter().any(|(_, bands)| !bands.is_empty())
@@ -126,15 +126,15 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             .iter()
             .map(|letter| (Symbol::None, letter.clone())),
     );
-    let mut sides = Frame::beside(&[&throughput_scale], 0.0, 0.0);
-    sides.left = sides.left.max(widest + 12.0);
+    let mut sides = Frame::full_width(&[&throughput_scale], 0.0, 0.0);
+    sides.left = sides.left.max(labels_width + 12.0);
     if !replicas.is_empty() {
         sides.right = WIDTH - replica_lanes::SCALE_WIDTH;
     }
     let replicas_height = float(replicas.len()) * replica_lanes::HEIGHT;
-    let others_height = float(labels.len() - replicas.len()) * LANE_HEIGHT;
+    let fault_lanes_height = float(labels.len() - replicas.len()) * LANE_HEIGHT;
     let heights = [
-        (replicas_height + others_height).max(LANE_HEIGHT),
+        (replicas_height + fault_lanes_height).max(LANE_HEIGHT),
         Y_NAME_HEIGHT,
         130.0,
     ];
@@ -166,7 +166,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     };
     lower.axes(Some(SECONDS), &y_name);
     let label = |index: usize| shown[index].label.as_str();
-    lower.lines(&lines, &looks, label, ["s", "ops/s"]);
+    lower.lines(&lines, &styles, label, ["s", "ops/s"]);
 
     let caption = caption(input, bucket_s);
     let mut alt = alt(shown, &lanes, leader_changes_s.len());

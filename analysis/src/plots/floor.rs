@@ -5,7 +5,7 @@ use super::canvas::WIDTH;
 use super::legend::{Legend, MAX_SERIES, Symbol, series_entries};
 use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::{Scale, extent};
-use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
+use super::style::{Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{finite, labelled, list, not_drawn, three_digits};
 use super::{Colour, Heading, Latency, Plot};
 
@@ -33,9 +33,9 @@ pub(crate) struct Point {
 /// Draws the plot. Only the first ten series are drawn.
 pub(crate) fn draw(heading: &Heading, all_series: &[Series]) -> Plot {
     let shown = &all_series[..all_series.len().min(MAX_SERIES)];
-    let looks = looks(shown.iter().map(|series| series.colour));
+    let styles = series_styles(shown.iter().map(|series| series.colour));
     let bound_paint = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-    let mut entries = series_entries(all_series.iter().map(|series| &*series.label), &looks);
+    let mut entries = series_entries(all_series.iter().map(|series| &*series.label), &styles);
     if !shown.is_empty() {
         let label = "lower bound (network + disk)".to_owned();
         entries.push((Symbol::Line(bound_paint, None), label));
@@ -62,13 +62,13 @@ pub(crate) fn draw(heading: &Heading, all_series: &[Series]) -> Plot {
     }
     let rates = points().filter_map(|point| point.ok_per_s.and_then(finite));
     let throughput = panel(rates.collect(), WIDTH / 2.0, "throughput (ops/s)");
-    for (series, look) in shown.iter().zip(&looks) {
-        draw_series(&latency, series, *look, "ms", |point| point.p50_ms);
-        draw_series(&throughput, series, *look, "ops/s", |point| point.ok_per_s);
+    for (series, style) in shown.iter().zip(&styles) {
+        draw_series(&latency, series, *style, "ms", |point| point.p50_ms);
+        draw_series(&throughput, series, *style, "ops/s", |point| point.ok_per_s);
     }
     if points().next().is_none() {
-        latency.empty();
-        throughput.empty();
+        latency.draw_no_data();
+        throughput.draw_no_data();
     }
     let alt = alt(shown, all_series.len() - shown.len());
     let caption = ["All axes are logarithmic.".to_owned()];
@@ -78,13 +78,13 @@ pub(crate) fn draw(heading: &Heading, all_series: &[Series]) -> Plot {
 fn draw_series(
     panel: &Panel,
     series: &Series,
-    look: Look,
+    style: SeriesStyle,
     unit: &str,
     value: fn(&Point) -> Option<f64>,
 ) {
     let points = series.points.iter();
     let points = points.map(|point| (point.floor_ms, value(point)));
-    panel.marked_curve(&segments(points, f64::INFINITY), look, |bound, value| {
+    panel.marked_curve(&segments(points, f64::INFINITY), style, |bound, value| {
         let [bound, value] = [bound, value].map(three_digits);
         labelled(&series.label, &format!("{value} {unit} at {bound} ms"))
     });

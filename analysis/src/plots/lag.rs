@@ -2,12 +2,12 @@
 //! committed entries that they have not applied.
 
 use super::legend::{Legend, MAX_SERIES, series_entries};
-use super::panel::{Frame, Segments, Y_NAME_HEIGHT, segments, values, widest};
+use super::panel::{Frame, Segments, Y_NAME_HEIGHT, max_label_width, segments, values};
 use super::scale::Scale;
 use super::stack::Stack;
-use super::style::looks;
+use super::style::series_styles;
 use super::text::{finite, list, not_drawn, three_digits};
-use super::time::{Marks, extent, greatest, in_buckets, mean};
+use super::time::{Marks, bucket_and_end_s, in_buckets, maximum, mean};
 use super::{Colour, Heading, Mark, Plot};
 use crate::number::all_digits;
 
@@ -53,7 +53,7 @@ fn worst_per_bucket(
             .seconds
             .iter()
             .map(|second| (second.at_s, metric(second)));
-        let worst = in_buckets(points, bucket_s, greatest);
+        let worst = in_buckets(points, bucket_s, maximum);
         lines.push(segments(worst.into_iter(), bucket_s * 1.5));
     }
     lines
@@ -62,9 +62,9 @@ fn worst_per_bucket(
 /// Draws the plot.
 pub(crate) fn draw(input: &Lag) -> Plot {
     let shown = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
-    let looks = looks(shown.iter().map(|replica| replica.colour));
+    let styles = series_styles(shown.iter().map(|replica| replica.colour));
     let seconds = shown.iter().flat_map(|replica| &replica.seconds);
-    let (bucket_s, end_s) = extent(seconds.map(|second| second.at_s));
+    let (bucket_s, end_s) = bucket_and_end_s(seconds.map(|second| second.at_s));
     let lines = [
         worst_per_bucket(shown, bucket_s, |second| second.lag_entries),
         worst_per_bucket(shown, bucket_s, |second| second.stale_entries),
@@ -81,10 +81,10 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     });
 
     let labels = input.replicas.iter().map(|replica| &*replica.label);
-    let legend = Legend::new(series_entries(labels, &looks));
-    let mut frame = Frame::beside(&[&scales[0], &scales[1]], 0.0, 0.0);
-    let widest = widest(ms_ticks.iter().flatten());
-    frame.right = frame.right.min(super::canvas::WIDTH - widest - 12.0);
+    let legend = Legend::new(series_entries(labels, &styles));
+    let mut frame = Frame::full_width(&[&scales[0], &scales[1]], 0.0, 0.0);
+    let labels_width = max_label_width(ms_ticks.iter().flatten());
+    frame.right = frame.right.min(super::canvas::WIDTH - labels_width - 12.0);
     let stack = Stack::new(
         &legend,
         frame,
@@ -102,7 +102,12 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         panels[1].right_axis(panels[1].frame.top, &ms_ticks[1], name);
     }
     for (panel, lines) in panels.iter().zip(&lines) {
-        panel.lines(lines, &looks, |index| &shown[index].label, ["s", "entries"]);
+        panel.lines(
+            lines,
+            &styles,
+            |index| &shown[index].label,
+            ["s", "entries"],
+        );
     }
 
     let caption = caption(commit_rate, bucket_s, &stack.marks);
@@ -140,7 +145,7 @@ fn describe_metric(
     if values.is_empty() {
         return format!("no {name} data");
     }
-    let max = greatest(&values).max(0.0);
+    let max = maximum(&values).max(0.0);
     let ms = match commits_per_s {
         Some(commit_rate) => format!(" ({} ms)", three_digits(max * 1000.0 / commit_rate)),
         None => String::new(),

@@ -2,7 +2,7 @@
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::panel::X_AXIS_HEIGHT;
-use super::style::{Look, Marker, Paint, Role};
+use super::style::{Marker, Paint, Role, SeriesStyle};
 use super::text::{FontStyle, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
@@ -39,8 +39,8 @@ pub(super) enum Symbol {
 
 impl Symbol {
     /// The line and the marker of a series.
-    pub(super) fn series(look: Look) -> Symbol {
-        Symbol::Line(look.line, Some(look.shape))
+    pub(super) fn series(style: SeriesStyle) -> Symbol {
+        Symbol::Line(style.line, Some(style.shape))
     }
 
     /// The marker of latencies that are beyond the timeout.
@@ -87,12 +87,12 @@ pub(super) struct Legend {
 /// their number.
 pub(super) fn series_entries<'a>(
     labels: impl Iterator<Item = &'a str>,
-    looks: &[Look],
+    styles: &[SeriesStyle],
 ) -> Vec<(Symbol, String)> {
     let labels: Vec<&str> = labels.collect();
-    let shown = labels.iter().zip(looks);
+    let shown = labels.iter().zip(styles);
     let mut entries: Vec<(Symbol, String)> = shown
-        .map(|(label, look)| (Symbol::series(*look), (*label).to_owned()))
+        .map(|(label, style)| (Symbol::series(*style), (*label).to_owned()))
         .collect();
     entries.extend(and_more(labels.len() - entries.len()));
     entries

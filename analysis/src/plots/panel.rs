@@ -3,7 +3,7 @@
 use super::canvas::{Canvas, WIDTH, line, tenths};
 use super::drawing::{Anchor, Ink, TENTHS};
 use super::scale::{Scale, Tick};
-use super::style::{Look, Marker, Paint, Role};
+use super::style::{Marker, Paint, Role, SeriesStyle};
 use super::text::{FONT_SIZE, FontStyle, fit, float, labelled, three_digits, width};
 
 /// The height of the name above a panel's vertical axis.
@@ -31,16 +31,16 @@ pub(super) struct Frame {
 
 impl Frame {
     /// Returns a frame between two heights, with room for the labels of `scales` on its left.
-    pub(super) fn beside(scales: &[&Scale], top: f64, bottom: f64) -> Frame {
+    pub(super) fn full_width(scales: &[&Scale], top: f64, bottom: f64) -> Frame {
         Frame::column(scales, top, bottom, 0.0, WIDTH)
     }
 
-    /// Like [`Frame::beside`], but within the part of the plot between `edge` and `end`.
+    /// Like [`Frame::full_width`], but within the part of the plot between `edge` and `end`.
     pub(super) fn column(scales: &[&Scale], top: f64, bottom: f64, edge: f64, end: f64) -> Frame {
         let ticks = scales.iter().flat_map(|scale| &scale.ticks);
         Frame {
             edge,
-            left: edge + 12.0 + widest(ticks),
+            left: edge + 12.0 + max_label_width(ticks),
             right: end - 26.0,
             top,
             bottom,
@@ -48,7 +48,7 @@ impl Frame {
     }
 }
 
-pub(super) fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
+pub(super) fn max_label_width<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
     ticks
         .filter_map(|tick| tick.label.as_deref())
         .map(width)
@@ -56,7 +56,7 @@ pub(super) fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
 }
 
 /// Returns the style of a tick's grid line.
-fn grid(tick: &Tick) -> Ink {
+fn grid_style(tick: &Tick) -> Ink {
     match tick.label {
         Some(_) => line(Role::Grid.into(), 1.0),
         None => line(Paint::from(Role::Grid).faint(0.55), 0.8),
@@ -115,7 +115,7 @@ impl<'a> Panel<'a> {
         } = self.frame;
         for tick in &self.y.ticks {
             let y = self.pixel_y(tick.at);
-            self.canvas.path(&[(left, y), (right, y)], grid(tick));
+            self.canvas.path(&[(left, y), (right, y)], grid_style(tick));
         }
         let mut last_label_y = f64::INFINITY;
         for tick in self.y.ticks.iter().filter(|tick| tick.label.is_some()) {
@@ -144,7 +144,7 @@ impl<'a> Panel<'a> {
         let mut last_label_end = f64::NEG_INFINITY;
         for tick in &self.x.ticks {
             let x = self.pixel_x(tick.at);
-            self.canvas.path(&[(x, top), (x, bottom)], grid(tick));
+            self.canvas.path(&[(x, top), (x, bottom)], grid_style(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
             let half_width = width(label) / 2.0;
@@ -210,23 +210,23 @@ impl<'a> Panel<'a> {
     pub(super) fn marked_curve(
         &self,
         segments: &[Vec<(f64, f64)>],
-        look: Look,
+        style: SeriesStyle,
         tooltip: impl Fn(f64, f64) -> String,
     ) {
-        self.curve(segments, look.line, 2.2);
+        self.curve(segments, style.line, 2.2);
         for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
-            self.canvas.marker(at, look.shape, look.line, false, 4.6);
+            self.canvas.marker(at, style.shape, style.line, false, 4.6);
             self.canvas.tooltip(at, tooltip(x, y));
         }
     }
 
     /// Draws a few markers along a curve. The series is number `index` of `series_count`. Each
     /// series has its markers at different positions, so that they do not overlap.
-    fn marks_along(
+    fn draw_spaced_markers(
         &self,
         segments: &[Vec<(f64, f64)>],
-        look: Look,
+        style: SeriesStyle,
         index: usize,
         series_count: usize,
         tooltip: impl Fn(f64, f64) -> String,
@@ -241,7 +241,7 @@ impl<'a> Panel<'a> {
                 self.canvas.tooltip(at, tooltip(x, y));
             }
             if at.0 >= next_marker_x {
-                self.canvas.marker(at, look.shape, look.line, false, 4.2);
+                self.canvas.marker(at, style.shape, style.line, false, 4.2);
                 while next_marker_x <= at.0 {
                     next_marker_x += spacing;
                 }
@@ -254,20 +254,20 @@ impl<'a> Panel<'a> {
     pub(super) fn lines<'l>(
         &self,
         lines: &[Segments],
-        looks: &[Look],
+        styles: &[SeriesStyle],
         label: impl Fn(usize) -> &'l str,
         [x_unit, y_unit]: [&str; 2],
     ) {
-        for (index, (segments, look)) in lines.iter().zip(looks).enumerate() {
+        for (index, (segments, style)) in lines.iter().zip(styles).enumerate() {
             let tooltip = |x, y| {
                 let [x, y] = [x, y].map(three_digits);
                 labelled(label(index), &format!("{y} {y_unit} at {x} {x_unit}"))
             };
-            self.curve(segments, look.line, 1.8);
-            self.marks_along(segments, *look, index, lines.len(), tooltip);
+            self.curve(segments, style.line, 1.8);
+            self.draw_spaced_markers(segments, *style, index, lines.len(), tooltip);
         }
         if lines.iter().all(Vec::is_empty) {
-            self.empty();
+            self.draw_no_data();
         }
     }
 
@@ -290,7 +290,7 @@ impl<'a> Panel<'a> {
     }
 
     /// Writes that there is no data.
-    pub(super) fn empty(&self) {
+    pub(super) fn draw_no_data(&self) {
         let x = f64::midpoint(self.frame.left, self.frame.right);
         let y = f64::midpoint(self.frame.top, self.frame.bottom);
         self.canvas.text((x, y), "no data", Anchor::Middle);

@@ -5,7 +5,7 @@ use super::canvas::Canvas;
 use super::legend::{Legend, Symbol, series_entries};
 use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT, segments};
 use super::scale::Scale;
-use super::style::{Look, Marker, looks};
+use super::style::{Marker, SeriesStyle, series_styles};
 use super::text::{finite, labelled, list, three_digits};
 use super::{Colour, Heading, Plot};
 use crate::lists::{present, text_if};
@@ -54,7 +54,7 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
         panels => panels,
     };
     let all_series: Vec<&Series> = panels.iter().flatten().collect();
-    let lines: Vec<Vec<(f64, f64)>> = all_series.iter().copied().map(line).collect();
+    let lines: Vec<Vec<(f64, f64)>> = all_series.iter().copied().map(drawable_points).collect();
     let ends = lines.iter().filter_map(|line| line.last());
     let x = Scale::nines(ends.map(|&(quantile, _)| quantile).fold(0.0, f64::max));
     let y = Scale::log(lines.iter().flatten().map(|&(_, ms)| ms));
@@ -70,7 +70,7 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
     for (series, legend) in panels.iter().zip(&legends) {
         legend.draw(&canvas, top + 2.0);
         let bottom = top + height(legend) - X_AXIS_HEIGHT;
-        let frame = Frame::beside(&[&y], bottom - panel_height, bottom);
+        let frame = Frame::full_width(&[&y], bottom - panel_height, bottom);
         let (panel_lines, rest) = remaining_lines.split_at(series.len());
         remaining_lines = rest;
         let panel = Panel::new(&canvas, frame, x.clone(), y.clone());
@@ -83,13 +83,13 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
         .plot(canvas, alt(&all_series, &lines), &caption(has_timeouts))
 }
 
-fn looks_of(series: &[Series]) -> Vec<Look> {
-    looks(series.iter().map(|series| series.colour))
+fn panel_styles(series: &[Series]) -> Vec<SeriesStyle> {
+    series_styles(series.iter().map(|series| series.colour))
 }
 
 fn legend(series: &[Series]) -> Legend {
     let labels = series.iter().map(|series| &*series.label);
-    let mut entries = series_entries(labels, &looks_of(series));
+    let mut entries = series_entries(labels, &panel_styles(series));
     if series.iter().any(|series| series.beyond_timeout) {
         entries.push((
             Symbol::beyond_timeout(),
@@ -102,14 +102,14 @@ fn legend(series: &[Series]) -> Legend {
 fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     let y_name = "latency (ms), log scale";
     panel.axes(Some("percentile"), y_name);
-    for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
-        panel.curve(&[downsample(line, panel)], look.line, 2.2);
+    for ((line, style), series) in lines.iter().zip(panel_styles(series)).zip(series) {
+        panel.curve(&[downsample(line, panel)], style.line, 2.2);
         for (quantile, name) in MARKED {
             if let Some(ms) = value_at(line, quantile, &panel.x) {
                 let at_point = panel.at(quantile, ms);
                 panel
                     .canvas
-                    .marker(at_point, look.shape, look.line, false, 4.4);
+                    .marker(at_point, style.shape, style.line, false, 4.4);
                 // The line is interpolated, but the tooltip must agree with the tables.
                 let ms = three_digits(nearest_rank(line, quantile).unwrap_or(ms));
                 let tooltip = labelled(&series.label, &format!("{name} {ms} ms"));
@@ -120,11 +120,11 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
             && let Some((quantile, ms)) = line.last()
         {
             let end = panel.at(*quantile, *ms);
-            panel.canvas.marker(end, Marker::Up, look.line, true, 6.5);
+            panel.canvas.marker(end, Marker::Up, style.line, true, 6.5);
         }
     }
     if lines.iter().all(Vec::is_empty) {
-        panel.empty();
+        panel.draw_no_data();
     }
 }
 
@@ -144,8 +144,7 @@ fn caption(has_timeouts: bool) -> Vec<String> {
     caption
 }
 
-/// Returns the points that can be drawn.
-fn line(series: &Series) -> Vec<(f64, f64)> {
+fn drawable_points(series: &Series) -> Vec<(f64, f64)> {
     let points = series.points.iter().copied();
     let points = points.filter(|(quantile, _)| (0.0..1.0).contains(quantile));
     let points = points.filter_map(|(quantile, ms)| Some((quantile, Some(finite(ms)?))));

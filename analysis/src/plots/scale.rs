@@ -43,7 +43,7 @@ impl Tick {
 /// An axis. Its ends always differ.
 #[derive(Clone, Debug)]
 pub(super) struct Scale {
-    kind: Spacing,
+    spacing: Spacing,
     low: f64,
     high: f64,
     pub(super) ticks: Vec<Tick>,
@@ -103,9 +103,9 @@ fn multiples(low: f64, high: f64, step: f64) -> Vec<Tick> {
 }
 
 impl Scale {
-    fn new(kind: Spacing, low: f64, high: f64, ticks: Vec<Tick>) -> Scale {
+    fn new(spacing: Spacing, low: f64, high: f64, ticks: Vec<Tick>) -> Scale {
         Scale {
-            kind,
+            spacing,
             low,
             high,
             ticks,
@@ -138,12 +138,12 @@ impl Scale {
         Scale::new(Spacing::Linear, 0.0, end, multiples(0.0, end, step))
     }
 
-    /// Creates a scale with a margin around `places`, all of which have labels.
-    pub(super) fn places(places: &[f64]) -> Scale {
-        let (low, high) = extent(places.iter().copied()).unwrap_or((0.0, 1.0));
+    /// Creates a scale with a margin around `positions`, all of which have labels.
+    pub(super) fn with_ticks_at(positions: &[f64]) -> Scale {
+        let (low, high) = extent(positions.iter().copied()).unwrap_or((0.0, 1.0));
         let margin = ((high - low) * 0.12).max(0.5);
         let mut ticks: Vec<Tick> = Vec::new();
-        for at in places.iter().copied().filter_map(finite) {
+        for at in positions.iter().copied().filter_map(finite) {
             // Close neighbours share one label.
             let is_apart = |tick: &Tick| (tick.at - at).abs() > (high - low) / 20.0;
             if ticks.iter().all(is_apart) {
@@ -263,12 +263,12 @@ impl Scale {
     /// the logarithm of the value plus one, which includes zero and shows small values next to
     /// thousands.
     pub(super) fn counts(values: impl Iterator<Item = f64>, label_count: u32) -> Scale {
-        let greatest = extent(values).map_or(0.0, |(_, high)| high.max(0.0));
-        if greatest < 50.0 {
-            return Scale::linear([0.0, greatest.max(4.0)].into_iter(), label_count);
+        let max = extent(values).map_or(0.0, |(_, high)| high.max(0.0));
+        if max < 50.0 {
+            return Scale::linear([0.0, max.max(4.0)].into_iter(), label_count);
         }
         let decades: Vec<f64> = (0..=12).map(power_of_ten).collect();
-        let top_decade = decades.iter().position(|at| *at >= greatest).unwrap_or(12);
+        let top_decade = decades.iter().position(|at| *at >= max).unwrap_or(12);
 
         let mut ticks = vec![log_tick(0.0)];
         let stride = top_decade / (usize::try_from(label_count.max(2)).unwrap_or(5)) + 1;
@@ -277,7 +277,7 @@ impl Scale {
                 .step_by(stride)
                 .map(|at| log_tick(decades[at])),
         );
-        let high = decades[top_decade].max(greatest);
+        let high = decades[top_decade].max(max);
         Scale::new(Spacing::LogFromZero, 0.0, high, ticks)
     }
 
@@ -312,7 +312,7 @@ impl Scale {
         if !highest.is_finite() || highest <= 0.0 || factor <= 0.0 {
             return Vec::new();
         }
-        let ticks = match self.kind {
+        let ticks = match self.spacing {
             Spacing::LogFromZero => {
                 let decades = (-6..=12).map(power_of_ten).filter(|at| *at <= highest);
                 // Below one entry the axis is linear, and powers of ten would overlap.
@@ -331,7 +331,7 @@ impl Scale {
     /// Returns the position of a value on the axis, from 0 to 1. Values beyond an end are drawn at
     /// that end, as is zero on a logarithmic axis.
     pub(super) fn fraction_at(&self, value: f64) -> f64 {
-        let transform = |value: f64| match self.kind {
+        let transform = |value: f64| match self.spacing {
             Spacing::Linear => value,
             Spacing::Log => value.max(1e-9).log10(),
             Spacing::LogFromZero => value.max(0.0).ln_1p(),
@@ -348,7 +348,7 @@ impl Scale {
     }
 
     pub(super) fn is_log(&self) -> bool {
-        matches!(self.kind, Spacing::Log | Spacing::LogFromZero)
+        matches!(self.spacing, Spacing::Log | Spacing::LogFromZero)
     }
 
     /// Returns the suffix for the axis name if it is not linear.

@@ -75,7 +75,7 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
             .filter_map(|point| point.latency.ms())
             .chain(input.limit_ms),
     );
-    let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
+    let panel = Panel::new(&canvas, Frame::full_width(&[&y], top, bottom), x, y);
     let y_name = format!("{measure} (ms), log scale");
     panel.axes_below(labels_top, Some("offered load (ops/s)"), &y_name);
 

@@ -79,11 +79,11 @@ impl StageMeans {
 }
 
 /// Draws the plot, with a bar for each configuration.
-pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
-    let ends = shown.iter().flat_map(|configuration| {
+pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
+    let ends = configurations.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
-        let write_ends = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
-        [configuration.sequential_ms(), write_ends]
+        let log_write_end_ms = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
+        [configuration.sequential_ms(), log_write_end_ms]
     });
     let x = Scale::linear(ends, 5);
     let entries: Vec<(Symbol, String)> = fills()
@@ -94,7 +94,7 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
 
     let heading_y = legend.height + 14.0;
     let top = heading_y + 12.0;
-    let lanes_height: f64 = shown.iter().map(StageMeans::height).sum();
+    let lanes_height: f64 = configurations.iter().map(StageMeans::height).sum();
     let frame = Frame {
         edge: 0.0,
         left: 8.0,
@@ -103,7 +103,7 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
         bottom: top + lanes_height.max(LANE_HEIGHT),
     };
     let canvas = legend.canvas(frame.bottom);
-    let panel = Panel::new(&canvas, frame, x, Scale::places(&[]));
+    let panel = Panel::new(&canvas, frame, x, Scale::with_ticks_at(&[]));
     panel.x_axis(Some("mean time since the request was queued (ms)"));
     canvas.text(
         (WIDTH - 8.0, heading_y),
@@ -111,19 +111,19 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
         Anchor::End,
     );
     let mut lane_top = top;
-    for configuration in shown {
+    for configuration in configurations {
         draw_lane(&panel, configuration, lane_top);
         lane_top += configuration.height();
     }
-    if shown.is_empty() {
-        panel.empty();
+    if configurations.is_empty() {
+        panel.draw_no_data();
     }
     let caption = [
         "Queueing, commit and apply are sequential, so their means add up. The leader's log write \
          overlaps replication, and is drawn below the commit."
             .to_owned(),
     ];
-    heading.plot(canvas, alt(shown), &caption)
+    heading.plot(canvas, alt(configurations), &caption)
 }
 
 fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
@@ -214,8 +214,8 @@ fn describe(configuration: &StageMeans) -> String {
     }
 }
 
-fn alt(shown: &[StageMeans]) -> String {
-    let described: Vec<String> = shown.iter().map(describe).collect();
+fn alt(configurations: &[StageMeans]) -> String {
+    let described: Vec<String> = configurations.iter().map(describe).collect();
     if described.is_empty() {
         return "Mean time of a write's stages: no data.".to_owned();
     }

@@ -60,7 +60,7 @@ const SERIES_DASHES: [u8; 4] = [0, 3, 4, 5];
 /// The dash of reference lines.
 pub(super) const REFERENCE_DASH: u8 = 1;
 
-/// The dash of the median next to the 99th percentile.
+/// The dash of the lines that mark leader changes.
 pub(super) const DOTTED: u8 = 2;
 
 /// The purpose of a line or an area.
@@ -141,8 +141,8 @@ impl Colour {
         }
     }
 
-    /// Returns the index of the marker.
-    fn marker(self) -> usize {
+    /// Returns an index into [`SHAPES`].
+    fn marker_index(self) -> usize {
         match self.normalized() {
             Colour::Hue(index) | Colour::Shade(index) => index,
             Colour::Null => SHAPES.len() - 1,
@@ -152,26 +152,26 @@ impl Colour {
 
 /// The line and the marker of a series.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Look {
+pub(super) struct SeriesStyle {
     pub(super) line: Paint,
     pub(super) shape: Marker,
 }
 
-/// Returns the looks of a plot's series. Series with the same colour differ in dashes and markers.
-pub(super) fn looks(colours: impl Iterator<Item = Colour>) -> Vec<Look> {
+/// Returns the styles of a plot's series. Series with the same colour differ in dashes and markers.
+pub(super) fn series_styles(colours: impl Iterator<Item = Colour>) -> Vec<SeriesStyle> {
     let mut used: Vec<Colour> = Vec::new();
-    let mut looks = Vec::new();
+    let mut styles = Vec::new();
     for colour in colours {
         let colour = colour.normalized();
         let earlier_uses = used.iter().filter(|other| **other == colour).count();
         used.push(colour);
-        looks.push(Look {
+        styles.push(SeriesStyle {
             line: Paint::from(Role::Data(colour))
                 .dashed(SERIES_DASHES[earlier_uses % SERIES_DASHES.len()]),
-            shape: SHAPES[(colour.marker() + earlier_uses) % SHAPES.len()],
+            shape: SHAPES[(colour.marker_index() + earlier_uses) % SHAPES.len()],
         });
     }
-    looks
+    styles
 }
 
 /// A role with a dash and an opacity.
@@ -197,6 +197,10 @@ impl From<Role> for Paint {
 impl Paint {
     pub(super) fn dashed(self, dash: u8) -> Paint {
         Paint { dash, ..self }
+    }
+
+    pub(super) fn solid(self) -> Paint {
+        self.dashed(0)
     }
 
     pub(super) fn faint(self, opacity: f64) -> Paint {
@@ -368,11 +372,11 @@ mod tests {
     #[test]
     fn series_differ_without_colour() {
         let colours = [1, 1, 1, 2, 0, 1].map(Colour::Shade);
-        let looks = looks(colours.into_iter().chain([Colour::Null]));
-        for (index, one) in looks.iter().enumerate() {
-            for other in &looks[..index] {
+        let styles = series_styles(colours.into_iter().chain([Colour::Null]));
+        for (index, one) in styles.iter().enumerate() {
+            for other in &styles[..index] {
                 let differ = (one.line.dash, one.shape) != (other.line.dash, other.shape);
-                assert!(differ, "{looks:?}");
+                assert!(differ, "{styles:?}");
             }
         }
     }

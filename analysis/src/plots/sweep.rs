@@ -9,7 +9,7 @@ use super::drawing::Anchor;
 use super::legend::Symbol;
 use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
-use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
+use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{
     FontStyle, LINE_HEIGHT, finite, fit, float, labelled, list, width, with_interval, wrap,
 };
@@ -52,8 +52,8 @@ pub(crate) struct Sweep {
     pub(crate) axis: String,
     /// The values of the setting.
     pub(crate) x_labels: Vec<String>,
-    /// The same as numbers, for a linear or logarithmic axis. Without them, the values are evenly
-    /// spaced, and no line joins them.
+    /// The same values as numbers, for a linear or logarithmic axis. Without them, the values are
+    /// evenly spaced, and no line joins them.
     pub(crate) numbers: Vec<f64>,
     /// If x is a metric, each point has its own x value, and a line joins the points in their
     /// order. This has the text beside each point, which may be empty.
@@ -222,7 +222,7 @@ impl Sweep {
             let (_, labels) = self.x_axis(quantity);
             return Scale::named(labels);
         }
-        let is_log = custom.log.map(|[x, _]| x);
+        let is_log = custom.log_x();
         if self.measured_x.is_none() {
             let is_log = is_log.unwrap_or(grows_geometrically(values));
             Scale::around(values, &self.x_labels, is_log)
@@ -267,10 +267,7 @@ impl Sweep {
         let rises_from_zero = self.positions().first() == Some(&0.0)
             && points().any(|point| point.x_index + 1 == self.x_labels.len() && is_highest(point));
         let is_wide = !self.bars && min > 0.0 && max > min * LOG_AXIS_RATIO;
-        let is_log = match custom.log {
-            Some([_, log_y]) => log_y,
-            None => is_wide && !rises_from_zero,
-        };
+        let is_log = custom.log_y().unwrap_or(is_wide && !rises_from_zero);
         if is_log {
             Scale::log(axis_values)
         } else {
@@ -338,8 +335,8 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
         [] => &placeholder[..],
         quantities => quantities,
     };
-    let looks = looks(input.series.iter().map(|&(_, colour)| colour));
-    let header = custom.header(entries(input, &looks));
+    let styles = series_styles(input.series.iter().map(|&(_, colour)| colour));
+    let header = custom.header(legend_entries(input, &styles));
     let plot_width = header.width;
     let panels_top = header.height();
     let columns = if plot_width < WIDTH {
@@ -375,7 +372,7 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
             left + column_width,
         );
         let panel = Panel::new(&canvas, frame, input.x_scale(quantity, custom), y);
-        draw_quantity(&panel, input, quantity, &looks);
+        draw_quantity(&panel, input, quantity, &styles);
     }
     let drawing = custom.finish(canvas);
     let caption = caption(input, custom);
@@ -386,17 +383,17 @@ fn has_trials(input: &Sweep) -> bool {
     input.points().any(|point| point.trials.len() > 1)
 }
 
-fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
-    let symbol = |look: &Look| {
+fn legend_entries(input: &Sweep, styles: &[SeriesStyle]) -> Vec<(Symbol, String)> {
+    let symbol = |style: &SeriesStyle| {
         if !input.bars {
-            return Symbol::series(*look);
+            return Symbol::series(*style);
         }
-        let outline = look.line.dashed(0);
+        let outline = style.line.solid();
         let fill = outline.faint(BAR_OPACITY);
         Symbol::Area { fill, outline }
     };
     let labels = input.series.iter().map(|(label, _)| label.clone());
-    let mut entries: Vec<_> = looks.iter().map(symbol).zip(labels).collect();
+    let mut entries: Vec<_> = styles.iter().map(symbol).zip(labels).collect();
     if input
         .points()
         .any(|point| point.ci_bounds().next().is_some())
@@ -460,14 +457,14 @@ fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
     })
 }
 
-fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Look]) {
+fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[SeriesStyle]) {
     let (name, x_labels) = input.x_axis(quantity);
     let Frame {
         edge, left, right, ..
     } = panel.frame;
     let y_name = axis_name(&quantity.axis, &panel.y, right + 22.0 - edge);
     panel.axes(Some(&axis_name(name, &panel.x, right - left)), &y_name);
-    let series = quantity.points.iter().zip(looks).zip(&input.series);
+    let series = quantity.points.iter().zip(styles).zip(&input.series);
     let series: Vec<_> = series
         .filter(|((points, _), _)| !points.is_empty())
         .collect();
@@ -488,7 +485,7 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Loo
     } else {
         (0.25 * slot_width / float(series.len())).min(15.0)
     };
-    for (index, ((points, look), (label, _))) in series.iter().enumerate() {
+    for (index, ((points, style), (label, _))) in series.iter().enumerate() {
         let tooltip = |point: &Point| {
             let value = format!("{}: {}", quantity.axis, point.text().unwrap_or_default());
             labelled(
@@ -502,8 +499,8 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Loo
             labels: input.measured_x.as_deref().unwrap_or_default(),
             tooltip: &tooltip,
             x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
-            bar: input.bars.then_some(0.85 * series_width),
-            look: **look,
+            bar_width: input.bars.then_some(0.85 * series_width),
+            style: **style,
         };
         let is_on_axis = |point: &&Point| point.x_index < x_labels.len();
         layout.draw(points.iter().filter(is_on_axis).collect());
@@ -511,7 +508,7 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Loo
     draw_ceilings(panel, quantity);
     let is_drawn = |point: &Point| point.beyond_timeout() || point.estimate().is_some();
     if !quantity.all_points().any(is_drawn) {
-        panel.empty();
+        panel.draw_no_data();
     }
 }
 
@@ -547,8 +544,8 @@ struct SeriesLayout<'a> {
     /// The distance from the setting's value, in pixels.
     x_offset: f64,
     /// The width of the bars; `None` for a line.
-    bar: Option<f64>,
-    look: Look,
+    bar_width: Option<f64>,
+    style: SeriesStyle,
 }
 
 impl SeriesLayout<'_> {
@@ -569,7 +566,7 @@ impl SeriesLayout<'_> {
                 .iter()
                 .filter_map(|point| Some(self.at(point, point.estimate()?.value)))
                 .collect();
-            self.panel.canvas.path(&segment, line(self.look.line, 2.0));
+            self.panel.canvas.path(&segment, line(self.style.line, 2.0));
         }
         for point in points {
             self.draw_point(point);
@@ -579,7 +576,7 @@ impl SeriesLayout<'_> {
     fn draw_point(&self, point: &Point) {
         let canvas = self.panel.canvas;
         let y_scale = &self.panel.y;
-        let solid = self.look.line.dashed(0);
+        let solid = self.style.line.solid();
         if point.beyond_timeout() {
             let position = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
             canvas.marker(position, Marker::Up, solid, true, 6.0);
@@ -589,9 +586,9 @@ impl SeriesLayout<'_> {
             return;
         };
         let (x, top) = self.at(point, estimate.value);
-        if let Some(bar) = self.bar {
-            let left = x - bar / 2.0;
-            let bottom_right = (x + bar / 2.0, self.panel.pixel_y(0.0));
+        if let Some(bar_width) = self.bar_width {
+            let left = x - bar_width / 2.0;
+            let bottom_right = (x + bar_width / 2.0, self.panel.pixel_y(0.0));
             canvas.rect((left, top), bottom_right, solid.faint(BAR_OPACITY));
             canvas.draw_rect((left, top), bottom_right, line(solid, 1.3));
             canvas.tooltip_within((left, top - 4.0), bottom_right, (self.tooltip)(point));
@@ -607,9 +604,11 @@ impl SeriesLayout<'_> {
         if point.is_lower_bound() {
             canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
         }
-        let trial_offset = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
+        let trial_offset = self
+            .bar_width
+            .map_or(8.0, |bar_width| (bar_width / 3.0).min(8.0));
         // On a bar, a dot in the bar's own colour would be invisible.
-        let dot = if self.bar.is_some() {
+        let dot = if self.bar_width.is_some() {
             Paint::from(Role::Ink)
         } else {
             solid.faint(0.4)
@@ -639,10 +638,10 @@ impl SeriesLayout<'_> {
         }
         if point.has_errors() {
             canvas.marker((x, top), Marker::Circle, solid, true, 5.0);
-        } else if self.bar.is_none() {
-            canvas.marker((x, top), self.look.shape, solid, false, 4.6);
+        } else if self.bar_width.is_none() {
+            canvas.marker((x, top), self.style.shape, solid, false, 4.6);
         }
-        if self.bar.is_none() {
+        if self.bar_width.is_none() {
             canvas.tooltip((x, top), (self.tooltip)(point));
         }
     }

@@ -19,7 +19,7 @@ const ROW_HEIGHT: f64 = 19.0;
 const MAX_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
-fn bucket(seconds: f64) -> f64 {
+fn bucket_width_s(seconds: f64) -> f64 {
     let round_sizes_s = [
         1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 3_600.0,
     ];
@@ -31,9 +31,9 @@ fn bucket(seconds: f64) -> f64 {
 }
 
 /// Returns how many seconds one point represents, and the end of the last point.
-pub(super) fn extent(times_s: impl Iterator<Item = f64>) -> (f64, f64) {
+pub(super) fn bucket_and_end_s(times_s: impl Iterator<Item = f64>) -> (f64, f64) {
     let last = times_s.filter_map(finite).fold(0.0, f64::max);
-    (bucket(last), last + bucket(last))
+    (bucket_width_s(last), last + bucket_width_s(last))
 }
 
 /// Groups points into buckets of `bucket_s` seconds. `combine` merges the known values of a bucket;
@@ -68,7 +68,7 @@ pub(super) fn in_buckets(
 
 /// Returns the curve of a rate: by tenths of a second if there are any, or else by buckets of
 /// `bucket_s` seconds.
-pub(super) fn rate(
+pub(super) fn rate_curve(
     seconds: impl Iterator<Item = (f64, Option<f64>)>,
     tenths: &[(f64, f64)],
     bucket_s: f64,
@@ -98,14 +98,14 @@ pub(super) fn mean(values: &[f64]) -> f64 {
 }
 
 /// The largest of one or more values.
-pub(super) fn greatest(values: &[f64]) -> f64 {
+pub(super) fn maximum(values: &[f64]) -> f64 {
     values.iter().copied().fold(f64::NEG_INFINITY, f64::max)
 }
 
 /// Describes the range and the mean of throughputs. Returns `None` if there are none.
 pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
     let min = rates.iter().copied().reduce(f64::min)?;
-    let [min, max, mean] = [min, greatest(rates), mean(rates)].map(three_digits);
+    let [min, max, mean] = [min, maximum(rates), mean(rates)].map(three_digits);
     Some(format!("{min} to {max} ops/s, mean {mean}"))
 }
 
@@ -256,10 +256,10 @@ mod tests {
 
     #[test]
     fn long_runs_are_grouped_into_buckets() {
-        assert_eq!(bucket(60.0), 1.0);
-        assert_eq!(bucket(3_600.0), 15.0);
+        assert_eq!(bucket_width_s(60.0), 1.0);
+        assert_eq!(bucket_width_s(3_600.0), 15.0);
         let seconds = (0..6).map(|s| (f64::from(s), (s != 4 && s != 5).then_some(f64::from(s))));
-        let maxima = in_buckets(seconds.clone(), 2.0, greatest);
+        let maxima = in_buckets(seconds.clone(), 2.0, maximum);
         assert_eq!(maxima, [(2.0, Some(1.0)), (4.0, Some(3.0)), (6.0, None)]);
         let means = in_buckets(seconds, 4.0, mean);
         assert_eq!(means, [(4.0, Some(1.5)), (8.0, None)]);

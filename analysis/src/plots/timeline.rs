@@ -7,10 +7,11 @@ use super::panel::{
 };
 use super::scale::Scale;
 pub(crate) use super::stack::SECONDS;
-use super::style::{Look, Marker, Paint, looks};
+use super::style::{Marker, Paint, SeriesStyle, series_styles};
 use super::text::{finite, float, list, not_drawn, three_digits};
 use super::time::{
-    Marks, SECONDS_CAPTION, TENTHS_CAPTION, describe_rates, extent, greatest, in_buckets, rate,
+    Marks, SECONDS_CAPTION, TENTHS_CAPTION, bucket_and_end_s, describe_rates, in_buckets, maximum,
+    rate_curve,
 };
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
 use crate::number::all_digits;
@@ -84,13 +85,13 @@ impl TimelinePlot {
     }
 
     /// Returns how many seconds one point represents, and the end of the last point.
-    fn extent(&self) -> (f64, f64) {
+    fn bucket_and_end_s(&self) -> (f64, f64) {
         let seconds = self.shown().iter().flat_map(|series| &series.seconds);
-        extent(seconds.map(|second| second.at_s))
+        bucket_and_end_s(seconds.map(|second| second.at_s))
     }
 
     pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
-        let (bucket_s, _) = self.extent();
+        let (bucket_s, _) = self.bucket_and_end_s();
         let curve = |series| match quantity {
             Quantity::Throughput => (throughput(series, bucket_s), Vec::new()),
             Quantity::P50 => latency(series, bucket_s, |second| second.p50),
@@ -114,19 +115,19 @@ impl Curves {
         self.beyond_s.iter().any(|times| !times.is_empty())
     }
 
-    fn draw(&self, panel: &Panel, series: &[Series], looks: &[Look]) {
+    fn draw(&self, panel: &Panel, series: &[Series], styles: &[SeriesStyle]) {
         // A panel with marks for timeouts is not empty.
         if !self.has_timeouts() || values(&self.lines).next().is_some() {
             panel.lines(
                 &self.lines,
-                looks,
+                styles,
                 |index| &series[index].label,
                 ["s", self.unit],
             );
         }
         let mut occupied_x = Vec::new();
-        for (times_s, look) in self.beyond_s.iter().zip(looks) {
-            draw_beyond_timeout(panel, times_s, look.line, &mut occupied_x);
+        for (times_s, style) in self.beyond_s.iter().zip(styles) {
+            draw_beyond_timeout(panel, times_s, style.line, &mut occupied_x);
         }
     }
 }
@@ -152,7 +153,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     for (quantity, _) in &axes.panels {
         let panel_curves = input.curves(*quantity);
         // The throughput is 0 during an outage, so its axis is always linear.
-        let is_log = *quantity != Quantity::Throughput && custom.log.is_none_or(|[_, y]| y);
+        let is_log = *quantity != Quantity::Throughput && custom.log_y().unwrap_or(true);
         scales.push(if is_log {
             Scale::log(values(&panel_curves.lines))
         } else {
@@ -160,15 +161,15 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         });
         curves.push(panel_curves);
     }
-    let looks = looks(input.shown().iter().map(|series| series.colour));
-    let mut entries = series_entries(input.series.iter().map(|series| &*series.label), &looks);
+    let styles = series_styles(input.shown().iter().map(|series| series.colour));
+    let mut entries = series_entries(input.series.iter().map(|series| &*series.label), &styles);
     let has_timeouts = curves.iter().any(Curves::has_timeouts);
     if has_timeouts {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
     }
     let header = custom.header(entries);
 
-    let (bucket_s, end_s) = input.extent();
+    let (bucket_s, end_s) = input.bucket_and_end_s();
     let x = Scale::seconds(end_s, 6);
     let sides = Frame::column(
         &scales.iter().collect::<Vec<_>>(),
@@ -202,7 +203,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     }
     marks.draw(&canvas, &panels.iter().collect::<Vec<_>>());
     for (panel_curves, panel) in curves.iter().zip(&panels) {
-        panel_curves.draw(panel, input.shown(), &looks);
+        panel_curves.draw(panel, input.shown(), &styles);
     }
 
     let caption = caption(input, &marks, bucket_s, has_timeouts);
@@ -234,18 +235,18 @@ fn split_at_faults(lines: &[Segments], marks: &[Mark]) -> Vec<Segments> {
 /// Marks the times at which a percentile is beyond the timeout. `occupied_x` has the markers of
 /// earlier series.
 fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x: &mut Vec<f64>) {
-    let mut added_x = Vec::new();
+    let mut drawn_x = Vec::new();
     for at_s in beyond_s {
         let x = panel.pixel_x(*at_s);
         // Markers of different series at the same time are drawn below each other.
         let overlapping = |other: &&f64| (**other - x).abs() < 9.0;
         let row = occupied_x.iter().filter(overlapping).count();
-        added_x.push(x);
+        drawn_x.push(x);
         let y_offset = float(row.min(9)) * 12.0;
         let position = (x, panel.frame.top + 7.0 + y_offset);
         panel.canvas.marker(position, Marker::Up, paint, true, 5.0);
     }
-    occupied_x.append(&mut added_x);
+    occupied_x.append(&mut drawn_x);
 }
 
 fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: bool) -> Vec<String> {
@@ -281,7 +282,7 @@ fn throughput(series: &Series, bucket_s: f64) -> Segments {
         .seconds
         .iter()
         .map(|second| (second.at_s, second.ops_per_s));
-    rate(seconds, &series.tenths, bucket_s)
+    rate_curve(seconds, &series.tenths, bucket_s)
 }
 
 /// Returns the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
@@ -293,7 +294,7 @@ fn latency(
     let buckets = |value: fn(Latency) -> Option<f64>| {
         let seconds = series.seconds.iter();
         let points = seconds.map(|second| (second.at_s, value(percentile(second))));
-        in_buckets(points, bucket_s, greatest)
+        in_buckets(points, bucket_s, maximum)
     };
     // A bucket gets a value only if one of its seconds is beyond the timeout.
     let timeouts = buckets(|latency| (latency == Latency::BeyondTimeout).then_some(1.0));

@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH, line};
 use super::legend::{Legend, series_entries};
 use super::panel::{Frame, Panel, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, segments};
 use super::scale::Scale;
-use super::style::{Colour, Look, looks};
+use super::style::{Colour, SeriesStyle, series_styles};
 use super::sweep::DrawnEstimate;
 use super::text::{float, list, not_drawn, three_digits, width, with_interval};
 use super::{Heading, MAX_LINES, Plot};
@@ -38,7 +38,7 @@ pub(crate) struct Series {
 }
 
 /// Returns the changes that a panel shows.
-type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
+type ChangeSelector = fn(&Series) -> &[Option<DrawnEstimate>];
 
 /// A metric that has its own panel.
 #[derive(Clone, Copy)]
@@ -46,7 +46,7 @@ struct Metric {
     axis_name: &'static str,
     /// The axis name in small panels.
     short_axis_name: &'static str,
-    changes: Changes,
+    changes: ChangeSelector,
 }
 
 const METRICS: [Metric; 2] = [
@@ -93,11 +93,11 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     if parts.is_empty() {
         parts.push(&[]);
     }
-    let looks = looks((0..MAX_LINES).map(Colour::Hue));
+    let styles = series_styles((0..MAX_LINES).map(Colour::Hue));
     let legend = |part: &&[Series]| {
         Legend::new(series_entries(
             part.iter().map(|series| &*series.label),
-            &looks,
+            &styles,
         ))
     };
     let legends: Vec<Legend> = parts.iter().map(legend).collect();
@@ -126,12 +126,12 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
             };
             let is_last_row = row + 1 == rows;
             panel.axes(is_last_row.then_some(x_name), y_name);
-            for (index, (series, look)) in part.iter().zip(&looks).enumerate() {
+            for (index, (series, style)) in part.iter().zip(&styles).enumerate() {
                 let changes = (metric.changes)(series);
-                draw_series(&panel, &series.label, changes, *look, index, part.len());
+                draw_series(&panel, &series.label, changes, *style, index, part.len());
             }
             if points(part, metric.changes).next().is_none() {
-                panel.empty();
+                panel.draw_no_data();
             }
         }
         part_top += part_height(legend);
@@ -154,7 +154,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
 }
 
 /// Returns a vertical axis that covers all changes and their confidence intervals.
-fn y_scale(series: &[Series], changes: Changes) -> Scale {
+fn y_scale(series: &[Series], changes: ChangeSelector) -> Scale {
     let values = points(series, changes).flat_map(|point| {
         let (low, high) = point.interval.unwrap_or((point.value, point.value));
         [low, point.value, high]
@@ -165,7 +165,7 @@ fn y_scale(series: &[Series], changes: Changes) -> Scale {
 /// Returns the horizontal axis, with names if all of them fit, or else with letters.
 fn x_scale(measurements: &[Measurement], pixels: f64) -> Scale {
     let positions: Vec<f64> = (0..measurements.len()).map(float).collect();
-    let mut scale = Scale::places(&positions);
+    let mut scale = Scale::with_ticks_at(&positions);
     let max_name_width = pixels / float(measurements.len().max(1)) - 8.0;
     let names_fit = measurements
         .iter()
@@ -185,7 +185,7 @@ fn x_scale(measurements: &[Measurement], pixels: f64) -> Scale {
 }
 
 /// Returns all changes that can be drawn.
-fn points(series: &[Series], select: Changes) -> impl Iterator<Item = DrawnEstimate> {
+fn points(series: &[Series], select: ChangeSelector) -> impl Iterator<Item = DrawnEstimate> {
     let changes = series.iter().flat_map(select);
     changes.filter_map(|change| (*change)?.finite())
 }
@@ -194,11 +194,11 @@ fn draw_series(
     panel: &Panel,
     label: &str,
     changes: &[Option<DrawnEstimate>],
-    look: Look,
+    style: SeriesStyle,
     index: usize,
     series_count: usize,
 ) {
-    let paint = look.line;
+    let paint = style.line;
     let positions = (0..changes.len()).map(float);
     let changes = positions.zip(changes.iter().map(|change| (*change)?.finite()));
     // Series are drawn next to each other, so that equal intervals do not overlap.
@@ -216,12 +216,12 @@ fn draw_series(
     for (x, change) in changes {
         let Some(change) = change else { continue };
         if let Some((low, high)) = change.interval {
-            let thin = line(paint.dashed(0), 1.4);
+            let thin = line(paint.solid(), 1.4);
             panel.canvas.path(&[at(x, low), at(x, high)], thin);
         }
         panel
             .canvas
-            .marker(at(x, change.value), look.shape, paint, false, 4.2);
+            .marker(at(x, change.value), style.shape, paint, false, 4.2);
         let tooltip = format!(
             "{label}: {} %",
             with_interval(change.value, change.interval)

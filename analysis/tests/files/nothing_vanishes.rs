@@ -76,8 +76,8 @@ fn the_error_of_a_formula_is_named_with_its_line_in_any_column() {
         let dir = copy("open");
         set_column(dir.path(), column, "#REF!", |at| at == 0);
         let found = summary(&[dir.path()]);
-        let place = format!("runs.csv:2: column {column}: \"#REF!\"");
-        assert!(remarks(&found).contains(&place), "{found:?}");
+        let expected_remark = format!("runs.csv:2: column {column}: \"#REF!\"");
+        assert!(remarks(&found).contains(&expected_remark), "{found:?}");
         assert_eq!(found.consistent, Some(true));
     }
 }

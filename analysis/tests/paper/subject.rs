@@ -141,8 +141,8 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
     assert_same_paper(&paths[..1], &paths);
     let alone = summary(&paths[..1]);
     let together = summary(&paths);
-    let added = together.verdict.strip_prefix(&alone.verdict).unwrap();
-    assert!(added.contains("telegraft, failed"), "{added}");
+    let suffix = together.verdict.strip_prefix(&alone.verdict).unwrap();
+    assert!(suffix.contains("telegraft, failed"), "{suffix}");
     assert_eq!(together.consistent, Some(false));
     let written = write_paper(&paths, &dir.path().join("paper")).unwrap();
     assert!(written.left_out.concat().contains("telegraft, failed"));

@@ -97,13 +97,17 @@ fn request_logs_need_a_choice_and_give_exact_percentiles() {
         ("qps", |_| "500".to_owned()),
         ("commit_latency_ms", |at| format!("{at}.5")),
     ];
-    for (names, cells) in extras {
-        for setting in ["nodes", "k"] {
-            // A permutation of 1 to 200, times the setting.
-            let row = |size, at| format!("{size},{},{}\n", cells(at), size * (at * 37 % 200 + 1));
+    for (extra_headers, cells) in extras {
+        for setting_header in ["nodes", "k"] {
+            // A permutation of 1 to 200, times the setting's value.
+            let row =
+                |value, at| format!("{value},{},{}\n", cells(at), value * (at * 37 % 200 + 1));
             let rows: String = (0..200).flat_map(|at| [row(3, at), row(5, at)]).collect();
-            let files = [("t.csv", &*format!("{setting},{names},latency_ms\n{rows}"))];
-            let error = report(&files, &Choices::default()).expect_err(names);
+            let files = [(
+                "t.csv",
+                &*format!("{setting_header},{extra_headers},latency_ms\n{rows}"),
+            )];
+            let error = report(&files, &Choices::default()).expect_err(extra_headers);
             assert!(error.contains("--each-row request") && error.contains("--each-row trial"));
             let json = report(&files, &each_row(RowKind::Request)).unwrap();
             let found = [
@@ -123,7 +127,7 @@ fn request_logs_need_a_choice_and_give_exact_percentiles() {
                 "null null",
                 "null null",
             ];
-            assert_eq!(found, expected, "{setting},{names}");
+            assert_eq!(found, expected, "{setting_header},{extra_headers}");
         }
     }
 }
@@ -182,7 +186,7 @@ fn an_unknown_counter_is_shown_and_splits_no_numbered_trials() {
 }
 
 #[test]
-fn empty_cells_make_no_rate_and_no_header() {
+fn empty_cells_are_read_as_missing_values() {
     let json = default_report("name,mean_ms,items_per_second\na,2,\nb,3,\n");
     assert!(!json["findings"].to_string().contains("items_per_second"));
     let json =
@@ -219,7 +223,7 @@ fn a_chosen_decimal_mark_leaves_unambiguous_files_alone() {
 }
 
 #[test]
-fn failed_requests_are_counted_apart() {
+fn failed_requests_are_counted_separately() {
     let messages: String = (0..40)
         .map(|at| format!("8,\n1,refused on port {at}\n"))
         .collect();
@@ -238,7 +242,7 @@ fn failed_requests_are_counted_apart() {
 }
 
 #[test]
-fn running_means_seconds_and_timeouts_do_not_disturb_a_log() {
+fn log_mean_ignores_running_averages_timestamps_and_missing_latencies() {
     let rows: String = (0..1600)
         .map(|at| format!("put,{},4,4.{at}1\n", 7001 + at / 40))
         .collect();
@@ -300,7 +304,7 @@ fn a_log_may_be_cut_anywhere_in_its_last_line() {
 }
 
 #[test]
-fn a_bad_latency_with_digits_is_no_failed_request() {
+fn a_malformed_latency_with_digits_is_an_input_error() {
     for cell in ["12x", "E503", "-1x", "1e99"] {
         let log = format!("latency_ms\n4\n{cell}\n4\n");
         let error = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap_err();
@@ -309,7 +313,7 @@ fn a_bad_latency_with_digits_is_no_failed_request() {
 }
 
 #[test]
-fn of_two_medians_the_percentile_is_the_p50() {
+fn p50_prefers_the_percentile_column_to_the_median_column() {
     assert_eq!(
         column(&default_report("median_ms,50% (ms)\n118.5,120\n"), "p50_ms"),
         "120"
