@@ -1,6 +1,8 @@
 //! Composes the paper's abstract from the set-up and the main conclusions.
 
-use super::conclusions::{self, on_actor_design, on_consensus, on_replicas};
+use super::conclusions::{
+    self, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
+};
 use super::{latency, speed, sweep};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
@@ -39,16 +41,16 @@ pub(super) fn paragraphs(
     } else {
         "No stress run was made. Post-run audits can check only the final state."
     };
-    let usual = speed::usual(context).or(latency::loads(context).first().copied());
+    let main_group = speed::main_group(context).or(latency::main_groups(context).first().copied());
     let covered = if context.is_sweep() {
         context.all()
     } else {
-        present([usual])
+        present([main_group])
     };
     let lessons = [
-        on_consensus(context),
-        on_replicas(context),
-        on_actor_design(context),
+        consensus_conclusion(context),
+        replicas_conclusion(context),
+        actor_design_conclusion(context),
     ];
     let has_lesson_caveats = lessons
         .iter()
@@ -75,10 +77,11 @@ pub(super) fn paragraphs(
     let mut speed = None;
     let mut outage = None;
     if !context.is_sweep() {
-        speed = speed::rate_for_abstract(context).or_else(|| latency::sentence(context, usual?));
+        speed =
+            speed::rate_for_abstract(context).or_else(|| latency::sentence(context, main_group?));
         outage = failover::outage_for_abstract(context);
     }
-    let gaps = conclusions::on_gaps(context);
+    let gaps = conclusions::coverage_gaps_note(context);
     let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
     [
         paragraph(present([warnings::draft(context), Some(opening), site])),

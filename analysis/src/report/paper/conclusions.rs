@@ -3,8 +3,8 @@
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
-use super::latency::{loads, sentence};
-use super::speed::{clients, usual};
+use super::latency::{main_groups, sentence};
+use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
@@ -34,12 +34,12 @@ const MUCH_LONGER: f64 = 1.5;
 /// The difference between the cluster and the `null` system, as the subject of a sentence.
 const CONSENSUS: &str = "adding a log and consensus";
 
-/// What the results teach on a topic.
+/// A finding of the paper, with its evidence and caveats.
 pub(super) struct Conclusion {
     pub(super) lesson: String,
     /// Why it is so, with the measurements that show it.
     pub(super) reasons: Vec<String>,
-    /// What limits the worth of these measurements.
+    /// The limitations of these measurements.
     pub(super) caveats: Vec<String>,
 }
 
@@ -66,17 +66,17 @@ pub(super) fn conclusions(
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<Conclusion> {
     present([
-        on_actor_design(context),
-        on_consistency(context, summary),
-        on_consensus(context),
-        on_latency(context),
-        on_outage(context),
-        on_replicas(context),
-        versions.and_then(on_versions),
+        actor_design_conclusion(context),
+        consistency_conclusion(context, summary),
+        consensus_conclusion(context),
+        latency_conclusion(context),
+        outage_conclusion(context),
+        replicas_conclusion(context),
+        versions.and_then(versions_conclusion),
     ])
 }
 
-fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
+fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
     Some(Conclusion {
         lesson: versions.headline()?,
         reasons: Vec::new(),
@@ -85,7 +85,7 @@ fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
 }
 
 /// Gives the verdict on each design choice of the consensus actor.
-pub(super) fn on_actor_design(context: &Context<'_>) -> Option<Conclusion> {
+pub(super) fn actor_design_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let verdicts = actors::verdicts(context);
     if verdicts.is_empty() {
         return None;
@@ -108,7 +108,7 @@ pub(super) fn has_faults(context: &Context<'_>) -> bool {
 }
 
 /// Points to the gaps of the tests under faults, if they have any.
-pub(super) fn on_gaps(context: &Context<'_>) -> Option<String> {
+pub(super) fn coverage_gaps_note(context: &Context<'_>) -> Option<String> {
     let text = "These tests have coverage gaps, which the evaluation lists.";
     (!stress::gaps(context).is_empty()).then(|| text.to_owned())
 }
@@ -118,7 +118,7 @@ pub(super) fn verdict(summary: &Summary) -> String {
     format!("The verdict is “{}”", summary.verdict)
 }
 
-fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
+fn consistency_conclusion(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
     let lesson = match (summary.consistent, has_faults(context)) {
         (None, _) if consistency::passed_checks(context).is_some() => {
             "No check found a violation, but some checks could not be completed."
@@ -130,11 +130,11 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
         }
         (Some(true), true) => "No consistency violation was found under the injected faults.",
     };
-    let reasons = [Some(verdict(summary)), on_gaps(context)];
+    let reasons = [Some(verdict(summary)), coverage_gaps_note(context)];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
-/// Says by how much something moves the throughput.
+/// Describes a change in throughput as a predicate: `lowers throughput by 31 %`.
 fn throughput_change(comparison: Difference) -> String {
     let percent = percent_off(comparison.ratio.value);
     let verb = if comparison.ratio.value < 1.0 {
@@ -194,7 +194,8 @@ fn effect(
 
 /// Returns the usual cluster, with its share of the ceiling.
 fn main_share_of_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
-    let group = usual(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
+    let group =
+        main_group(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
     Some((group, share_of_ceiling(group, main_op(group), context)?))
 }
 
@@ -217,7 +218,7 @@ fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> O
 /// Gives the cost of the largest cluster, for the abstract.
 pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
-    let (change, comparison) = more_replicas(context, &sizes)?;
+    let (change, comparison) = scale_out_effect(context, &sizes)?;
     let cost = effect_for_abstract(context, sizes[0], &change, comparison);
     let ack_caveat = caveats::waits_for_ack(sizes[0]).then(|| {
         "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.".to_owned()
@@ -225,7 +226,7 @@ pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     Some(
         present([
             Some(cost),
-            replicas::by_other_loads(context, &sizes),
+            replicas::finding_across_loads(context, &sizes),
             ack_caveat,
         ])
         .join(" "),
@@ -254,7 +255,7 @@ fn effect_for_abstract(
 
 /// Compares the usual cluster with its ceiling, and divides the loss between the log and the
 /// replication.
-pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
+pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let (group, comparison) = main_share_of_ceiling(context)?;
     let [with, without] = comparison.figures.map(sig3);
     let rates = format!(
@@ -303,10 +304,10 @@ fn single_replica_loss(
 /// a space or is empty.
 fn other_losses<'c, 'a>(
     context: &'c Context<'a>,
-    usual: &Group<'a>,
+    main: &Group<'a>,
 ) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
-    others.retain(|group| *group != usual && Claim::ReplicationCost.is_allowed(context, group));
+    others.retain(|group| *group != main && Claim::ReplicationCost.is_allowed(context, group));
     let loss = |group: &&Group<'_>| {
         let comparison = share_of_ceiling(group, main_op(group), context)?;
         let mix = phrases::mix(context, group);
@@ -324,8 +325,8 @@ fn other_losses<'c, 'a>(
 }
 
 /// Judges the latency under the main load, and then with the slowest network or disk.
-fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
-    let group = *loads(context).first()?;
+fn latency_conclusion(context: &Context<'_>) -> Option<Conclusion> {
+    let group = *main_groups(context).first()?;
     if !Claim::PerceivedLatency.is_allowed(context, group) {
         return None;
     }
@@ -373,16 +374,16 @@ fn dominant_delay(context: &Context<'_>) -> Option<String> {
 
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress
 /// run may cost more.
-fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
-    let group = failover::usual(context)?[0];
+fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
+    let group = failover::main_groups(context)?[0];
     if !Claim::FailoverTime.is_allowed(context, group) {
         return None;
     }
     let ms = failover::outage_ms(group)?.value;
-    let is_long =
-        failover::election_ms(group.config()).map(|[_, longest]| ms > longest.value * MUCH_LONGER);
+    let is_long = failover::election_timeout_ms(group.config())
+        .map(|[_, longest]| ms > longest.value * MUCH_LONGER);
     let effect = match is_long {
-        _ if failover::unended(group) > 0 => "did not always resume within the trial",
+        _ if failover::unrecovered_trials(group) > 0 => "did not always resume within the trial",
         _ if !failover::is_outage(group) => "continue without an outage",
         _ if failover::early_leader_ms(group).is_some() => {
             "stop for much longer than the election takes"
@@ -403,7 +404,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 }
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
-fn more_replicas(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
+fn scale_out_effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
     let small = sizes.first()?;
     let large = sizes.last()?;
     if !Claim::ReplicationCost.is_allowed(context, large) {
@@ -415,16 +416,16 @@ fn more_replicas(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String,
 }
 
 /// Compares the largest cluster with the smallest.
-pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
+pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let [small, .., large] = replicas::curves(context).first()?[..] else {
         return None;
     };
-    let (change, comparison) = more_replicas(context, &[small, large])?;
+    let (change, comparison) = scale_out_effect(context, &[small, large])?;
     let size = large.config().replicas;
     let is_cpu_cost = comparison.is_significant()
         && comparison.ratio.value < 1.0
         && Claim::CpuCost.is_allowed(context, large);
-    let cpu_reason = match [small, large].map(sharing::leader_us) {
+    let cpu_reason = match [small, large].map(sharing::leader_cpu_us_per_op) {
         _ if !is_cpu_cost || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
             let [from, to] = [from, to].map(sig3);
@@ -438,7 +439,7 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     });
     let lesson = effect(context, large, &change, comparison);
     let reasons = [
-        replicas::by_other_loads(context, &[small, large]),
+        replicas::finding_across_loads(context, &[small, large]),
         cpu_reason,
         replicas::contention_finding(context),
         fault_tolerance,

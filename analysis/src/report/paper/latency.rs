@@ -24,17 +24,17 @@ const COLUMNS: [Column; 5] = [
 
 /// Returns the usual open loops without faults, or else the first usual configuration. The first is
 /// most like a chat.
-pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut usual = context.usual_groups();
-    usual.retain(|group| !group.valid_runs.is_empty());
-    let mut usual = keep_first_directory(usual, |group| group.directory());
+pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut groups = context.usual_groups();
+    groups.retain(|group| !group.valid_runs.is_empty());
+    let mut groups = keep_first_directory(groups, |group| group.directory());
     let is_open_without_faults = |group: &&Group<'_>| group.is_open() && !group.has_faults();
-    if usual.iter().any(is_open_without_faults) {
-        usual.retain(is_open_without_faults);
+    if groups.iter().any(is_open_without_faults) {
+        groups.retain(is_open_without_faults);
     } else {
-        usual.truncate(1);
+        groups.truncate(1);
     }
-    chat_first(context, usual)
+    chat_first(context, groups)
 }
 
 /// Gives the response times of a load.
@@ -47,7 +47,7 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 /// Has a row for each operation of each load. A user's program has no table of lower bounds, so
 /// its runs with an added RTT follow here.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let mut groups = loads(context);
+    let mut groups = main_groups(context);
     let delayed = floor::by_round_trip(context);
     groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);

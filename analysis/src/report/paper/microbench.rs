@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{MARK, float, paragraph};
+use super::{GENERATED_HEADER, float, paragraph};
 use crate::AnalysisError;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::locate::unreadable;
@@ -41,8 +41,12 @@ pub(super) fn advice(main: &Path) -> String {
 /// add any group.
 pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, AnalysisError> {
     let (document, _) = compose(&criterion::read(directory, None)?, None);
-    let tex =
-        |name: &str, text: String| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes());
+    let tex = |name: &str, text: String| {
+        (
+            format!("{name}.tex"),
+            format!("{GENERATED_HEADER}{text}").into_bytes(),
+        )
+    };
     let sentences: Vec<_> = document.summary().sentences().map(Text::terminal).collect();
     let section = format!(
         "{} Table~\\ref{{tab:parts}} lists the fastest and the slowest benchmark of each group.\n\n{}",

@@ -41,7 +41,8 @@ const MAIN: &str = include_str!("main.tex");
 const GENERATED: &str = "generated";
 
 /// The first line of each of these files.
-const MARK: &str = "% Written by `telegraft report --paper`, which replaces this file.\n";
+const GENERATED_HEADER: &str =
+    "% Written by `telegraft report --paper`, which replaces this file.\n";
 
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
@@ -88,7 +89,7 @@ pub fn write_paper_with(
     let document = compose(&context, &summary);
     let versions = Versions::find(&all_systems);
     let versions = versions.as_ref();
-    let parts = questions::parts(&context, &summary, &document, &all_systems, versions);
+    let sections = questions::sections(&context, &summary, &document, &all_systems, versions);
     let mut notes: Vec<String> = all_data
         .of_others()
         .map(|other| {
@@ -107,8 +108,8 @@ pub fn write_paper_with(
         }
         values::values(&all_systems, &overall)
     };
-    let answered = parts.iter().filter(|part| !part.answer.is_empty());
-    let switches = answered.filter_map(|part| Some(define(part.switch?, "")));
+    let answered = sections.iter().filter(|section| !section.answer.is_empty());
+    let switches = answered.filter_map(|section| Some(define(section.switch?, "")));
     let mut macros = values + &subject_macros(&context) + &switches.collect::<String>();
     if criterion.is_some() {
         macros += &define(microbench::SWITCH, "");
@@ -135,26 +136,29 @@ pub fn write_paper_with(
         // The figures of an earlier call must not stay in the paper.
         texts.push(("parts".to_owned(), String::new()));
     }
-    for part in &parts {
-        let floats = figures(part).map(|(name, figure)| float(&name, figure));
+    for section in &sections {
+        let floats = figures(section).map(|(name, figure)| float(&name, figure));
         texts.extend([
-            (format!("{}-answer", part.name), answer(part, &data)),
-            (format!("{}-figure", part.name), floats.collect()),
-            (format!("{}-table", part.name), tables(part)),
+            (format!("{}-answer", section.name), answer(section, &data)),
+            (format!("{}-figure", section.name), floats.collect()),
+            (format!("{}-table", section.name), tables(section)),
         ]);
         files.extend(
-            figures(part).map(|(name, figure)| (format!("{name}.pdf"), figure.pdf.clone())),
+            figures(section).map(|(name, figure)| (format!("{name}.pdf"), figure.pdf.clone())),
         );
     }
     let texts = texts.into_iter();
-    files.extend(
-        texts.map(|(name, text)| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes())),
-    );
-    replace(&out.join(GENERATED), &files)?;
-    let unanswered = parts.iter().filter(|part| {
-        let is_unanswered =
-            part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
-        is_unanswered && part.switch.is_none() && part.command(&data.subject).is_some()
+    files.extend(texts.map(|(name, text)| {
+        (
+            format!("{name}.tex"),
+            format!("{GENERATED_HEADER}{text}").into_bytes(),
+        )
+    }));
+    replace_generated(&out.join(GENERATED), &files)?;
+    let unanswered = sections.iter().filter(|section| {
+        let is_unanswered = section.answer.is_empty()
+            || section.name == "consistency" && section.missing_evidence.is_some();
+        is_unanswered && section.switch.is_none() && section.command(&data.subject).is_some()
     });
     // A configuration of a later directory may fit into no table.
     if data.sources.len() > 1
@@ -181,14 +185,15 @@ pub fn write_paper_with(
             notes,
         ]
         .concat(),
-        unanswered: unanswered.map(|part| part.name).collect(),
+        unanswered: unanswered.map(|section| section.name).collect(),
     })
 }
 
 /// Replaces files in a directory. Fails before writing if one of them was not generated.
-fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), AnalysisError> {
+fn replace_generated(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), AnalysisError> {
     for path in files.iter().map(|(name, _)| directory.join(name)) {
-        let has_mark = own_files::head(&path).is_some_and(|head| head.starts_with(MARK.trim_end()));
+        let has_mark = own_files::head(&path)
+            .is_some_and(|head| head.starts_with(GENERATED_HEADER.trim_end()));
         if !has_mark && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
         }
@@ -196,8 +201,8 @@ fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), Analysis
     fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
     for (name, content) in files {
         let path = directory.join(name);
-        let new = directory.join(format!(".{name}.new"));
-        let written = fs::write(&new, content).and_then(|()| fs::rename(&new, &path));
+        let temporary = directory.join(format!(".{name}.new"));
+        let written = fs::write(&temporary, content).and_then(|()| fs::rename(&temporary, &path));
         written.map_err(io_failure("write", &path))?;
     }
     Ok(())
@@ -362,21 +367,23 @@ fn method(
     paragraphs.concat() + &paragraph(&Text::plain(origin(context.data) + &versions))
 }
 
-fn answer(part: &PaperSection, data: &Data) -> String {
-    let with_advice = |lack: &str| match part.command(&data.subject) {
+fn answer(section: &PaperSection, data: &Data) -> String {
+    let with_advice = |missing_evidence: &str| match section.command(&data.subject) {
         Some(_) if data.has_failed_runs() => paragraph(&Text::parse(&format!(
-            "{lack} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
+            "{missing_evidence} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
         ))),
-        Some(command) => paragraph(&Text::parse(&format!("{lack} `{command}` measures this."))),
-        None => paragraph(&Text::parse(lack)),
+        Some(command) => paragraph(&Text::parse(&format!(
+            "{missing_evidence} `{command}` measures this."
+        ))),
+        None => paragraph(&Text::parse(missing_evidence)),
     };
-    if part.answer.is_empty() {
+    if section.answer.is_empty() {
         return with_advice("*These results do not answer this question.*");
     }
-    let figures: Vec<_> = figures(part)
+    let figures: Vec<_> = figures(section)
         .map(|(name, _)| format!("\\ref{{fig:{name}}}"))
         .collect();
-    let tables = part
+    let tables = section
         .tables
         .iter()
         .map(|table| format!("\\ref{{tab:{}}}", table.name));
@@ -387,14 +394,19 @@ fn answer(part: &PaperSection, data: &Data) -> String {
     };
     let floats =
         present([named("Figure", figures), named("Table", tables.collect())]).join(" and ");
-    let references = match part.figures.len() + part.tables.len() {
+    let references = match section.figures.len() + section.tables.len() {
         0 => String::new(),
         1 => format!(" {floats} shows the measurements."),
         _ => format!(" {floats} show the measurements."),
     };
-    let text: String = part.answer.iter().map(paragraph).collect();
-    let lack = part.lack.map_or(String::new(), with_advice);
-    let all_caveats = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
+    let text: String = section.answer.iter().map(paragraph).collect();
+    let missing_evidence = section.missing_evidence.map_or(String::new(), with_advice);
+    let all_caveats = distinct(
+        section
+            .tables
+            .iter()
+            .flat_map(|table| table.caveats.clone()),
+    );
     // A table with more rows may repeat a caveat, and add a sentence to it.
     let mut caveats = all_caveats.clone();
     caveats.retain(|caveat| {
@@ -407,16 +419,20 @@ fn answer(part: &PaperSection, data: &Data) -> String {
         all => "\n".to_owned() + &paragraph(&Text::parse("*Caveats.* ").then(Text::plain(all))),
     };
     format!(
-        "{lack}{}{references}\n{}{caveats}",
+        "{missing_evidence}{}{references}\n{}{caveats}",
         text.trim_end(),
-        list(&part.details)
+        list(&section.details)
     )
 }
 
-fn tables(part: &PaperSection) -> String {
-    let mut sources: Vec<String> = part.tables.iter().map(Table::latex_on_wide_page).collect();
+fn tables(section: &PaperSection) -> String {
+    let mut sources: Vec<String> = section
+        .tables
+        .iter()
+        .map(Table::latex_on_wide_page)
+        .collect();
     if let Some(first) = sources.first_mut() {
-        for name in &part.replaced_tables {
+        for name in &section.replaced_tables {
             // Outside a float, a label would get the number of the section.
             *first += &format!(
                 "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\thetable}}\\label{{tab:{name}}}}}\n"
@@ -426,10 +442,10 @@ fn tables(part: &PaperSection) -> String {
     sources.concat()
 }
 
-/// Returns the figures of a part, with the names of their files and labels.
-fn figures(part: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
-    let figures = part.figures.iter().enumerate();
-    figures.map(|(nth, figure)| (numbered(part.name, nth), figure))
+/// Returns the figures of a section, with the names of their files and labels.
+fn figures(section: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
+    let figures = section.figures.iter().enumerate();
+    figures.map(|(nth, figure)| (numbered(section.name, nth), figure))
 }
 
 fn float(name: &str, figure: &Figure) -> String {

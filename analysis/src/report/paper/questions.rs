@@ -33,7 +33,7 @@ pub(super) struct PaperSection {
     /// The paragraphs of the answer; none if the results have no answer.
     pub(super) answer: Vec<Text>,
     /// Says what the results lack for a whole answer.
-    pub(super) lack: Option<&'static str>,
+    pub(super) missing_evidence: Option<&'static str>,
     /// The findings that follow the answer as a list.
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
@@ -46,8 +46,8 @@ pub(super) struct PaperSection {
 }
 
 impl PaperSection {
-    /// Returns the command that measures the answer. None measures the actors of another system
-    /// than Telegraft.
+    /// Returns the command that measures the answer. Returns `None` if no command does so for
+    /// this subject.
     pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
         match subject {
             Subject::Telegraft => Some("telegraft bench exam"),
@@ -58,36 +58,38 @@ impl PaperSection {
     }
 }
 
-/// Returns the parts in their order. `all_systems` also has the results of other systems than the
-/// subject.
-pub(super) fn parts(
+/// Returns the sections in their order. `all_systems` has the results of every system, and
+/// `context` only the subject's.
+pub(super) fn sections(
     context: &Context<'_>,
     summary: &Summary,
     document: &Document,
     all_systems: &Context<'_>,
     versions: Option<&Versions<'_, '_>>,
 ) -> [PaperSection; 9] {
-    let mut parts = [
-        on_actors(context, document),
-        on_consistency(context, summary, document),
-        on_speed(context, summary, document),
-        on_latency(context, document, all_systems),
-        on_places(context),
-        on_elections(context, document),
-        on_replicas(context, summary, document),
-        on_versions(all_systems, versions),
-        on_systems(all_systems, versions),
+    let mut sections = [
+        actors_section(context, document),
+        consistency_section(context, summary, document),
+        throughput_section(context, summary, document),
+        latency_section(context, document, all_systems),
+        placement_section(context),
+        elections_section(context, document),
+        replicas_section(context, summary, document),
+        versions_section(all_systems, versions),
+        systems_section(all_systems, versions),
     ];
     if context.is_sweep() {
-        sweep::show_only_results(context, document, &mut parts);
+        sweep::show_only_results(context, document, &mut sections);
     }
-    for part in &mut parts {
-        let is_answered = !part.answer.is_empty();
-        part.figures.retain(|_| is_answered);
-        part.tables.retain(|table| is_answered && !table.is_empty());
-        part.tables.iter_mut().for_each(typeset);
+    for section in &mut sections {
+        let is_answered = !section.answer.is_empty();
+        section.figures.retain(|_| is_answered);
+        section
+            .tables
+            .retain(|table| is_answered && !table.is_empty());
+        section.tables.iter_mut().for_each(typeset);
     }
-    parts
+    sections
 }
 
 pub(super) fn typeset(table: &mut Table) {
@@ -113,11 +115,15 @@ fn table(document: &Document, id: TableId) -> Option<Table> {
     document.table(id).map(Table::brief)
 }
 
-fn on_actors(context: &Context<'_>, document: &Document) -> PaperSection {
+fn non_empty(table: Table) -> Option<Table> {
+    if table.is_empty() { None } else { Some(table) }
+}
+
+fn actors_section(context: &Context<'_>, document: &Document) -> PaperSection {
     let table = actors::paper_table(context);
     let mut answer = actors::evidence(context);
     if !table.is_empty() {
-        answer.extend(overload(context));
+        answer.extend(overload_sentence(context));
     }
     PaperSection {
         name: "actors",
@@ -128,7 +134,11 @@ fn on_actors(context: &Context<'_>, document: &Document) -> PaperSection {
     }
 }
 
-fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
+fn consistency_section(
+    context: &Context<'_>,
+    summary: &Summary,
+    document: &Document,
+) -> PaperSection {
     let runs = &context.data.stress;
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
@@ -137,9 +147,9 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let kinds = listed(stress::effective_faults(runs), "and");
     let kinds = (!kinds.is_empty()).then(|| format!("The fault types were {kinds}."));
     // The first sentence is a part of the summary's verdict.
-    let evidence =
-        (stress::main_findings(context).into_iter().skip(1)).chain(stress::on_unknown_sends(runs));
-    let further = [
+    let evidence = (stress::main_findings(context).into_iter().skip(1))
+        .chain(stress::unknown_sends_finding(runs));
+    let secondary_findings = [
         paragraph(present([kinds, outage])),
         consistency::findings(context),
     ]
@@ -160,8 +170,8 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let gaps = paragraph(stress::gaps_in_sentences(context));
     PaperSection {
         name: "consistency",
-        answer: [verdict, joined(evidence), joined(further), gaps].concat(),
-        lack: is_unanswered.then_some(NO_STRESS),
+        answer: [verdict, joined(evidence), joined(secondary_findings), gaps].concat(),
+        missing_evidence: is_unanswered.then_some(NO_STRESS),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
         tables: present([situations, stress_table.or(lags)]),
@@ -169,7 +179,11 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     }
 }
 
-fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
+fn throughput_section(
+    context: &Context<'_>,
+    summary: &Summary,
+    document: &Document,
+) -> PaperSection {
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
         None => {
@@ -188,9 +202,9 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     {
         overview.caveats.extend(empty.caveats);
     }
-    let mut further = transports::ceilings(context);
+    let mut secondary_findings = transports::ceilings(context);
     for question in [Question::Workload, Question::Disk, Question::Limit] {
-        further.extend(summary.answers_to(question).map(str::to_owned));
+        secondary_findings.extend(summary.answers_to(question).map(str::to_owned));
     }
     let rates = present([speed::answer(context), speed::peak(context)]);
     let swept = context
@@ -199,7 +213,7 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     let plot = |metric| figure(document, &format!("{metric}-{}", swept?.setting.name()));
     PaperSection {
         name: "speed",
-        answer: [rates, further].map(paragraph).concat(),
+        answer: [rates, secondary_findings].map(paragraph).concat(),
         figures: present([
             sweep_figures::workloads(context).into_iter().next(),
             sweep_figures::saturation(context),
@@ -213,17 +227,17 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     }
 }
 
-fn on_latency(
+fn latency_section(
     context: &Context<'_>,
     document: &Document,
     all_systems: &Context<'_>,
 ) -> PaperSection {
-    let loads = latency::loads(context);
+    let loads = latency::main_groups(context);
     let sentence = |group: &&Group<'_>| latency::sentence(context, group);
     let mut times: Vec<String> = loads.iter().filter_map(sentence).collect();
     times.extend(present([
         own_program::delayed_ack(all_systems, Audience::Examiner),
-        results::latency::waits(context),
+        results::latency::pool_wait_caveat(context),
         results::latency::deliveries(context),
         results::growth::answer(context),
     ]));
@@ -231,7 +245,7 @@ fn on_latency(
     let delays = present([floor::answer(context), failover::answer(context)]);
     let workload = loads.first().map_or("", |group| &group.config().workload);
     let plot = figure(document, "floor").or(figure(document, &format!("percentiles-{workload}")));
-    let floors = Some(floor::short_table(context)).filter(|table| !table.is_empty());
+    let lower_bounds = non_empty(floor::short_table(context));
     let intervals = if floor::by_round_trip(context).is_empty() {
         table(document, TableId::LatencyTypical)
     } else {
@@ -239,18 +253,22 @@ fn on_latency(
     };
     let is_slowed = |group: &Group<'_>| !group.has_elections() && site::is_simulated(group.runs[0]);
     let outages = table(document, TableId::Failover);
-    let has_delays = floors.is_some() || context.groups.iter().any(is_slowed);
+    let has_delays = lower_bounds.is_some() || context.groups.iter().any(is_slowed);
     PaperSection {
         name: "latency",
-        lack: (!has_delays).then_some(NO_CONDITIONS),
+        missing_evidence: (!has_delays).then_some(NO_CONDITIONS),
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
-        tables: present([Some(latency::table(context)), floors.or(intervals), outages]),
+        tables: present([
+            Some(latency::table(context)),
+            lower_bounds.or(intervals),
+            outages,
+        ]),
         ..PaperSection::default()
     }
 }
 
-fn on_places(context: &Context<'_>) -> PaperSection {
+fn placement_section(context: &Context<'_>) -> PaperSection {
     let answers = places::answers(context).into_iter();
     PaperSection {
         name: "places",
@@ -261,7 +279,7 @@ fn on_places(context: &Context<'_>) -> PaperSection {
     }
 }
 
-fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
+fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection {
     PaperSection {
         name: "elections",
         answer: paragraph(present([
@@ -276,11 +294,11 @@ fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
     }
 }
 
-fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
+fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
         .chain(results::replicas::explanation(context));
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
-    let steps = Some(replicas::table(context)).filter(|table| !table.is_empty());
+    let steps = non_empty(replicas::table(context));
     let steps = steps.or_else(|| table(document, TableId::Replicas));
     PaperSection {
         name: "replicas",
@@ -291,7 +309,10 @@ fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) ->
     }
 }
 
-fn on_versions(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+fn versions_section(
+    all_systems: &Context<'_>,
+    versions: Option<&Versions<'_, '_>>,
+) -> PaperSection {
     let paragraphs = versions.map(|compared| {
         [
             compared.sentences(),
@@ -308,7 +329,7 @@ fn on_versions(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -
     }
 }
 
-fn on_systems(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+fn systems_section(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
     // The section "Before and after" has the throughput of the versions.
     let is_other = |group: &Group<'_>| {
         let name = group.config().system.as_str();
@@ -347,7 +368,7 @@ fn other_program_verdicts(
     all_systems: &Context<'_>,
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<String> {
-    let check = |data: Data| {
+    let program_verdict = |data: Data| {
         let context = Context::new(&data);
         let name = data.subject.name();
         let summary = Summary::new(&context);
@@ -356,15 +377,17 @@ fn other_program_verdicts(
             None => summary.consistent == Some(false),
         };
         let is_tested = conclusions::has_faults(&context);
-        let lack = text_if(!is_tested, " No stress run has tested it.");
+        let missing_evidence = text_if(!is_tested, " No stress run has tested it.");
         let verdict = summary.verdict;
-        is_wanted.then(|| format!("The program {name} was checked separately. {verdict}{lack}"))
+        is_wanted.then(|| {
+            format!("The program {name} was checked separately. {verdict}{missing_evidence}")
+        })
     };
     let others = all_systems
         .data
         .of_others()
         .filter(|other| other.subject.is_program());
-    others.filter_map(check).collect()
+    others.filter_map(program_verdict).collect()
 }
 
 /// Returns sentences as one paragraph, or none without sentences.
@@ -380,7 +403,7 @@ fn paragraph(sentences: impl IntoIterator<Item = String>) -> Vec<Text> {
 }
 
 /// Names the transport of the overload.
-fn overload(context: &Context<'_>) -> Option<Text> {
+fn overload_sentence(context: &Context<'_>) -> Option<Text> {
     let group = context
         .groups
         .iter()

@@ -11,8 +11,8 @@ use crate::lists::grouped_by;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
 use crate::report::sections::results::replica_costs::change;
-use crate::report::sections::results::replicas::{curves, further_evidence, sizes_of};
-use crate::report::sections::results::sharing::leader_us;
+use crate::report::sections::results::replicas::{comparisons_across_loads, curves, sizes_of};
+use crate::report::sections::results::sharing::leader_cpu_us_per_op;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op, share_of_sends};
@@ -40,48 +40,50 @@ const COLUMNS: [Column; 13] = [
 ];
 
 /// Returns the clusters of each size under a write-heavy load, and under a read-heavy one.
-fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+fn write_and_read_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut curves = context.curves_of(Setting::Replicas);
     curves.retain(|curve| !curve[0].is_open() && !context.has_own_section(curve[0]));
     curves.sort_by_key(|curve| curve[0].directory());
-    let kinds = grouped_by(curves, |curve| share_of_sends(context, curve[0]) < 0.5);
-    kinds
+    let by_mix = grouped_by(curves, |curve| share_of_sends(context, curve[0]) < 0.5);
+    by_mix
         .into_iter()
         .map(|mut curves| curves.remove(0))
         .collect()
 }
 
-/// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to
-/// compare.
+/// Compares each cluster size with the next smaller one. Open loops are left out, because their
+/// throughput is the offered rate.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let mut sizes = curves(context).concat();
-    let loads = loads(context).concat();
-    sizes.retain(|group| !group.is_open() && !loads.contains(group));
-    sizes.extend(loads);
-    // The answer quotes these loads too.
-    let quoted = curves(context).into_iter();
-    for comparison in quoted.flat_map(|curve| further_evidence(context, &curve)) {
+    let mut groups = curves(context).concat();
+    let write_and_read_groups = write_and_read_curves(context).concat();
+    groups.retain(|group| !group.is_open() && !write_and_read_groups.contains(group));
+    groups.extend(write_and_read_groups);
+    // If the main result is inconclusive, the text cites other loads, so they need rows too.
+    let main_curves = curves(context).into_iter();
+    for comparison in main_curves.flat_map(|curve| comparisons_across_loads(context, &curve)) {
         let small = comparison.small;
-        if !sizes.contains(&small) {
-            sizes.extend(sizes_of(context, small).unwrap_or_default());
+        if !groups.contains(&small) {
+            groups.extend(sizes_of(context, small).unwrap_or_default());
         }
     }
     if context.is_sweep() {
-        sizes = context.curves_of(Setting::Replicas).concat();
-        sizes.retain(|group| !group.is_open());
+        groups = context.curves_of(Setting::Replicas).concat();
+        groups.retain(|group| !group.is_open());
     }
-    let has_leader = sizes.iter().any(|group| leader_us(group).is_some());
+    let has_leader = groups
+        .iter()
+        .any(|group| leader_cpu_us_per_op(group).is_some());
     let caption = [CAPTION, if has_leader { LEADER_CAPTION } else { "" }].concat();
-    let mut table = context.table(TableId::Replicas, &caption, &sizes, &COLUMNS);
-    let has_cpu_limits = sizes.iter().any(|group| group.config().cpus().is_some());
-    for (nth, group) in sizes.iter().enumerate() {
-        let row = group.config();
+    let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
+    let has_cpu_limits = groups.iter().any(|group| group.config().cpus().is_some());
+    for (nth, group) in groups.iter().enumerate() {
+        let config = group.config();
         let op = main_op(group);
-        let step = sizes[..nth]
+        let step = groups[..nth]
             .last()
             .filter(|smaller| same_but_replicas(group, smaller))
             .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
-        let smallest = sizes[..nth]
+        let smallest = groups[..nth]
             .iter()
             .find(|other| same_but_replicas(group, other));
         let total = smallest.and_then(|smallest| difference(group, smallest, op, Metric::OkPerS));
@@ -90,18 +92,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let [ratio, interval] = cells::ratio(step, Number::sig3);
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
         table.row(vec![
-            Cell::text(&row.workload),
+            Cell::text(&config.workload),
             Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
-            Cell::text(Setting::Cpus.amount(row)).only_if(has_cpu_limits),
-            Cell::text(row.replicas.to_string()),
-            Cell::count(row.clients as u64),
+            Cell::text(Setting::Cpus.amount(config)).only_if(has_cpu_limits),
+            Cell::text(config.replicas.to_string()),
+            Cell::count(config.clients as u64),
             rate,
             ratio,
             interval,
             total.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison))),
             cells::latency(cells::response(group, op, P50)),
             cells::percentile(group, op, P99),
-            Cell::number(leader_us(group)),
+            Cell::number(leader_cpu_us_per_op(group)),
             messages,
         ]);
     }

@@ -50,15 +50,15 @@ pub(super) fn transport(group: &Group<'_>) -> &'static str {
 }
 
 /// Returns the usual configuration with a closed loop that is most like a chat.
-pub(super) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+pub(super) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     chat_first(context, context.usual_closed()).first().copied()
 }
 
-/// Returns the closed loop with the highest throughput on as many replicas as `usual` has.
-fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<'a> {
+/// Returns the closed loop with the highest throughput on as many replicas as `main` has.
+fn fastest<'c, 'a>(context: &'c Context<'a>, main: &'c Group<'a>) -> &'c Group<'a> {
     let closed = context.select(|group| {
-        let is_same_cluster = group.directory() == usual.directory()
-            && group.config().replicas == usual.config().replicas;
+        let is_same_cluster = group.directory() == main.directory()
+            && group.config().replicas == main.config().replicas;
         is_same_cluster && !group.is_open() && !group.is_stress()
     });
     let rate = |group: &Group<'_>| group.ok_per_s(main_op(group)).unwrap_or(0.0);
@@ -66,18 +66,18 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<
         .into_iter()
         .max_by(|a, b| rate(a).total_cmp(&rate(b)));
     fastest
-        .filter(|best| rate(best) > rate(usual))
-        .unwrap_or(usual)
+        .filter(|best| rate(best) > rate(main))
+        .unwrap_or(main)
 }
 
-/// Gives the throughput of the [`usual`] configuration.
+/// Gives the throughput of the [`main_group`] configuration.
 pub(super) fn answer(context: &Context<'_>) -> Option<String> {
-    rate_with_interval(context, usual(context)?, "")
+    rate_with_interval(context, main_group(context)?, "")
 }
 
 /// Gives the same rate with fewer numbers.
 pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
-    let group = usual(context)?;
+    let group = main_group(context)?;
     let rate = format!("throughput is {} ops/s", rate(group)?);
     Some(sentence(context, group, &rate, mostly(context, group)))
 }
@@ -85,9 +85,9 @@ pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
 /// Gives the highest rate of that cluster, if another load reached it. The highest of many rates
 /// tends to be a lucky one, so the abstract leaves it out.
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
-    let usual = usual(context)?;
-    let fastest = fastest(context, usual);
-    if fastest == usual {
+    let main = main_group(context)?;
+    let fastest = fastest(context, main);
+    if fastest == main {
         return None;
     }
     rate_with_interval(context, fastest, "peak closed-loop ")
@@ -122,14 +122,14 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
 /// Tabulates the usual and the fastest configuration, and those of the plot by clients. If the
 /// overview already has them all, the table gets caveats but no rows.
 pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option<Table> {
-    let usual = usual(context)?;
+    let main = main_group(context)?;
     let mut groups = sweep_figures::client_curves(context).concat();
-    let fastest = fastest(context, usual);
+    let fastest = fastest(context, main);
     if !groups.contains(&fastest) {
         groups.push(fastest);
     }
-    if !groups.contains(&usual) {
-        groups.insert(0, usual);
+    if !groups.contains(&main) {
+        groups.insert(0, main);
     }
     let mut table = context.table(TableId::Throughput, CAPTION, &groups, &COLUMNS);
     if groups.iter().all(|group| in_overview.contains(group)) {

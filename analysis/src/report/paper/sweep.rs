@@ -144,7 +144,7 @@ fn remove_repetitions(
     document: &Document,
     section: &mut PaperSection,
 ) -> Vec<String> {
-    section.lack = None;
+    section.missing_evidence = None;
     section.answer.clear();
     let mut replaced = Vec::new();
     for table in std::mem::take(&mut section.tables) {

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use telegraft_formats::results::{Environment, NOTHING};
+use telegraft_formats::settings::Setting;
 
+use crate::groups::group::Group;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
@@ -32,15 +34,35 @@ const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
 
 /// A row for each configuration.
 pub(super) fn configurations(context: &Context<'_>) -> Table {
+    let mut aspects = Vec::new();
+    let mut common = Vec::new();
+    for aspect in Aspect::all() {
+        match presentation(aspect, &context.groups) {
+            Presentation::Column => aspects.push(aspect),
+            Presentation::Caption(value) => common.push(format!("{} {value}", aspect.title())),
+            Presentation::Omitted => {}
+        }
+    }
     let mut columns = vec![
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    columns.extend(Aspect::all().map(|aspect| Column::text(aspect.key(), aspect.title())));
-    columns.extend([
-        Column::text("duration_s", "measured (s)"),
-        Column::text("trials", "trials"),
-    ]);
+    columns.extend(
+        aspects
+            .iter()
+            .map(|aspect| Column::text(aspect.key(), aspect.title())),
+    );
+    // Measured durations count as equal if they round to the same value.
+    let durations = distinct(context.groups.iter().map(duration_range));
+    match &durations[..] {
+        [seconds] => common.push(format!("measured (s) {seconds}")),
+        _ => columns.push(Column::text("duration_s", "measured (s)")),
+    }
+    let trial_counts = distinct(context.groups.iter().map(|group| group.runs.len()));
+    match &trial_counts[..] {
+        [count] => common.push(format!("trials {count}")),
+        _ => columns.push(Column::text("trials", "trials")),
+    }
     let mut table = Table::new(TableId::Configurations, Text::default(), &columns);
     for group in &context.groups {
         let row = group.config();
@@ -49,19 +71,23 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
             Cell::text(&row.workload),
             Cell::System(with_replicas(row), replicas),
         ];
-        cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
-        let durations = group.runs.iter().map(|run| run.config().duration_s);
-        cells.push(Cell::Text(
-            span(durations, rounded_seconds).unwrap_or_default(),
-        ));
-        cells.push(Cell::text(group.runs.len().to_string()));
+        for (aspect, value) in &group.settings {
+            if aspects.contains(aspect) {
+                cells.push(Cell::text(value));
+            }
+        }
+        if durations.len() > 1 {
+            cells.push(Cell::Text(duration_range(group)));
+        }
+        if trial_counts.len() > 1 {
+            cells.push(Cell::text(group.runs.len().to_string()));
+        }
         table.row(cells);
     }
-    let common = take_common(&mut table);
     let sentence = format!("Common to all: {}.", common.join(", "));
-    let turns = turns(context).map_or(String::new(), |turns| format!(" {turns}"));
+    let order = trial_order(context).map_or(String::new(), |order| format!(" {order}"));
     table.caption = Text::plain(text_if(!common.is_empty(), sentence))
-        .then(Text::plain(turns))
+        .then(Text::plain(order))
         .then(Text::parse(
             " `-` means that the system has no such setting, `unknown` that the cluster was already \
              running.",
@@ -70,7 +96,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
 }
 
 /// Describes the order of the runs, if the trials of one directory were interleaved.
-pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
+fn trial_order(context: &Context<'_>) -> Option<&'static str> {
     let runs = &context.data.runs;
     let first_trials = runs.iter().filter(|run| run.config().trial == 1);
     let first_order = distinct(first_trials.map(Run::configuration));
@@ -95,34 +121,46 @@ pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
     })
 }
 
-/// Removes the columns that have the same value in all rows, and returns these values. Also removes
-/// the connections if each client has its own.
-fn take_common(table: &mut Table) -> Vec<String> {
-    let mut common = Vec::new();
-    // The workload and the system always stay.
-    let mut at = 2;
-    while at < table.columns.len() {
-        let column = table.columns[at].clone();
-        let mut values = distinct(table.rows.iter().map(|row| row[at].shown()));
-        values.retain(|value| value != NOTHING);
-        let clients = table.position("clients");
-        let repeats_clients = column.key == "connections"
-            && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
-        let optional =
-            Aspect::all().find(|aspect| aspect.is_optional() && aspect.key() == column.key);
-        match values.as_slice() {
-            [value] if optional.is_some_and(|aspect| aspect.is_assumed(value)) => {}
-            [] if optional.is_some() => {}
-            [value] if !repeats_clients => common.push(format!("{} {value}", column.head)),
-            _ if repeats_clients => {}
-            _ => {
-                at += 1;
-                continue;
-            }
-        }
-        table.remove_column(at);
+/// Where the table of configurations shows an aspect.
+enum Presentation<'a> {
+    Column,
+    /// All configurations that have the aspect share this value.
+    Caption(&'a str),
+    /// The value is a default, or follows from another aspect.
+    Omitted,
+}
+
+fn presentation<'a>(aspect: Aspect, groups: &'a [Group<'_>]) -> Presentation<'a> {
+    let mut values = setting_values(aspect, groups);
+    values.retain(|value| *value != NOTHING);
+    let repeats_clients_column = aspect == Aspect::Connections
+        && groups.iter().all(|group| aspect.is_implied(group.config()))
+        && matches!(
+            presentation(Aspect::Of(Setting::Clients), groups),
+            Presentation::Column
+        );
+    match values[..] {
+        _ if repeats_clients_column => Presentation::Omitted,
+        [] if aspect.is_optional() => Presentation::Omitted,
+        [value] if aspect.is_assumed(value) => Presentation::Omitted,
+        [value] => Presentation::Caption(value),
+        _ => Presentation::Column,
     }
-    common
+}
+
+fn setting_values<'a>(aspect: Aspect, groups: &'a [Group<'_>]) -> Vec<&'a str> {
+    let settings = groups.iter().flat_map(|group| &group.settings);
+    distinct(
+        settings
+            .filter(|(other, _)| *other == aspect)
+            .map(|(_, value)| value.as_str()),
+    )
+}
+
+/// Returns the range of the trials' durations, in seconds.
+fn duration_range(group: &Group<'_>) -> String {
+    let durations = group.runs.iter().map(|run| run.config().duration_s);
+    span(durations, rounded_seconds).unwrap_or_default()
 }
 
 /// The machines on which the runs were measured.

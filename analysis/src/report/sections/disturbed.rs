@@ -91,12 +91,12 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
             .iter()
             .flat_map(|group| group.runs.iter().copied())
     };
-    let mut found: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
+    let mut runs_by_kind: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
     for Occurrence { worst, arrival, .. } in summarise(runs()) {
         // An overload has its own warning, above the table.
         if !matches!(worst, Cause::Overload(_)) {
             let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
-            found.push((Kind::Cause { worst, arrival }, hit.collect()));
+            runs_by_kind.push((Kind::Cause { worst, arrival }, hit.collect()));
         }
     }
     let stalls: Vec<_> = context
@@ -109,11 +109,11 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
             worst: longest.run,
             wait_ms: longest.wait_ms,
         };
-        found.push((kind, stalls.iter().map(|stall| stall.run).collect()));
+        runs_by_kind.push((kind, stalls.iter().map(|stall| stall.run).collect()));
     }
-    let unsteady: Vec<_> = context.groups.iter().flat_map(unsteady).collect();
+    let unsteady: Vec<_> = context.groups.iter().flat_map(unsteady_runs).collect();
     if let Some(&first) = unsteady.first() {
-        found.push((Kind::Unsteady { first }, unsteady));
+        runs_by_kind.push((Kind::Unsteady { first }, unsteady));
     }
 
     let deviating = context.select(|group| !agrees_with_undisturbed(context, group));
@@ -127,7 +127,7 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
             distorted,
         }
     };
-    found.into_iter().map(disturbance).collect()
+    runs_by_kind.into_iter().map(disturbance).collect()
 }
 
 impl Kind<'_> {
@@ -209,7 +209,7 @@ impl Disturbance<'_, '_> {
 /// interval of those trials.
 fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
-    let drifts = !unsteady(group).is_empty();
+    let drifts = !unsteady_runs(group).is_empty();
     let mut undisturbed = group.valid_runs.clone();
     undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
     undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
@@ -243,7 +243,7 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
 
 /// Returns the trials of a group that were not steady. A short trial may have met a slow moment of
 /// the machine, so short trials count only if they are the majority.
-fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
+fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     let mut runs = group.valid_runs.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
     let is_majority = runs.len() * 2 > group.valid_runs.len();

@@ -21,19 +21,21 @@ const MAX_STAGE_CONFIGURATIONS: usize = 5;
 /// Adds the plots of response times. The percentiles and write stages of the configuration that the
 /// section's answer describes precede those of the others.
 pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
-    let usual = latency::usual(context);
-    let mut percentiles = percentiles(context, usual).into_iter();
+    let main_group = latency::main_group(context);
+    let mut percentiles = percentiles(context, main_group).into_iter();
     section.figures(percentiles.next());
-    let mut staged = stages::with_stages(context);
-    let mut full_plot = stage_means("stages", &staged);
-    if staged.len() > MAX_STAGE_CONFIGURATIONS {
+    let mut with_stages = stages::with_stages(context);
+    let mut full_plot = stage_means("stages", &with_stages);
+    if with_stages.len() > MAX_STAGE_CONFIGURATIONS {
         let tall: Vec<_> = full_plot.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
-        staged.retain(|group| usual.is_some_and(|usual| same_but_replicas(group, usual)));
-        section.figures(stage_means("stages-usual", &staged));
+        with_stages.retain(|group| {
+            main_group.is_some_and(|main_group| same_but_replicas(group, main_group))
+        });
+        section.figures(stage_means("stages-usual", &with_stages));
     }
     section.figures(full_plot.into_iter().chain(percentiles));
-    section.figures(sweep_figures::offered(context));
+    section.figures(sweep_figures::by_offered_load(context));
 }
 
 /// Plots latency by percentile, with one plot per workload, beginning with the workload of `first`.

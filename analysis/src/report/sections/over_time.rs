@@ -32,10 +32,10 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let with_faults =
         groups.filter_map(|group| group.runs.iter().filter(has_faults).find(is_plottable));
-    let usual = context.usual_groups().into_iter();
-    let usual = usual.filter_map(|group| group.runs.iter().find(is_plottable));
+    let per_workload = context.usual_groups().into_iter();
+    let per_workload = per_workload.filter_map(|group| group.runs.iter().find(is_plottable));
     let mut plotted: Vec<&Run> = Vec::new();
-    for &run in with_faults.chain(usual) {
+    for &run in with_faults.chain(per_workload) {
         if plotted.len() < MAX_RUNS_OVER_TIME
             && !plotted.iter().any(|other| std::ptr::eq(*other, run))
         {

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::{Cause, DELAYED_ACK, DELAYED_ACK_ADVICE};
 
-use super::results::systems::SYNCED;
+use super::results::systems::MIN_DURABLE_FLUSHES;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::input::run::P50;
@@ -161,7 +161,7 @@ fn missing_group_commit(context: &Context<'_>, group: &Group<'_>) -> Option<Stri
     let single_client_flushes =
         spread(group.per_trial(|run| run.config().flushes_per_write))?.median;
     let flushes_under_load = flushes_per_op(group)?;
-    (single_client_flushes >= SYNCED && flushes_under_load >= UNBATCHED_FLUSH_RATIO * single_client_flushes).then(|| {
+    (single_client_flushes >= MIN_DURABLE_FLUSHES && flushes_under_load >= UNBATCHED_FLUSH_RATIO * single_client_flushes).then(|| {
         format!(
             "Little or no group commit: with {} clients and {}, the disk flushes {} times per operation, compared with {} for 1 client.",
             group.config().clients,

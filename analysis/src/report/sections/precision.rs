@@ -27,7 +27,7 @@ fn max_half_width(context: &Context<'_>, source: usize) -> Option<f64> {
     let changes = settings::pairs(context);
     pairs.extend(changes.iter().map(|change| (change.group, change.base)));
     for group in &context.groups {
-        let others = systems::beside(context, group).chain(ceiling(group, &context.groups));
+        let others = systems::other_systems(context, group).chain(ceiling(group, &context.groups));
         pairs.extend(others.map(|other| (group, other)));
     }
     let mut groups = context.select(|group| is_benchmark_in(group, source));
@@ -82,14 +82,14 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
 }
 
 fn shortfall(data: &Data, source: usize) -> Option<Shortfall> {
-    let goal = precision_of(data.sources[source].suite.as_ref()?)?;
-    let width = max_half_width(&Context::new(data), source).filter(|width| *width > goal)?;
+    let target = precision_of(data.sources[source].suite.as_ref()?)?;
+    let width = max_half_width(&Context::new(data), source).filter(|width| *width > target)?;
     let runs = data.runs_in(source);
     let runs = runs.filter(|run| run.config().verdict != RunVerdict::Interrupted);
     let rounds = runs.map(|run| run.config().trial).max()?;
     let is_unfinished = rounds < MOST_ROUNDS.max(data.sources[source].planned_trials.unwrap_or(0));
     let name = &data.sources[source].name;
-    let goal = all_digits(goal * 100.0);
+    let target = all_digits(target * 100.0);
     let reached = if width.is_finite() {
         format!("reach a precision of ±{} %", percent_off(1.0 + width))
     } else {
@@ -102,7 +102,7 @@ fn shortfall(data: &Data, source: usize) -> Option<Shortfall> {
         format!("after the maximum of {rounds} rounds")
     };
     Some(Shortfall {
-        text: format!("the results in {name} {reached} instead of ±{goal} %, {end}"),
+        text: format!("the results in {name} {reached} instead of ±{target} %, {end}"),
         is_unfinished,
     })
 }

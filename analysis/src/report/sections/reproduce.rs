@@ -36,12 +36,13 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         let same_suite = data.sources.iter().filter(has_suite);
         let names: Vec<&str> = same_suite.map(|other| &*other.name).collect();
         let runs: Vec<&Run> = data.runs_in(source_index).collect();
-        let prefix = text_if(data.sources.len() > 1, format!("{}: ", names.join(", ")));
+        let directories = names.join(", ");
+        let has_several_sources = data.sources.len() > 1;
+        let prefix = text_if(has_several_sources, format!("{directories}: "));
         if let Some(commands) = stress_commands(context, source_index, &runs) {
             // The commands of all stress runs share one block.
-            let directories = prefix.trim_end_matches([':', ' ']);
-            if !directories.is_empty() {
-                stress_lines.push(format!("# {}", one_line(directories)));
+            if has_several_sources {
+                stress_lines.push(format!("# {}", one_line(&directories)));
             }
             stress_lines.extend(commands);
             continue;

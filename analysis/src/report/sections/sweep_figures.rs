@@ -73,7 +73,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     for metric in [Metric::ElectionTime, Metric::DeliveryLatency] {
         let mut groups = curves.concat();
         groups.retain(|group| group.leading_metric() == metric);
-        figures.extend(along(context, varied.setting, &groups, &[metric]));
+        figures.extend(by_setting(context, varied.setting, &groups, &[metric]));
     }
     // An open loop that keeps up has the throughput that it was offered.
     let mut system_limited = curves.clone();
@@ -85,13 +85,18 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     if varied.setting.is_load() || varied.setting == Setting::ClientRtt {
         groups.extend(ceilings(context, &groups));
     }
-    figures.extend(along(
+    figures.extend(by_setting(
         context,
         varied.setting,
         &groups,
         &[Metric::AchievedPerS],
     ));
-    figures.extend(along(context, varied.setting, &curves.concat(), LATENCY));
+    figures.extend(by_setting(
+        context,
+        varied.setting,
+        &curves.concat(),
+        LATENCY,
+    ));
     if varied.setting == saturation_setting {
         figures.extend(saturation(context));
     }
@@ -126,7 +131,7 @@ pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
             let with_outage = curve.iter().filter(|group| group.has(Metric::Outage));
             with_outage.count() > 1
         });
-        figures.extend(along(
+        figures.extend(by_setting(
             context,
             varied.setting,
             &curves.concat(),
@@ -145,7 +150,7 @@ pub(crate) fn name(metric: Metric, setting: Setting) -> String {
 }
 
 /// Plots metrics of some groups by a setting. Many curves get several figures.
-pub(super) fn along(
+pub(super) fn by_setting(
     context: &Context<'_>,
     setting: Setting,
     groups: &[&Group<'_>],
@@ -269,7 +274,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
 }
 
 /// Plots response time by offered load, for configurations that differ only in the rate.
-pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
+pub(super) fn by_offered_load(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = context.curves_of(Setting::Rate);
     curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS && !context.source(curve[0]).is_search());
     // The plots of searches share this file name, and take the first numbers.

@@ -45,8 +45,8 @@ pub(crate) fn threats(context: &Context<'_>) -> Vec<Text> {
         machines(context),
         short_trials(context),
         emulation(context),
-        faults(context),
-        checks(context),
+        fault_coverage(context),
+        check_limits(context),
     ];
     all.retain(|threat| !threat.sentences.is_empty());
     let text = |Threat { title, sentences }| {
@@ -83,10 +83,10 @@ fn machines(context: &Context<'_>) -> Threat {
     if runs.iter().any(|run| run.config().cpus().is_some()) {
         sentences.push(CPU_LIMITS.to_owned());
     }
-    sentences.extend(generator(runs));
+    sentences.extend(generator_cpu_share(runs));
     sentences.extend(stalling_disk(context));
     sentences.extend(hosts::limits(data));
-    sentences.extend(directories(runs).map(str::to_owned));
+    sentences.extend(directory_caveat(runs).map(str::to_owned));
     let title = if has_local {
         "One machine"
     } else {
@@ -100,7 +100,7 @@ fn shares_disk(run: &Run) -> bool {
 }
 
 /// Reports the largest fraction of the CPU time that the generator used.
-fn generator(runs: &[Run]) -> Option<String> {
+fn generator_cpu_share(runs: &[Run]) -> Option<String> {
     let is_local_cluster =
         |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
     let rows = runs.iter().filter(is_local_cluster).map(Run::config);
@@ -130,7 +130,7 @@ fn stalling_disk(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-fn directories(runs: &[Run]) -> Option<&'static str> {
+fn directory_caveat(runs: &[Run]) -> Option<&'static str> {
     let first = runs.first()?;
     if runs
         .iter()
@@ -165,7 +165,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
             "That is too short to show long-term effects (log growth, memory, caches).".to_owned(),
         );
     }
-    sentences.extend(noise(&groups));
+    sentences.extend(trial_spread(&groups));
     sentences.extend(disturbed::noise_note(context));
     let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
@@ -184,7 +184,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
 }
 
 /// Reports the widest spread between the rates of one closed loop.
-fn noise(groups: &[&Group<'_>]) -> Option<String> {
+fn trial_spread(groups: &[&Group<'_>]) -> Option<String> {
     let closed = groups.iter().filter(|group| !group.is_open());
     let rates = closed.filter_map(|group| spread(group.per_trial(|run| Some(run.ok_per_s()))));
     let ratios = rates
@@ -201,7 +201,7 @@ fn noise(groups: &[&Group<'_>]) -> Option<String> {
 }
 
 /// Says which faults the stress runs did not try.
-fn faults(context: &Context<'_>) -> Threat {
+fn fault_coverage(context: &Context<'_>) -> Threat {
     let stress = &context.data.stress;
     let mut sentences = Vec::new();
     if !stress.is_empty() {
@@ -234,7 +234,7 @@ fn faults(context: &Context<'_>) -> Threat {
 }
 
 /// Says what audits and stress runs cannot see.
-fn checks(context: &Context<'_>) -> Threat {
+fn check_limits(context: &Context<'_>) -> Threat {
     let runs = context.data.runs.iter().filter(|run| !run.is_stress());
     let clusters: Vec<_> = runs
         .map(Run::config)

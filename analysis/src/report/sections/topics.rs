@@ -38,17 +38,17 @@ type Ranked = (Rank, Answer);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     /// The results are about nothing else, so the report has no answers of other ranks.
-    Alone,
+    Exclusive,
     /// The results are mainly about this.
     Subject,
     Peak,
-    /// The answer is about the `nth` swept setting. With `follows`, it comes after the main answer
-    /// on that setting.
+    /// The answer is about the `nth` swept setting. With `is_follow_up`, it comes after the main
+    /// answer on that setting.
     Swept {
         nth: usize,
-        follows: bool,
+        is_follow_up: bool,
     },
-    Usual,
+    Normal,
     /// Only the topic's section has the answer.
     Detail,
 }
@@ -147,8 +147,8 @@ const TOPICS: [Topic; 11] = [
         answers: |context, _| {
             let texts = places::answers(context);
             let rank = match places::is_the_subject(context) {
-                true if context.is_sweep() => Rank::Usual,
-                true if texts.len() > 1 => Rank::Alone,
+                true if context.is_sweep() => Rank::Normal,
+                true if texts.len() > 1 => Rank::Exclusive,
                 _ => Rank::Detail,
             };
             ranked(rank, Question::Conditions, texts)
@@ -169,8 +169,11 @@ const TOPICS: [Topic; 11] = [
             // If systems are compared, this answer compares them too, and follows the one on their
             // speed.
             let rank = match setting_rank(all_systems, Setting::System) {
-                Rank::Swept { nth, .. } => Rank::Swept { nth, follows: true },
-                usual => usual,
+                Rank::Swept { nth, .. } => Rank::Swept {
+                    nth,
+                    is_follow_up: true,
+                },
+                rank => rank,
             };
             let text = failover::comparison(all_systems).or_else(|| failover::answer(context));
             ranked(rank, Question::Failover, text)
@@ -204,7 +207,7 @@ const TOPICS: [Topic; 11] = [
         title: "How does the actor model serve Raft?",
         table: TableId::Actors,
         // The experiment varies the settings of the actor.
-        answers: |context, _| ranked(Rank::Usual, Question::Sweep, actors::answer(context)),
+        answers: |context, _| ranked(Rank::Normal, Question::Sweep, actors::answer(context)),
         content: |context, section| {
             section.list(actors::findings(context));
             section.figures(actors::figure(context));
@@ -215,7 +218,7 @@ const TOPICS: [Topic; 11] = [
         anchor: "growth",
         title: "What does a large log cost?",
         table: TableId::Growth,
-        answers: |context, _| ranked(Rank::Usual, Question::Latency, growth::answer(context)),
+        answers: |context, _| ranked(Rank::Normal, Question::Latency, growth::answer(context)),
         content: |context, section| {
             section.list(growth::findings(context));
             section.table(growth::table(context));
@@ -227,7 +230,7 @@ const TOPICS: [Topic; 11] = [
         table: TableId::Systems,
         answers: |_, all_systems| {
             let rank = setting_rank(all_systems, Setting::System);
-            if all_systems.is_sweep() && rank != Rank::Usual {
+            if all_systems.is_sweep() && rank != Rank::Normal {
                 let text = sweep::effects::answer(all_systems, Setting::System);
                 return ranked(rank, Question::Systems, [text]);
             }
@@ -254,7 +257,7 @@ fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
         ranked(Rank::Peak, Question::Speed, [pointer(TableId::Results)])
     } else {
-        ranked(Rank::Usual, Question::Speed, speed::answer(context))
+        ranked(Rank::Normal, Question::Speed, speed::answer(context))
     };
     // A search sweeps the rate only to find the limit.
     let limit = capacity::answer(context);
@@ -270,16 +273,16 @@ fn settings_answers(context: &Context<'_>, all_systems: &Context<'_>) -> Vec<Ran
         answers.extend(ranked(rank, Question::Sweep, [text]));
     }
     let workloads = speed::by_workload(context);
-    answers.extend(ranked(Rank::Usual, Question::Workload, workloads));
+    answers.extend(ranked(Rank::Normal, Question::Workload, workloads));
     if !context
         .swept()
         .any(|varied| varied.setting == Setting::Durability)
     {
-        let disk = settings::without_syncs(context);
-        answers.extend(ranked(Rank::Usual, Question::Disk, disk));
+        let disk = settings::fsync_cost_finding(context);
+        answers.extend(ranked(Rank::Normal, Question::Disk, disk));
     }
     let overhead = floor::answer(context);
-    answers.extend(ranked(Rank::Usual, Question::Conditions, overhead));
+    answers.extend(ranked(Rank::Normal, Question::Conditions, overhead));
     answers
 }
 
@@ -384,15 +387,22 @@ pub(crate) fn is_topic(section: &Section) -> bool {
 
 fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     let mut all = TOPICS.map(|topic| (topic.answers)(context.for_answers(), context));
-    let is_alone = |(rank, ..): &Ranked| *rank == Rank::Alone;
-    if all.iter().flatten().any(is_alone) {
-        all.iter_mut().for_each(|answers| answers.retain(is_alone));
+    let is_exclusive = |(rank, ..): &Ranked| *rank == Rank::Exclusive;
+    if all.iter().flatten().any(is_exclusive) {
+        all.iter_mut()
+            .for_each(|answers| answers.retain(is_exclusive));
     }
     if context.is_sweep() {
         for (topic, answers) in TOPICS.iter().zip(&mut all) {
             for (rank, answer) in answers {
                 // The other answers describe a main configuration, which a sweep lacks.
-                let is_on_swept_setting = matches!(rank, Rank::Swept { follows: false, .. });
+                let is_on_swept_setting = matches!(
+                    rank,
+                    Rank::Swept {
+                        is_follow_up: false,
+                        ..
+                    }
+                );
                 if !is_on_swept_setting && answer.question != Question::Limit {
                     answer.text = pointer(topic.table);
                 }
@@ -431,15 +441,15 @@ fn subject_if(is_subject: bool) -> Rank {
     if is_subject {
         Rank::Subject
     } else {
-        Rank::Usual
+        Rank::Normal
     }
 }
 
 /// Returns the rank of an answer about a setting.
 fn setting_rank(context: &Context<'_>, setting: Setting) -> Rank {
     let nth = context.swept().position(|varied| varied.setting == setting);
-    let follows = false;
-    nth.map_or(Rank::Usual, |nth| Rank::Swept { nth, follows })
+    let is_follow_up = false;
+    nth.map_or(Rank::Normal, |nth| Rank::Swept { nth, is_follow_up })
 }
 
 /// Plots the varied settings that are wanted.

@@ -52,7 +52,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     // An overload explains most other warnings.
     warnings.extend(overloads(context, audience));
     warnings.extend(lost_quorum(runs));
-    warnings.extend(elections(runs, audience));
+    warnings.extend(unplanned_elections(runs, audience));
     warnings.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalized(&text) + "."));
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
@@ -78,7 +78,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(no_failover(runs));
     warnings.extend(few_clients(context));
     warnings.extend(own_program::warnings(context, audience));
-    warnings.extend(delivery::missed(context));
+    warnings.extend(delivery::undelivered_warning(context));
     warnings.extend(context.data.warnings());
     for source in &context.data.sources {
         let builds = source.environment.iter();
@@ -195,7 +195,7 @@ fn has_unplanned_election(run: &Run) -> bool {
 }
 
 /// Warns of elections that nobody planned.
-fn elections(runs: &[Run], audience: Audience) -> Option<String> {
+fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
     let affected: Vec<_> = runs
         .iter()
         .filter(|run| has_unplanned_election(run))

@@ -35,8 +35,8 @@ fn has_deliveries(group: &Group<'_>) -> bool {
 
 /// Whether deliveries were measured in every workload.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
-    let mut usual = context.usual_groups().into_iter().peekable();
-    usual.peek().is_some() && usual.all(|group| has_deliveries(group))
+    let mut main_groups = context.usual_groups().into_iter().peekable();
+    main_groups.peek().is_some() && main_groups.all(|group| has_deliveries(group))
 }
 
 /// Gives the lowest and the highest median of a directory.
@@ -65,7 +65,7 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
 }
 
 /// Warns if online members never got some messages.
-pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
+pub(crate) fn undelivered_warning(context: &Context<'_>) -> Option<String> {
     let op = seen();
     let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
     let undelivered = sum(rows().map(|row| row.unfinished));

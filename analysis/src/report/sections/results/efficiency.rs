@@ -1,6 +1,6 @@
 //! The cost of operations in CPU time, memory, log size and fsyncs.
 
-use super::sharing::leader_us;
+use super::sharing::leader_cpu_us_per_op;
 use crate::groups::metric::{Metric, Replicas, replica_rate};
 use crate::input::cluster::{Rate, ReplicaTotals};
 use crate::input::op::{ALL, SEND};
@@ -53,7 +53,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 let syncs = per_message(run, |replica| replica.fdatasyncs)?;
                 (syncs > 0.0).then_some(1.0 / syncs)
             })),
-            Cell::number(leader_us(group)),
+            Cell::number(leader_cpu_us_per_op(group)),
             memory,
         ]);
     }

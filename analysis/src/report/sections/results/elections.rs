@@ -96,14 +96,14 @@ impl Elections<'_, '_> {
             .collect()
     }
 
-    fn unended(&self) -> u64 {
+    fn without_winner(&self) -> u64 {
         let rows = self.rows.iter();
         rows.filter(|row| row.elected_ms.is_none()).count() as u64
     }
 
     /// Returns the mean number of terms that an election began, if all had a winner.
     fn mean_terms(&self) -> Option<f64> {
-        if self.unended() > 0 {
+        if self.without_winner() > 0 {
             return None;
         }
         let terms: Vec<f64> = self.rows.iter().map(|row| row.terms as f64).collect();
@@ -179,7 +179,7 @@ fn differences<'c, 'a: 'c>(
 }
 
 /// Returns the configurations with elections, from the shortest timeout.
-fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
+fn by_configuration<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     let rows = |group: &Group<'a>| -> Vec<&'a ElectionRow> {
         usable_runs(group).flat_map(|run| &run.elections).collect()
     };
@@ -221,7 +221,9 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 /// Gives the range of the medians over the timeouts of the last configuration's cluster, and counts
 /// the elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let all = keep_first_directory(measured(context), |elections| elections.group.directory());
+    let all = keep_first_directory(by_configuration(context), |elections| {
+        elections.group.directory()
+    });
     let reference = all.last()?.group;
     let mut curve: Vec<_> = all
         .iter()
@@ -234,11 +236,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         }
         _ => curve.first()?.median_phrase(),
     };
-    let unended = match all.iter().map(Elections::unended).sum() {
+    let without_winner = match all.iter().map(Elections::without_winner).sum() {
         0 => String::new(),
-        unended => format!(
+        without_winner => format!(
             " {} of {} had no winner within the time limit.",
-            count(unended),
+            count(without_winner),
             pluralize(
                 all.iter().map(|elections| elections.rows.len()).sum(),
                 "election"
@@ -251,7 +253,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut setup = vec![replicas(context, reference)];
     setup.extend(conditions);
     Some(format!(
-        "The median election takes {time}{}.{unended}",
+        "The median election takes {time}{}.{without_winner}",
         phrases::with_clause(&setup)
     ))
 }
@@ -259,12 +261,14 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms
 /// than those of the widest.
 pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
-    let mut all = keep_first_directory(measured(context), |elections| elections.group.directory());
+    let mut all = keep_first_directory(by_configuration(context), |elections| {
+        elections.group.directory()
+    });
     // The last configuration is the reference. The others may differ from it only in their
     // timeouts.
     let reference = all.last()?.group;
     all.retain(|elections| {
-        elections.unended() == 0
+        elections.without_winner() == 0
             && same_but(elections.group, reference, &[Setting::ElectionTimeout])
     });
     let width = |elections: &&Elections<'_, '_>| match timeout(elections.group) {
@@ -285,12 +289,13 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
 
 /// Readers would expect an outage to last at least as long as an election.
 pub(crate) fn contrast_with_failover(context: &Context<'_>) -> Option<String> {
-    let has_both = !measured(context).is_empty() && failover::usual(context).is_some();
+    let has_both =
+        !by_configuration(context).is_empty() && failover::main_groups(context).is_some();
     has_both.then(|| SEPARATE_EXPERIMENT.to_owned())
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = measured(context);
+    let all = by_configuration(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
     let has_trials = groups.iter().any(|group| usable_runs(group).count() > 1);
     let mut table = Table {
@@ -320,7 +325,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             time(percentile(&election_times_ms, 100)),
             Cell::number(elections.mean_terms()),
             time(percentile(&elections.times(|row| row.first_write_ms), 50)),
-            Cell::count(elections.unended()),
+            Cell::count(elections.without_winner()),
             Cell::Number(Number::setting(elections.limit_ms())),
             Cell::number((!polling_errors.is_empty()).then(|| percentile(&polling_errors, 99))),
             cells::trials_of(usable_runs(elections.group).count(), elections.group),
@@ -341,7 +346,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         count: elections.rows.len(),
         limit_ms: elections.limit_ms(),
     };
-    let series: Vec<Series> = measured(context).iter().map(series).collect();
+    let series: Vec<Series> = by_configuration(context).iter().map(series).collect();
     let heading = heading("elections", "Leader election time");
     let caption = "Cumulative distribution for each election timeout.";
     (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), caption))

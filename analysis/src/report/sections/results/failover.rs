@@ -8,7 +8,7 @@ use crate::groups::faults::{any_lost_quorum, injected, lost_quorum};
 use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
-use crate::number::{Number, count, sig3, spread};
+use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
@@ -58,14 +58,14 @@ fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
 
 /// The number of trials in which writes never succeeded again. With any, the group's times are
 /// lower bounds.
-pub(crate) fn unended(group: &Group<'_>) -> usize {
+pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
     group
         .per_trial(|run| run.outage().filter(|outage| outage.is_unended))
         .len()
 }
 
 /// The number of trials in which the fault stopped the writes.
-fn outages(group: &Group<'_>) -> usize {
+fn trials_with_outage(group: &Group<'_>) -> usize {
     group
         .per_trial(|run| run.outage().filter(|gap| !gap.is_ordinary))
         .len()
@@ -73,14 +73,16 @@ fn outages(group: &Group<'_>) -> usize {
 
 /// Whether the fault stopped the writes in any trial.
 pub(crate) fn is_outage(group: &Group<'_>) -> bool {
-    outages(group) > 0
+    trials_with_outage(group) > 0
 }
 
 /// Returns the mean of a column, if all valid trials have it.
 fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
     let values = group.per_trial(|run| run.config().measures.value(column));
-    let is_complete = !values.is_empty() && values.len() == group.valid_runs.len();
-    is_complete.then(|| values.iter().sum::<f64>() / values.len() as f64)
+    if values.len() < group.valid_runs.len() {
+        return None;
+    }
+    mean(&values)
 }
 
 /// Returns when a new leader was first seen, if the clients' outage lasted much longer.
@@ -91,7 +93,11 @@ pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
 
 /// Returns `more than ` if the group's outage times are only lower bounds.
 fn bound_prefix(group: &Group<'_>) -> &'static str {
-    if unended(group) > 0 { "more than " } else { "" }
+    if unrecovered_trials(group) > 0 {
+        "more than "
+    } else {
+        ""
+    }
 }
 
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
@@ -100,7 +106,7 @@ pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
     Some(Estimate {
-        interval: if unended(group) == 0 {
+        interval: if unrecovered_trials(group) == 0 {
             mean.interval
         } else {
             None
@@ -110,13 +116,13 @@ pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
-pub(crate) fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
+pub(crate) fn election_timeout_ms(row: &RunRow) -> Option<[Number; 2]> {
     Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
 }
 
 /// For example `election timeout 300–600 ms`.
 pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
-    let [min_ms, max_ms] = election_ms(row)?;
+    let [min_ms, max_ms] = election_timeout_ms(row)?;
     Some(format!("election timeout {min_ms}–{max_ms} ms"))
 }
 
@@ -159,14 +165,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = with_faults(context).concat();
     let has_timeouts = groups
         .iter()
-        .any(|group| election_ms(group.config()).is_some());
-    let has_bounds = groups.iter().any(|group| unended(group) > 0);
+        .any(|group| election_timeout_ms(group.config()).is_some());
+    let has_bounds = groups.iter().any(|group| unrecovered_trials(group) > 0);
     let has_leaders = groups
         .iter()
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
     let has_trials_without_outage = groups
         .iter()
-        .any(|group| outages(group) < trial_outages_ms(group).len());
+        .any(|group| trials_with_outage(group) < trial_outages_ms(group).len());
     let caption = [
         CAPTION,
         if has_bounds { BOUNDS_CAPTION } else { "" },
@@ -184,11 +190,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
         let mut range = cells::range(&trial_outages_ms);
-        let mut unended_trials = Cell::Unknown;
-        if let count @ 1.. = unended(group) {
+        let mut unrecovered = Cell::Unknown;
+        if let count @ 1.. = unrecovered_trials(group) {
             mean = Cell::text(format!(">{}", mean.shown()));
             range = Cell::Unknown;
-            unended_trials = Cell::count(count as u64);
+            unrecovered = Cell::count(count as u64);
         }
         table.row(vec![
             Cell::text(&group.config().workload),
@@ -196,7 +202,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             mean,
             interval,
             range,
-            election_ms(group.config()).map_or(Cell::Unknown, |[min_ms, max_ms]| {
+            election_timeout_ms(group.config()).map_or(Cell::Unknown, |[min_ms, max_ms]| {
                 Cell::Interval(min_ms, max_ms)
             }),
             group
@@ -204,11 +210,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .attempt_limit_ms
                 .map_or(Cell::Unknown, Cell::count),
             cells::trials_of(trial_outages_ms.len(), group),
-            unended_trials,
+            unrecovered,
             Cell::number(mean_of(group, Measurement::NewLeaderMs)),
             Cell::number(mean_of(group, Measurement::GapBeforeFaultMs))
                 .only_if(has_trials_without_outage),
-            Cell::count(outages(group) as u64)
+            Cell::count(trials_with_outage(group) as u64)
                 .only_if(has_trials_without_outage && !trial_outages_ms.is_empty()),
         ]);
     }
@@ -230,7 +236,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage
 /// is unknown.
-fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+fn sets_with_outage<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut sets = with_faults(context);
     for set in &mut sets {
         set.retain(|group| !group.is_stress() && outage_ms(group).is_some());
@@ -241,8 +247,8 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 
 /// Returns the configurations of the answer: several systems with the same faults, or else the
 /// usual cluster.
-pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
-    let sets = keep_first_directory(measured(context), |set| set[0].directory()).into_iter();
+pub(crate) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+    let sets = first_directory_sets(context).into_iter();
     sets.min_by_key(|set| {
         let lacks_outage = !is_outage(set[0]);
         let is_single_system = set.len() == 1;
@@ -253,7 +259,7 @@ pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 
 /// Returns all configurations that the answer covers.
 fn first_directory_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    keep_first_directory(measured(context), |set| set[0].directory())
+    keep_first_directory(sets_with_outage(context), |set| set[0].directory())
 }
 
 /// Describes a group's faults. It adds the settings, if the same faults were measured with others
@@ -270,7 +276,7 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
 
 /// Gives the usual cluster's mean outage, without the details of its load.
 pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
-    let group = usual(context)?[0];
+    let group = main_groups(context)?[0];
     if any_lost_quorum(group) {
         return None;
     }
@@ -279,10 +285,14 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     if !is_outage(group) {
         return Some(format!("After {fault}, writes continue."));
     }
-    let bound_prefix = if unended(group) > 0 { "over" } else { "about" };
+    let bound_prefix = if unrecovered_trials(group) > 0 {
+        "over"
+    } else {
+        "about"
+    };
     Some(format!(
         "After {fault}, writes are unavailable for {bound_prefix} {ms} ms.{}",
-        new_leader(group)
+        new_leader_note(group)
     ))
 }
 
@@ -294,7 +304,7 @@ pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
             .iter()
             .any(|subject| subject.runs[0].name == group.runs[0].name)
     };
-    let mut sets = measured(context);
+    let mut sets = sets_with_outage(context);
     sets.retain(|set| set.iter().any(is_subject));
     if !sets.iter().any(|set| set.len() > 1) {
         return None;
@@ -311,7 +321,7 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
     let by_fault = grouped_by(sets.iter().cloned(), |set| faults(set[0]));
     let texts = by_fault.iter().filter_map(|sets| match &sets.concat()[..] {
         [group] => sentence(context, group),
-        groups => Some(list(context, groups, sets.len() == 1)),
+        groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
     });
     texts.reduce(|text, next| format!("{text} {next}"))
 }
@@ -341,7 +351,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     }
     let mut time = format!("{}{} ms", bound_prefix(group), rounded(outage_ms(group)?));
     let trials = spread(trial_outages_ms(group))?;
-    if sig3(trials.min) != sig3(trials.max) && unended(group) == 0 {
+    if sig3(trials.min) != sig3(trials.max) && unrecovered_trials(group) == 0 {
         time = format!("{range} ms, {time} on average");
     }
     let timeout =
@@ -360,7 +370,11 @@ fn actual_outage_ms(group: &Group<'_>) -> Option<Estimate> {
 }
 
 /// Gives the outage of each system, or else the range over configurations with the same faults.
-fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool) -> String {
+fn comparison_sentence(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    only_systems_differ: bool,
+) -> String {
     let first = groups[0];
     let fault = faults(first);
     if !groups.iter().any(|group| is_outage(group)) {
@@ -379,7 +393,8 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
             // Only the first range is named, so that the sentence fits into a terminal.
             let name = text_if(std::ptr::eq(*group, first), "election timeout ");
             notes.extend(
-                election_ms(group.config()).map(|[min, max]| format!("{name}{min}–{max} ms")),
+                election_timeout_ms(group.config())
+                    .map(|[min, max]| format!("{name}{min}–{max} ms")),
             );
         } else {
             notes.push(label_among(group, groups, None));
@@ -396,7 +411,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
         format!("between {min} and {max}")
     };
     let text = format!("After {fault}, the write outage was {times}");
-    let wait = groups.iter().find_map(|group| client_limit(group));
+    let wait = groups.iter().find_map(|group| retry_timeout_note(group));
     let text = if only_systems_differ {
         with_load(context, &text, first)
     } else {
@@ -407,25 +422,25 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
 
 /// Returns the sentences that qualify a group's outage, each after a space.
 fn explanation(group: &Group<'_>) -> String {
-    let outages = outages(group);
+    let outages = trials_with_outage(group);
     let trials = trial_outages_ms(group).len();
     let continued = format!(
         " In {} of {trials} trials, writes continued as before the fault.",
         trials - outages
     );
     text_if(outages < trials, continued)
-        + &new_leader(group)
-        + &client_limit(group).unwrap_or_default()
+        + &new_leader_note(group)
+        + &retry_timeout_note(group).unwrap_or_default()
 }
 
-fn new_leader(group: &Group<'_>) -> String {
+fn new_leader_note(group: &Group<'_>) -> String {
     let sentence = |ms| format!(" A new leader was detected after {} ms.", sig3(ms));
     early_leader_ms(group).map_or(String::new(), sentence)
 }
 
 /// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
 /// closes its connections, so no client waits for it.
-pub(super) fn client_limit(group: &Group<'_>) -> Option<String> {
+pub(super) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
     if any_lost_quorum(group) {
         return None;
     }

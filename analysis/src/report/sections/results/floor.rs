@@ -44,7 +44,7 @@ const MIN_POINTS: usize = 3;
 
 /// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it
 /// is unknown.
-fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
+fn lower_bound_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     let row = group.config();
     if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
         return None;
@@ -77,7 +77,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
     let known = groups
         .filter(|group| !group.is_stress() && !group.has_elections() && p50_ms(group).is_some());
     let bounds: Vec<_> = known
-        .filter_map(|group| Some((group, floor_ms(context, group)?)))
+        .filter_map(|group| Some((group, lower_bound_ms(context, group)?)))
         .collect();
     let has_delays = |(group, _): &(&Group<'_>, f64)| {
         let row = group.config();
@@ -98,7 +98,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
 /// one timing of its disk.
 pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
     let mut rows = measured(context);
-    rows.retain(|(group, floor_ms)| p50_ms(group) < Some(*floor_ms));
+    rows.retain(|(group, bound_ms)| p50_ms(group) < Some(*bound_ms));
     rows.iter().map(|(group, _)| group.directory()).collect()
 }
 
@@ -155,7 +155,7 @@ fn table_of(
     {
         table.notes.push(cells::warning(UNRELIABLE));
     }
-    for (group, floor_ms) in measured {
+    for (group, bound_ms) in measured {
         let name = system(group);
         let needs_mark = unreliable.contains(&group.directory()) && !name.is_marked();
         let clients = group.config().clients;
@@ -164,10 +164,10 @@ fn table_of(
             Cell::text(&group.config().workload),
             name.marked_if(needs_mark),
             Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),
-            Cell::number(Some(floor_ms)),
+            Cell::number(Some(bound_ms)),
             Cell::number(p50_ms),
-            Cell::number(p50_ms.map(|p50_ms| p50_ms / floor_ms)),
-            Cell::number(p50_ms.map(|p50_ms| p50_ms - floor_ms)),
+            Cell::number(p50_ms.map(|p50_ms| p50_ms / bound_ms)),
+            Cell::number(p50_ms.map(|p50_ms| p50_ms - bound_ms)),
         ]);
     }
     table
@@ -191,7 +191,7 @@ pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'
 /// Plots the response times of [`by_round_trip`].
 pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
     let curve = by_round_trip(context);
-    sweep_figures::along(context, Setting::Rtt, &curve, sweep_figures::LATENCY)
+    sweep_figures::by_setting(context, Setting::Rtt, &curve, sweep_figures::LATENCY)
         .into_iter()
         .next()
 }
@@ -224,7 +224,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
     let above = single_client
         .iter()
-        .filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
+        .filter_map(|(group, bound_ms)| Some(p50_ms(group)? - bound_ms));
     let excess_ms = span(above, sig3)?;
     Some(format!(
         "With 1 client, median send latency is {excess_ms} ms above the lower bound (RTT plus fsync)."
@@ -244,8 +244,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             if !is_base || similar.len() < MIN_POINTS {
                 continue;
             }
-            let point = |(group, floor_ms): &&(&Group<'_>, f64)| plots::floor::Point {
-                floor_ms: *floor_ms,
+            let point = |(group, bound_ms): &&(&Group<'_>, f64)| plots::floor::Point {
+                floor_ms: *bound_ms,
                 p50_ms: p50_ms(group),
                 ok_per_s: group.ok_per_s(SEND),
             };

@@ -74,12 +74,12 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
             EventKind::Add => (Task::Join, end(EventKind::Vote)),
             EventKind::Replace => (Task::Replace, end(EventKind::Vote)),
             EventKind::Checkpoint => {
-                let took: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
+                let task_s: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
                 return Some(Phase {
                     task: Task::Checkpoint,
                     // Replicas are polled once a second, so the checkpoint may have ended up to a
                     // second before the event.
-                    from_s: event.at_s - 1.0 - took,
+                    from_s: event.at_s - 1.0 - task_s,
                     to_s: Some(event.at_s),
                 });
             }
@@ -114,7 +114,7 @@ struct PhaseResult {
     /// The length of the log when the task began.
     entries: Option<u64>,
     /// How long the task took; none if the run ended first, or if there was no task.
-    took_s: Option<f64>,
+    duration_s: Option<f64>,
     p50_ms: f64,
     p99_ms: f64,
     /// The highest p99 of a single second, which the median hides.
@@ -122,7 +122,7 @@ struct PhaseResult {
 }
 
 /// Measures the seconds in which only `task` ran, or no task. Returns `None` if there were none.
-fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
+fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let phases = phases(&run.events);
     let timeline = run.timeline.as_ref()?;
     let seconds = timeline.operations.get(SEND)?.iter();
@@ -138,13 +138,13 @@ fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
         let start_s = phase.map_or(0.0, |phase| phase.from_s);
         f64::from(second.second) <= start_s.max(0.0)
     });
-    let took_s = phase.and_then(|phase| match phase.task {
+    let duration_s = phase.and_then(|phase| match phase.task {
         Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
         _ => phase.to_s.map(|to| to - phase.from_s),
     });
     Some(PhaseResult {
         entries: entries.filter_map(|second| second.commit_index).max(),
-        took_s,
+        duration_s,
         p50_ms: spread(p50)?.median,
         worst_p99_ms: p99.iter().copied().reduce(f64::max)?,
         p99_ms: spread(p99)?.median,
@@ -171,9 +171,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
     for (group, run) in all {
-        let without_task = measured(run, None);
+        let without_task = measure_phase(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {
-            let Some(measured) = measured(run, task) else {
+            let Some(result) = measure_phase(run, task) else {
                 continue;
             };
             let baseline = if task.is_some() { without_task } else { None };
@@ -181,13 +181,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
-                measured.entries.map_or(Cell::Unknown, Cell::count),
-                Cell::number(measured.took_s),
-                Cell::number(Some(measured.p50_ms)),
-                Cell::number(Some(measured.p99_ms)),
-                Cell::number(baseline.map(|baseline| measured.p99_ms / baseline.p99_ms)),
-                Cell::number(baseline.map(|baseline| measured.p50_ms / baseline.p50_ms)),
-                Cell::number(Some(measured.worst_p99_ms)),
+                result.entries.map_or(Cell::Unknown, Cell::count),
+                Cell::number(result.duration_s),
+                Cell::number(Some(result.p50_ms)),
+                Cell::number(Some(result.p99_ms)),
+                Cell::number(baseline.map(|baseline| result.p99_ms / baseline.p99_ms)),
+                Cell::number(baseline.map(|baseline| result.p50_ms / baseline.p50_ms)),
+                Cell::number(Some(result.worst_p99_ms)),
             ]);
         }
     }
@@ -200,9 +200,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
     let mut restarts = Vec::new();
     for (_, run) in runs_with_new_replicas(context) {
-        let ratio = |task| Some(measured(run, Some(task))?.p99_ms / measured(run, None)?.p99_ms);
+        let ratio =
+            |task| Some(measure_phase(run, Some(task))?.p99_ms / measure_phase(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
-        restarts.extend(measured(run, Some(Task::Restart)).and_then(|restart| restart.took_s));
+        restarts
+            .extend(measure_phase(run, Some(Task::Restart)).and_then(|restart| restart.duration_s));
     }
     let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
     let mut text = format!(
@@ -217,7 +219,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = runs_with_new_replicas(context).into_iter().filter_map(|(group, run)| {
-        let without_task = measured(run, None)?;
+        let without_task = measure_phase(run, None)?;
         let entries = without_task.entries?;
         let mut text = format!(
             "{}, with {} entries in the log of {}",
@@ -231,19 +233,19 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             (Task::Join, "a new replica becomes a voter after"),
             (Task::Replace, "a replica is replaced after"),
         ] {
-            if let Some(took) = measured(run, Some(task)).and_then(|measured| measured.took_s) {
-                times.push(format!("{phrase} {} s", sig3(took)));
+            if let Some(task_s) = measure_phase(run, Some(task)).and_then(|result| result.duration_s) {
+                times.push(format!("{phrase} {} s", sig3(task_s)));
             }
         }
         if !times.is_empty() {
             text += &format!(": {}", listed(&times, "and"));
         }
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
-            if let Some(measured) = measured(run, Some(task)) {
+            if let Some(result) = measure_phase(run, Some(task)) {
                 text += &format!(
                     ". While {task}, send latency is {} times its baseline at p50 and {} times at p99",
-                    sig3(measured.p50_ms / without_task.p50_ms),
-                    sig3(measured.p99_ms / without_task.p99_ms)
+                    sig3(result.p50_ms / without_task.p50_ms),
+                    sig3(result.p99_ms / without_task.p99_ms)
                 );
             }
         }

@@ -35,7 +35,7 @@ for a connection, and service time does not. Percentiles are pooled over trials.
 /// Begins the note on a late load generator.
 const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generator's own delay";
 
-const WAITED: &str = "These times include waits in the load generator's connection pool.";
+const POOL_WAIT_CAVEAT: &str = "These times include waits in the load generator's connection pool.";
 
 const ID_COLUMNS: [Column; 3] = [
     Column::text("workload", "workload"),
@@ -46,7 +46,7 @@ const ID_COLUMNS: [Column; 3] = [
 /// Pooled percentiles of response time.
 pub(crate) fn response(context: &Context<'_>) -> Table {
     let groups = context.all();
-    let mut table = pooled(context, TableId::Latency, RESPONSE_CAPTION, &groups, "");
+    let mut table = percentile_table(context, TableId::Latency, RESPONSE_CAPTION, &groups, "");
     let delay = generator_delay(&groups);
     table.notes.extend(delay.map(Text::plain));
     table
@@ -56,7 +56,7 @@ pub(crate) fn response(context: &Context<'_>) -> Table {
 /// time.
 pub(crate) fn service(context: &Context<'_>) -> Table {
     let open = context.select(Group::is_open);
-    pooled(
+    percentile_table(
         context,
         TableId::ServiceTime,
         SERVICE_CAPTION,
@@ -65,7 +65,7 @@ pub(crate) fn service(context: &Context<'_>) -> Table {
     )
 }
 
-fn pooled(
+fn percentile_table(
     context: &Context<'_>,
     id: TableId,
     caption: &str,
@@ -197,7 +197,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
 
 /// Counts the groups in which the load generator's own delay was a large part of the p99. Response
 /// times include this delay.
-pub(crate) fn with_late_generator(groups: &[&Group<'_>]) -> usize {
+pub(crate) fn count_with_late_generator(groups: &[&Group<'_>]) -> usize {
     groups
         .iter()
         .filter(|group| has_late_generator(group))
@@ -219,7 +219,7 @@ fn has_late_generator(group: &Group<'_>) -> bool {
 
 /// Returns a note if the load generator was late in any of the groups.
 pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
-    let rows = match (with_late_generator(groups), groups.len()) {
+    let rows = match (count_with_late_generator(groups), groups.len()) {
         (0, _) => return None,
         (late, all) if late == all => String::new(),
         (late, all) => format!(" in {late} of {all} configurations"),
@@ -228,41 +228,41 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 }
 
 /// Returns the configuration that the answer is about.
-pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    let usual = keep_first_directory(context.usual_groups(), |group| group.directory());
+pub(crate) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+    let groups = keep_first_directory(context.usual_groups(), |group| group.directory());
     // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
     // latencies are more meaningful.
-    let open = usual
+    let open = groups
         .iter()
         .find(|group| group.is_open() && !group.has_faults());
-    open.or(usual.first()).copied()
+    open.or(groups.first()).copied()
 }
 
 /// Gives the latency of the main configuration, or the delivery latency if that was measured.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let group = usual(context)?;
+    let group = main_group(context)?;
     deliveries(context).or_else(|| {
         let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
         let load = conditions(context, group, &group.config().workload)?;
         let times = format!("{} ({load}).", times.join(", "));
-        Some(waits(context).map_or(times.clone(), |waits| format!("{times} {waits}")))
+        Some(pool_wait_caveat(context).map_or(times.clone(), |waits| format!("{times} {waits}")))
     })
 }
 
 /// Says how long a message takes to the members of its room, if that was measured.
 pub(crate) fn deliveries(context: &Context<'_>) -> Option<String> {
-    delivery::answer(context, usual(context)?.directory())
+    delivery::answer(context, main_group(context)?.directory())
 }
 
 /// Returns a caveat if the usual cluster's operations waited for the generator's connections.
-pub(crate) fn waits(context: &Context<'_>) -> Option<String> {
-    let mut causes = usual(context)?
+pub(crate) fn pool_wait_caveat(context: &Context<'_>) -> Option<String> {
+    let mut causes = main_group(context)?
         .valid_runs
         .iter()
         .flat_map(|run| run.causes());
     let has_waited =
         causes.any(|cause| matches!(cause, Cause::Connections(..) | Cause::Opening(_)));
-    has_waited.then(|| WAITED.to_owned())
+    has_waited.then(|| POOL_WAIT_CAVEAT.to_owned())
 }
 
 /// Gives the load of a group, which it calls by `label`, and its response times.

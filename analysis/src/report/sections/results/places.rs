@@ -28,14 +28,14 @@ A send then waits for fsync on the fastest majority, and a linearizable read for
 A lease read skips that round trip only if the client connects to the leader. A local read waits for no other replica. *Slowest replica*: computed time \
 until all replicas have stored a send.";
 
-/// One operation of a configuration with places.
+/// One operation of a configuration with geo-distributed replicas or a slow disk.
 struct Row<'c, 'a> {
     group: &'c Group<'a>,
     places: Places,
     kind: Kind,
     /// The replica that the clients talk to.
     entry: u64,
-    floor_ms: f64,
+    lower_bound_ms: f64,
     /// When the last replica has stored an entry.
     slowest: Duration,
     p50_ms: f64,
@@ -66,25 +66,29 @@ impl<'c, 'a> Row<'c, 'a> {
             Some(timing) if row.durability == LogStorage::Fsync => timing.p50_us as u64,
             _ => 0,
         };
-        let even = Even {
+        let uniform_delays = Even {
             rtt: Duration::from_micros(row.rtt_us?),
             client_rtt: Duration::from_micros(row.client_rtt_us?),
             sync: Duration::from_micros(row.sync_time_us?.max(disk_us)),
         };
         let targets: Targets = row.targets.as_str().parse().ok()?;
-        let floor = match kind {
+        let lower_bound = match kind {
             // Without fsync, a slow disk has no effect.
             Kind::Send if row.durability == LogStorage::NotSynced => return None,
-            Kind::Send => places.send_floor(targets, even)?,
-            _ => places.read_floor(row.consistency.as_str().parse().ok()?, targets, even)?,
+            Kind::Send => places.send_floor(targets, uniform_delays)?,
+            _ => places.read_floor(
+                row.consistency.as_str().parse().ok()?,
+                targets,
+                uniform_delays,
+            )?,
         };
         let op = OrOther::Known(Operation::Kind(kind));
         Some(Row {
             group,
             kind,
             entry: places.entry(targets)?.0,
-            floor_ms: to_ms(floor),
-            slowest: places.slowest(even),
+            lower_bound_ms: to_ms(lower_bound),
+            slowest: places.slowest(uniform_delays),
             p50_ms: response_ms(group, &op, P50)?,
             places,
         })
@@ -157,9 +161,10 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
 /// so only their minorities differ.
 fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     use Setting::{Placement, SlowReplica, SlowSyncTime};
-    let same_floor = |one: &Row<'_, '_>, other: &Row<'_, '_>| one.floor_ms == other.floor_ms;
+    let has_same_bound =
+        |one: &Row<'_, '_>, other: &Row<'_, '_>| one.lower_bound_ms == other.lower_bound_ms;
     let varied = [Placement, SlowSyncTime, SlowReplica];
-    let sets = comparable_sets(rows, Kind::Send, &varied, same_floor);
+    let sets = comparable_sets(rows, Kind::Send, &varied, has_same_bound);
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by_key(|row| row.slowest);
         let (base, others) = set.split_first()?;
@@ -208,7 +213,7 @@ fn leader_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
 /// Gives the latency of each read mode for a distant client.
 fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
-        set.sort_by(|one, other| other.floor_ms.total_cmp(&one.floor_ms));
+        set.sort_by(|one, other| other.lower_bound_ms.total_cmp(&one.lower_bound_ms));
         let first = set[0];
         let leader = first.replica(first.places.leader(), place);
         let target = if first.entry == first.places.leader() {
@@ -231,7 +236,7 @@ fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
 
 /// Whether a median is below its bound.
 fn is_unreliable(rows: &[Row<'_, '_>]) -> bool {
-    rows.iter().any(|row| row.p50_ms < row.floor_ms)
+    rows.iter().any(|row| row.p50_ms < row.lower_bound_ms)
 }
 
 /// Says how close single clients come to their lower bounds.
@@ -240,14 +245,14 @@ fn lower_bound_finding(rows: &[Row<'_, '_>]) -> Option<String> {
         return None;
     }
     let single_client = rows.iter().filter(|row| row.group.config().clients == 1);
-    let above = single_client.map(|row| row.p50_ms - row.floor_ms);
+    let above = single_client.map(|row| row.p50_ms - row.lower_bound_ms);
     let max_excess_ms = sig3(above.reduce(f64::max)?);
     Some(format!(
         "With 1 client, median latency is at most {max_excess_ms} ms above the lower bound set by network and disk."
     ))
 }
 
-/// Answers the questions about places that the runs can answer.
+/// Returns the findings on replica placement that the runs support.
 pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     let rows = rows(context);
     let mut all = [
@@ -342,9 +347,9 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
             Cell::text(row.replica(row.places.leader(), site_name)),
             Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry, site_name)),
-            Cell::number(Some(row.floor_ms)),
+            Cell::number(Some(row.lower_bound_ms)),
             Cell::number(Some(row.p50_ms)),
-            Cell::number(Some(row.p50_ms - row.floor_ms)),
+            Cell::number(Some(row.p50_ms - row.lower_bound_ms)),
             Cell::number((row.kind == Kind::Send).then(|| to_ms(row.slowest))),
         ]);
     }

@@ -80,14 +80,14 @@ pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<C
     ratios.chain(comparisons.map(cells::ratio_basis)).collect()
 }
 
-/// Returns the clusters that differ from `usual` only in their number of replicas, from the
+/// Returns the clusters that differ from `main` only in their number of replicas, from the
 /// smallest. There are at least two.
 pub(crate) fn sizes_of<'c, 'a>(
     context: &'c Context<'a>,
-    usual: &Group<'_>,
+    main: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
     let mut groups =
-        context.select(|group| same_but_replicas(group, usual) && !group.valid_runs.is_empty());
+        context.select(|group| same_but_replicas(group, main) && !group.valid_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
     (groups.len() > 1).then_some(groups)
 }
@@ -95,13 +95,13 @@ pub(crate) fn sizes_of<'c, 'a>(
 /// Returns the sizes of the first usual cluster that was measured in several. Closed loops come
 /// first. If they were also measured with CPU limits, that curve comes before the one without.
 pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let mut usual = context.usual_groups();
-    usual.sort_by_key(|group| (group.directory(), group.is_open()));
+    let mut main = context.usual_groups();
+    main.sort_by_key(|group| (group.directory(), group.is_open()));
     // A later directory may have sizes that the first one lacks.
     let is_later = |group: &&Group<'_>| group.directory() > 0 && !group.is_stress();
-    usual.extend(context.groups.iter().filter(is_later));
+    main.extend(context.groups.iter().filter(is_later));
     // Prefer the first directory, then closed loops, then the curve with the most valid sizes.
-    let sizes = usual
+    let sizes = main
         .into_iter()
         .filter_map(|group| sizes_of(context, group));
     let Some(sizes) = sizes.min_by_key(|curve| {
@@ -132,15 +132,15 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let load = main[0].config().workload.clone();
     let common = [vec![load], phrases::load(context, main[0], &[])].concat();
     let mut first = ended_comparison(&text, &common, &ratios);
-    if let Some(others) = by_other_loads(context, main) {
+    if let Some(others) = finding_across_loads(context, main) {
         first = format!("{first} {others}");
     }
-    Some(first + &remarks(context, &curves, CpuLimitComparison::new(&curves)))
+    Some(first + &cpu_remarks(context, &curves, CpuLimitComparison::new(&curves)))
 }
 
 /// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or
 /// is empty.
-fn remarks(
+fn cpu_remarks(
     context: &Context<'_>,
     curves: &[Vec<&Group<'_>>],
     limited: Option<CpuLimitComparison<'_>>,
@@ -177,7 +177,7 @@ fn is_same_cluster(one: &Group<'_>, other: &Group<'_>) -> bool {
 
 /// Compares the two ends of `sizes` under each closed loop that ran on both. Returns nothing unless
 /// the result of `sizes` themselves is inconclusive.
-pub(crate) fn further_evidence<'c, 'a>(
+pub(crate) fn comparisons_across_loads<'c, 'a>(
     context: &'c Context<'a>,
     sizes: &[&Group<'_>],
 ) -> Vec<SizeComparison<'c, 'a>> {
@@ -207,8 +207,8 @@ pub(crate) fn further_evidence<'c, 'a>(
 }
 
 /// Sums up all loads if the main one is inconclusive. Every load counts, to avoid cherry-picking.
-pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    let loads = further_evidence(context, sizes);
+pub(crate) fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
+    let loads = comparisons_across_loads(context, sizes);
     let [SizeComparison { small, large, .. }, _, ..] = loads[..] else {
         return None;
     };
@@ -254,8 +254,8 @@ pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
         return None;
     }
     let cause = CpuLimitComparison::new(&curves).and_then(CpuLimitComparison::cause);
-    let bound = understatement(&curves).and_then(Understatement::reason);
-    let sentences = cause.into_iter().chain(bound);
+    let understatement_note = understatement(&curves).and_then(Understatement::reason);
+    let sentences = cause.into_iter().chain(understatement_note);
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
@@ -347,7 +347,7 @@ fn understatement(curves: &[Vec<&Group<'_>>]) -> Option<Understatement> {
         .filter(|curve| curve[0].config().cpus().is_some() && !curve[0].is_open())?;
     let unlimited_us = |twin: &Group<'_>| {
         let mut unlimited = curves.get(1)?.iter();
-        sharing::leader_us(
+        sharing::leader_cpu_us_per_op(
             unlimited.find(|group| group.config().replicas == twin.config().replicas)?,
         )
     };
@@ -376,10 +376,10 @@ pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
             phrases::limits(&ratios)
         ))
     });
-    let bound = understatement(&curves)
-        .map(|bound| bound.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
+    let understatement_note = understatement(&curves)
+        .map(|evidence| evidence.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
     let sentences = [
-        bound,
+        understatement_note,
         sharing::contention(context, curves.first()?).map(sentence),
         unlimited_effect,
     ]

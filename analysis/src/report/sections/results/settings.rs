@@ -174,19 +174,24 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
 }
 
 /// Compares throughput with and without fsync.
-pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
-    context.usual_closed().into_iter().find_map(|usual| {
-        let not_synced = twin_without_fsync(context, usual)?;
-        let comparison = difference(not_synced, usual, phrases::main_op(usual), Metric::OkPerS)?;
+pub(crate) fn fsync_cost_finding(context: &Context<'_>) -> Option<String> {
+    context.usual_closed().into_iter().find_map(|baseline| {
+        let not_synced = twin_without_fsync(context, baseline)?;
+        let comparison = difference(
+            not_synced,
+            baseline,
+            phrases::main_op(baseline),
+            Metric::OkPerS,
+        )?;
         let text = format!(
             "Without fsync, throughput is {}",
             phrases::lower_or_higher(comparison, phrases::PER_SECOND, "")
         );
         let mut common = vec![
-            usual.config().workload.clone(),
-            phrases::replicas(context, usual),
+            baseline.config().workload.clone(),
+            phrases::replicas(context, baseline),
         ];
-        common.extend(phrases::load(context, usual, &[]));
+        common.extend(phrases::load(context, baseline, &[]));
         Some(phrases::ended_comparison(&text, &common, &[comparison]))
     })
 }

@@ -18,7 +18,7 @@ use crate::report::wording::site;
 use crate::stats;
 
 /// Returns the leader's CPU time per operation, in microseconds.
-pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
+pub(crate) fn leader_cpu_us_per_op(group: &Group<'_>) -> Option<f64> {
     let trials = group.per_trial(|run| {
         let cores = run.cluster.as_ref()?.leader_cores?.per_s();
         let seconds = run.config().duration_s;

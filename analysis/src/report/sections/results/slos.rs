@@ -9,7 +9,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// The verdict on a configuration whose workload has SLOs.
-pub(crate) struct Judged<'c, 'a> {
+pub(crate) struct SloVerdict<'c, 'a> {
     group: &'c Group<'a>,
     trials: usize,
     /// The SLOs that it missed.
@@ -18,7 +18,7 @@ pub(crate) struct Judged<'c, 'a> {
 
 /// Judges each configuration as `telegraft bench` does: on its valid trials together, or else on
 /// each trial alone.
-pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<Judged<'c, 'a>> {
+pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
     context
         .groups
         .iter()
@@ -26,7 +26,7 @@ pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<Judged<'c, 'a>> {
         .collect()
 }
 
-fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<Judged<'c, 'a>> {
+fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdict<'c, 'a>> {
     let has_slo = |run: &&Run| run.rows.iter().any(|row| !row.slo.as_str().is_empty());
     let valid = group.runs.iter().copied().filter(|run| run.valid());
     let runs: Vec<&Run> = valid.filter(has_slo).collect();
@@ -39,7 +39,7 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<Judged<'
         Some(workload) if must_pool => misses_together(workload, &runs),
         _ => None,
     };
-    (!runs.is_empty()).then(|| Judged {
+    (!runs.is_empty()).then(|| SloVerdict {
         group,
         trials: runs.len(),
         misses: pooled_misses.unwrap_or(trial_misses),

@@ -30,12 +30,12 @@ const NOT_INTERLEAVED: &str =
     " Trials were not interleaved, so machine drift may explain the difference.";
 
 /// From this many flushes per write, a system counts as calling fsync before it acknowledges.
-pub(crate) const SYNCED: f64 = 0.9;
+pub(crate) const MIN_DURABLE_FLUSHES: f64 = 0.9;
 /// Up to this many flushes per write, it counts as not doing so. Other programs also cause flushes.
-const NOT_SYNCED: f64 = 0.5;
+const MAX_VOLATILE_FLUSHES: f64 = 0.5;
 
 /// Returns the configurations of other systems that ran the same load as `one`.
-pub(crate) fn beside<'c, 'a>(
+pub(crate) fn other_systems<'c, 'a>(
     context: &'c Context<'a>,
     one: &'c Group<'a>,
 ) -> impl Iterator<Item = &'c Group<'a>> {
@@ -53,7 +53,7 @@ fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
 /// Returns the configuration of the default system with which another system is compared. Several
 /// fit if they differ in a setting that the other system lacks, such as the transport.
 fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
-    let baseline = beside(context, group).filter(|other| is_default(other.config()));
+    let baseline = other_systems(context, group).filter(|other| is_default(other.config()));
     baseline.min_by_key(|other| plainest_first(other))
 }
 
@@ -86,8 +86,8 @@ pub(crate) fn side_by_side<'c, 'a>(
 pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
     match spread(runs.filter_map(|run| run.config().flushes_per_write)) {
-        Some(counts) if counts.median >= SYNCED => "yes",
-        Some(counts) if counts.median <= NOT_SYNCED => "no",
+        Some(counts) if counts.median >= MIN_DURABLE_FLUSHES => "yes",
+        Some(counts) if counts.median <= MAX_VOLATILE_FLUSHES => "no",
         None if group.config().hosts.is_some() => "not checked",
         _ => "unknown",
     }
@@ -119,14 +119,14 @@ fn unused_guarantees(group: &Group<'_>) -> String {
 /// any load has such trials.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     // A later directory may repeat a main configuration, interleaved with other systems.
-    let usual = context.usual_groups();
+    let main_groups = context.usual_groups();
     let later = context.select(|group| group.directory() > 0 && !group.is_stress());
-    let mut subject = [usual, later].concat();
+    let mut subject = [main_groups, later].concat();
     subject.retain(|group| {
         !group.is_open() && !group.valid_runs.is_empty() && context.is_subject(group)
     });
     let sets = subject.into_iter().map(|subject| {
-        let others = beside(context, subject).filter(|group| !group.valid_runs.is_empty());
+        let others = other_systems(context, subject).filter(|group| !group.valid_runs.is_empty());
         std::iter::once(subject).chain(others).collect::<Vec<_>>()
     });
     let sets: Vec<_> = sets.filter(|set| set.len() > 1).collect();

@@ -29,28 +29,28 @@ const COLUMNS: [Column; 10] = [
     Column::text("of_ceiling_from", "computed from").page_only(),
 ];
 
-/// Returns the configuration that has the load of `usual` on a WebSocket, if it has a ceiling.
+/// Returns the configuration that has the load of `main` on a WebSocket, if it has a ceiling.
 pub(crate) fn websocket_twin<'c, 'a>(
     context: &'c Context<'a>,
-    usual: &Group<'_>,
+    main: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
     context.groups.iter().find(|group| {
-        same_but(group, usual, &[Setting::Transport])
+        same_but(group, main, &[Setting::Transport])
             && is_websocket(group)
-            && !is_websocket(usual)
+            && !is_websocket(main)
             && ceiling(group, &context.groups).is_some()
     })
 }
 
 /// Returns the usual configurations that have a ceiling, and then their loads on a WebSocket.
 pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut usual = context.usual_groups();
-    usual.retain(|group| ceiling(group, &context.groups).is_some());
-    let sockets: Vec<_> = usual
+    let mut main = context.usual_groups();
+    main.retain(|group| ceiling(group, &context.groups).is_some());
+    let over_websocket: Vec<_> = main
         .iter()
         .filter_map(|group| websocket_twin(context, group))
         .collect();
-    [usual, sockets].concat()
+    [main, over_websocket].concat()
 }
 
 /// Returns a table without rows, unless both transports were measured.

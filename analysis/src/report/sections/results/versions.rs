@@ -3,7 +3,7 @@
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
-use super::systems::beside;
+use super::systems::other_systems;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::metric::Metric;
@@ -34,7 +34,7 @@ const COLUMNS: [Column; 6] = [
     Column::interval("ratio_95", "95 % CI", ""),
 ];
 
-struct Measure {
+struct ComparedMetric {
     metric: Metric,
     /// The name in the table and on the plot's vertical axis.
     name: &'static str,
@@ -43,20 +43,20 @@ struct Measure {
     panel_label: &'static str,
 }
 
-const MEASURES: [Measure; 3] = [
-    Measure {
+const METRICS: [ComparedMetric; 3] = [
+    ComparedMetric {
         metric: Metric::OkPerS,
         name: "operations/s",
         macro_name: "Throughput",
         panel_label: "throughput",
     },
-    Measure {
+    ComparedMetric {
         metric: Metric::P50,
         name: "p50 (ms)",
         macro_name: "PFifty",
         panel_label: "median",
     },
-    Measure {
+    ComparedMetric {
         metric: Metric::P99,
         name: "p99 (ms)",
         macro_name: "PNinetyNine",
@@ -211,7 +211,7 @@ fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 
     };
     groups.sort_by_key(|group| (group.is_open(), group.config().replicas != USUAL_REPLICAS));
     let pair = |before: &&'c Group<'a>| {
-        let after = beside(context, before).find(|group| group.config().system == *last)?;
+        let after = other_systems(context, before).find(|group| group.config().system == *last)?;
         let all_trials = [*before, after];
         let [before, after] = in_same_trials(&all_trials)?.try_into().ok()?;
         Some(Pair {
@@ -336,7 +336,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let label = |pair: &Pair<'_, '_>| (pair.id(self.context), pair.load(self.context));
         table.columns[0].labels = self.pairs.iter().map(label).collect();
         for pair in &self.pairs {
-            for Measure { metric, name, .. } in MEASURES {
+            for ComparedMetric { metric, name, .. } in METRICS {
                 if pair.has(metric) {
                     let names = [pair.id(self.context), name.to_owned()].map(Cell::Text);
                     table.row([&names[..], &pair.cells(metric)].concat());
@@ -367,7 +367,7 @@ impl<'c, 'a> Versions<'c, 'a> {
             }
         };
         let x_labels = ["before", "after"].map(String::from);
-        let panel = |measure: &Measure| Quantity {
+        let panel = |measure: &ComparedMetric| Quantity {
             x_axis: Some((measure.panel_label.to_owned(), x_labels.to_vec())),
             axis: measure.name.to_owned(),
             name: measure.name.to_owned(),
@@ -377,7 +377,7 @@ impl<'c, 'a> Versions<'c, 'a> {
             ]],
             ..Quantity::default()
         };
-        let panels = MEASURES.iter().filter(|measure| pair.has(measure.metric));
+        let panels = METRICS.iter().filter(|measure| pair.has(measure.metric));
         let plot = sweep::draw(&sweep::Sweep {
             heading: heading("versions", "Before and after"),
             what: "Throughput and latency of two versions".to_owned(),
@@ -394,7 +394,7 @@ impl<'c, 'a> Versions<'c, 'a> {
     /// Returns the results of the first load, with their names in `values.tex`.
     pub(crate) fn values(&self) -> Vec<(String, Cell)> {
         let mut values = Vec::new();
-        for measure in MEASURES {
+        for measure in METRICS {
             let names = ["Before", "After", "Ratio", "RatioInterval"]
                 .map(|suffix| format!("Versions{}{suffix}", measure.macro_name));
             values.extend(names.into_iter().zip(self.pairs[0].cells(measure.metric)));

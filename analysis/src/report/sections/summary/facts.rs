@@ -12,7 +12,7 @@ use crate::input::op::ALL;
 use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::report::sections::left_out::Hidden;
-use crate::report::sections::results::latency::with_late_generator;
+use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::share_of_ceiling;
 use crate::report::sections::results::systems::synced;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
@@ -26,17 +26,15 @@ use crate::stats::MIN_TRIALS;
 pub(crate) enum Label {
     Load,
     #[strum(to_string = "fsync")]
-    Syncs,
+    Fsync,
     Trials,
     Clusters,
     Ceiling,
-    #[strum(to_string = "Delivery")]
-    Seen,
+    Delivery,
     Noise,
     #[strum(to_string = "p99")]
     P99,
-    #[strum(to_string = "Omitted")]
-    LeftOut,
+    Omitted,
     /// What the tests under faults do not show.
     Gaps,
     /// The texts of `Hints` and `Data` are whole sentences.
@@ -92,14 +90,14 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
     let all = [
         (Label::Load, load(context, &groups, &columns)),
-        (Label::Syncs, syncs(&groups)),
+        (Label::Fsync, syncs(&groups)),
         (Label::Trials, trials(&groups)),
         (Label::Clusters, reused),
         (Label::Ceiling, ceiling(context, &groups)),
-        (Label::Seen, has_delivery.then(|| DELIVERY.to_owned())),
+        (Label::Delivery, has_delivery.then(|| DELIVERY.to_owned())),
         (Label::Noise, disturbed::short_noise_note(context)),
         (Label::P99, generator_delay(&groups)),
-        (Label::LeftOut, clauses(left_out.into_iter().flatten())),
+        (Label::Omitted, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
         (Label::Hints, (!hints.is_empty()).then(|| hints.join(" "))),
         (Label::Data, (!unused.is_empty()).then(|| unused.join(" "))),
@@ -126,7 +124,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         } else {
             exceptions.push(format!(
                 "{}: {}",
-                rows(&indexes, groups),
+                row_names(&indexes, groups),
                 phrases.join(", ")
             ));
         }
@@ -229,7 +227,7 @@ fn non_default_settings(
 }
 
 /// Names some of the `groups` by their workloads: `chat`, `2 rows of chat`.
-fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
+fn row_names(indexes: &[usize], groups: &[&Group<'_>]) -> String {
     let workloads = distinct(
         indexes
             .iter()
@@ -272,11 +270,11 @@ fn trials(groups: &[&Group<'_>]) -> Option<String> {
         format!("confidence intervals need {MIN_TRIALS} trials")
     };
     let parts = [trials::in_short(groups)?, intervals];
-    clauses(parts.into_iter().chain(first_limit(groups)))
+    clauses(parts.into_iter().chain(stop_reason(groups)))
 }
 
 /// Says which limit ended the runs that have a count of operations.
-fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
+fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
     let mut by_count = 0;
     let mut by_time = 0;
     let mut qualifier = "";
@@ -307,7 +305,7 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
 }
 
 fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
-    let rows = match (with_late_generator(groups), groups.len()) {
+    let rows = match (count_with_late_generator(groups), groups.len()) {
         (0, _) => return None,
         (late, all) if late == all => String::new(),
         (late, all) => format!("in {late} of {all} rows, "),

@@ -1,7 +1,7 @@
 //! Selects the tables, headlines and facts of a printed summary. They are kept apart from
 //! [`Summary`], because a new field would break that public struct.
 
-use self::Shown::{AllBut, Only};
+use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, facts};
 use crate::lists::distinct;
@@ -22,13 +22,13 @@ type MakeTable = fn(&Context<'_>) -> Table;
 
 /// The columns of a table that a summary shows, by their keys.
 #[derive(Clone, Copy)]
-enum Shown {
+enum ColumnFilter {
     Only(&'static [&'static str]),
     AllBut(&'static [&'static str]),
 }
 
 /// The tables that can follow the main one.
-const SECOND_TABLES: [(Question, MakeTable, Shown); 12] = [
+const SECOND_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
     (Replicas, replica_costs::table, AllBut(&[])),
     (
         Speed,

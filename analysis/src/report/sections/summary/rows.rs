@@ -44,7 +44,7 @@ pub struct Row {
     #[serde(rename = "p99_ms", serialize_with = "milliseconds")]
     pub p99: LatencyUs,
     /// The percentiles that the table shows.
-    #[serde(flatten, serialize_with = "further_percentiles")]
+    #[serde(flatten, serialize_with = "percentiles_without_field")]
     pub(crate) percentiles: Vec<(Percentile, LatencyUs)>,
     /// Those of them that have too few samples.
     #[serde(skip)]
@@ -162,7 +162,7 @@ fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Erro
 }
 
 /// Writes the percentiles that have no field of their own.
-fn further_percentiles<S: Serializer>(
+fn percentiles_without_field<S: Serializer>(
     all: &[(Percentile, LatencyUs)],
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
@@ -190,17 +190,19 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 
 /// Returns for each workload the usual configuration, and those that differ only in the number of
 /// replicas or in the system. If only `null` was measured, returns its groups.
-fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let usual = context.usual_groups();
-    if usual.is_empty() {
+fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    let main = context.usual_groups();
+    if main.is_empty() {
         return vec![context.select(|group| group.is_null_system())];
     }
-    let curve = |usual: &&'c Group<'a>| {
+    let curve = |main: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        let similar = groups.filter(|group| same_but_replicas(group, usual));
-        similar.chain(systems::beside(context, usual)).collect()
+        let similar = groups.filter(|group| same_but_replicas(group, main));
+        similar
+            .chain(systems::other_systems(context, main))
+            .collect()
     };
-    usual.iter().map(curve).collect()
+    main.iter().map(curve).collect()
 }
 
 /// Returns the groups of a summary: the curves of the swept settings, and then the usual ones.
@@ -211,7 +213,7 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let curves = swept.flat_map(|varied| context.curves(varied));
     // An election experiment measures elections, so the load before them gets no row.
     let curves = curves.filter(|curve| !curve[0].has_elections());
-    distinct(curves.chain(usual_curves(context)).flatten())
+    distinct(curves.chain(main_curves(context)).flatten())
 }
 
 fn varies_within_workload(setting: Setting, groups: &[&Group<'_>]) -> bool {
@@ -242,7 +244,7 @@ fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> Ro
 
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let groups = groups(context);
-    let usual: Vec<&Group<'_>> = usual_curves(context).concat();
+    let main: Vec<&Group<'_>> = main_curves(context).concat();
     let columns: Vec<Setting> = Setting::further()
         .filter(|setting| varies_within_workload(*setting, &groups))
         .collect();
@@ -281,7 +283,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
                 .map(|setting| row_setting(context, group, *setting))
                 .collect(),
             directory: needs_directory.then(|| context.source(group).name.clone()),
-            is_usual: usual.contains(&group),
+            is_usual: main.contains(&group),
             interrupted: Interrupted::from_group(group, &shown),
             remark: remark(group),
         }

@@ -5,8 +5,8 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    BATCH, DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, elections, has_lanes, load,
-    overall, overloaded, shown,
+    BATCH, DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes, load,
+    overloaded, rounded_value, value_over_trials,
 };
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
@@ -33,17 +33,17 @@ struct NamedMetric {
     unit: &'static str,
 }
 
-const RATE: NamedMetric = NamedMetric {
+const THROUGHPUT: NamedMetric = NamedMetric {
     name: "throughput",
     measure: RunMetric::Throughput,
     unit: "ops/s",
 };
-const TAIL: NamedMetric = NamedMetric {
+const P99_LATENCY: NamedMetric = NamedMetric {
     name: "p99 latency",
     measure: RunMetric::P99,
     unit: "ms",
 };
-const DELAY: NamedMetric = NamedMetric {
+const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
     name: "heartbeat delay",
     measure: HEARTBEAT,
     unit: "ms",
@@ -77,9 +77,9 @@ impl DesignChoice {
     /// Returns the metric that the design choice should improve.
     fn target(self) -> NamedMetric {
         match self {
-            DesignChoice::Batches => RATE,
-            DesignChoice::SmallMailbox => TAIL,
-            DesignChoice::Lanes => DELAY,
+            DesignChoice::Batches => THROUGHPUT,
+            DesignChoice::SmallMailbox => P99_LATENCY,
+            DesignChoice::Lanes => HEARTBEAT_DELAY,
         }
     }
 }
@@ -146,7 +146,7 @@ fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Optio
 
 impl<'c, 'a> Control<'c, 'a> {
     fn queue_depth(&self) -> f64 {
-        overall(self.with, DEPTH).unwrap_or(0.0)
+        value_over_trials(self.with, DEPTH).unwrap_or(0.0)
     }
 
     /// How far apart the two values of the setting are.
@@ -196,8 +196,8 @@ impl<'c, 'a> Control<'c, 'a> {
             measure,
             unit,
         } = metric;
-        let with = shown(self.with, measure)?;
-        let without = shown(self.without, measure)?;
+        let with = rounded_value(self.with, measure)?;
+        let without = rounded_value(self.without, measure)?;
         let comparison = self.difference(measure);
         let insignificance = comparison
             .and_then(phrases::insignificant)
@@ -219,7 +219,11 @@ impl<'c, 'a> Control<'c, 'a> {
         let gain = |control: &Self| Some(control.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
             let batch_gain = gain(&unsynced)?;
-            Some((unsynced.clause(RATE)?, batch_gain, gain(self)? / batch_gain))
+            Some((
+                unsynced.clause(THROUGHPUT)?,
+                batch_gain,
+                gain(self)? / batch_gain,
+            ))
         });
         match parts {
             Some((rates, batch_gain, fsync_gain)) => {
@@ -254,7 +258,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let target = self.choice.target();
         let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
         let deciding = if is_slower || outcome(target.measure).is_none() {
-            RATE
+            THROUGHPUT
         } else {
             target
         };
@@ -321,20 +325,21 @@ impl<'c, 'a> Control<'c, 'a> {
 
     /// Explains the outcome by what the leader did.
     fn reason(&self, outcome: Option<stats::Verdict>, is_slower: bool) -> Option<String> {
-        let nonzero = |measure| shown(self.with, measure).filter(|number| number.value > 0.0);
+        let nonzero =
+            |measure| rounded_value(self.with, measure).filter(|number| number.value > 0.0);
         let is_supported = outcome == Some(stats::Verdict::Faster);
         let is_undecided = !is_supported && outcome != Some(stats::Verdict::Slower);
         Some(match self.choice {
             DesignChoice::Batches if is_supported && self.has_fsync() => format!(
                 "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
                  {} messages, and one fsync can cover several batches.",
-                nonzero(SYNCS)?,
+                nonzero(FSYNCS)?,
                 nonzero(RunMetric::Throughput)?,
                 nonzero(BATCH)?
             ),
             DesignChoice::SmallMailbox if is_slower => format!(
                 "A small mailbox sheds no load here, because rejected clients retry: the leader rejects {} requests/s.{}",
-                nonzero(REFUSALS)?,
+                nonzero(REJECTIONS)?,
                 self.quicker_heartbeats().unwrap_or_default()
             ),
             DesignChoice::Lanes
@@ -342,7 +347,7 @@ impl<'c, 'a> Control<'c, 'a> {
             {
                 format!(
                     "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
-                    shown(self.without, HEARTBEAT)?
+                    rounded_value(self.without, HEARTBEAT)?
                 )
             }
             _ => return None,
@@ -354,7 +359,7 @@ impl<'c, 'a> Control<'c, 'a> {
         if self.difference(HEARTBEAT)?.verdict() != stats::Verdict::Faster {
             return None;
         }
-        let clause = self.clause(DELAY)?;
+        let clause = self.clause(HEARTBEAT_DELAY)?;
         Some(format!(" It does keep the queue short: {clause}."))
     }
 

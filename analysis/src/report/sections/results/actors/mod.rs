@@ -88,8 +88,8 @@ enum RunMetric {
 
 const DEPTH: RunMetric = RunMetric::OfActor(|actor| actor.depth);
 const BATCH: RunMetric = RunMetric::OfActor(|actor| actor.batch.map(Rate::per_s));
-const REFUSALS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
-const SYNCS: RunMetric = RunMetric::OfActor(|actor| actor.syncs.map(Rate::per_s));
+const REJECTIONS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
+const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.syncs.map(Rate::per_s));
 const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 
 impl RunMetric {
@@ -107,7 +107,7 @@ impl RunMetric {
 }
 
 /// Returns the value over all trials.
-fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
+fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
         RunMetric::OfActor(_) => mean(&measure.by_trial(group)),
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
@@ -126,9 +126,9 @@ fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
     ]
 }
 
-/// Returns the value of [`overall`], rounded as in the tables.
-fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
-    overall(group, measure).map(Number::sig3)
+/// Returns the value of [`value_over_trials`], rounded as in the tables.
+fn rounded_value(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
+    value_over_trials(group, measure).map(Number::sig3)
 }
 
 fn elections(group: &Group<'_>) -> u64 {
@@ -138,8 +138,8 @@ fn elections(group: &Group<'_>) -> u64 {
 /// The overloaded configurations, by clients, durability, batch size and mailbox size. The priority
 /// mailbox comes before FIFO.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut groups =
-        context.select(|group| context.is_overload(group) && overall(group, DEPTH).is_some());
+    let mut groups = context
+        .select(|group| context.is_overload(group) && value_over_trials(group, DEPTH).is_some());
     groups.sort_by_key(|group| {
         let row = group.config();
         let bounds =
@@ -176,6 +176,13 @@ fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
     listed(&named, "and")
 }
 
+/// Whether the groups differ only in the [`VARIED`] settings.
+fn is_one_experiment(groups: &[&Group<'_>]) -> bool {
+    groups
+        .iter()
+        .all(|group| same_but(group, groups[0], &VARIED))
+}
+
 fn has_lanes(group: &Group<'_>) -> bool {
     group.config().mailbox == ReplicaMailbox::Lanes
 }
@@ -183,9 +190,7 @@ fn has_lanes(group: &Group<'_>) -> bool {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = format!("{CAPTION}{DETAILS}");
     let groups = overloaded(context);
-    let is_one_experiment = groups
-        .iter()
-        .all(|group| same_but(group, groups[0], &VARIED));
+    let is_one_experiment = is_one_experiment(&groups);
     let settings = |group: &Group<'_>| -> Vec<String> {
         let non_default = VARIED[2..]
             .iter()
@@ -215,14 +220,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 some => Cell::Text(some),
             },
             rate,
-            Cell::number(overall(group, DEPTH)),
-            Cell::number(overall(group, BATCH)),
-            Cell::number(overall(group, REFUSALS)),
+            Cell::number(value_over_trials(group, DEPTH)),
+            Cell::number(value_over_trials(group, BATCH)),
+            Cell::number(value_over_trials(group, REJECTIONS)),
             heartbeat,
             Cell::count(elections(group)),
             p99,
             max_lag.map_or(Cell::Unknown, Cell::count),
-            Cell::number(overall(group, SYNCS)),
+            Cell::number(value_over_trials(group, FSYNCS)),
             rate_ci,
             heartbeat_ci,
             p99_ci,
@@ -234,9 +239,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns a narrower table, with each confidence interval beside its value.
 pub(crate) fn paper_table(context: &Context<'_>) -> Table {
     let groups = overloaded(context);
-    let is_one_experiment = groups
-        .iter()
-        .all(|group| same_but(group, groups[0], &VARIED));
+    let is_one_experiment = is_one_experiment(&groups);
     let mut table = context.table(TableId::Actors, CAPTION, &groups, &PAPER_COLUMNS);
     for group in groups {
         let name = if is_one_experiment {
@@ -246,7 +249,10 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
         };
         let mut row = vec![Cell::Text(name).marked_if(cells::has_many_invalid(group))];
         row.extend(estimates(group).concat());
-        row.extend([BATCH, REFUSALS, SYNCS].map(|metric| Cell::number(overall(group, metric))));
+        row.extend(
+            [BATCH, REJECTIONS, FSYNCS]
+                .map(|metric| Cell::number(value_over_trials(group, metric))),
+        );
         table.row(row);
     }
     table.without_empty_columns()

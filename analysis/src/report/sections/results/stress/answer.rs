@@ -46,9 +46,9 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
     }
     let mut findings = vec![answer(stress)];
     findings.extend(problem_runs(stress));
-    findings.push(Text::plain(extent(stress)));
-    findings.extend(on_fresh_reads(stress));
-    findings.extend(on_local_reads(stress));
+    findings.push(Text::plain(coverage_sentence(stress)));
+    findings.extend(fresh_reads_finding(stress));
+    findings.extend(local_reads_finding(stress));
     findings
 }
 
@@ -98,11 +98,11 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     }
     let notes = verdicts(&data.stress).flat_map(|verdict| &verdict.skipped);
     findings.extend(distinct(notes.map(|note| truncated(note))));
-    let passed_over: usize = verdicts(&data.stress)
+    let not_started: usize = verdicts(&data.stress)
         .map(|verdict| verdict.passed_over.len())
         .sum();
-    if passed_over > 0 {
-        let faults = pluralize(passed_over, "planned fault");
+    if not_started > 0 {
+        let faults = pluralize(not_started, "planned fault");
         findings.push(format!("{faults} did not start"));
     }
     findings.extend(situations::gaps(data));
@@ -125,13 +125,13 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 }
 
 /// Returns the findings that follow the main ones.
-pub(super) fn further_findings(context: &Context<'_>) -> Vec<Text> {
+pub(super) fn detailed_findings(context: &Context<'_>) -> Vec<Text> {
     let stress = &context.for_answers().data.stress;
     let mut findings = Vec::new();
     findings.extend(gaps_in_sentences(context).map(Text::plain));
-    findings.extend(on_unknown_sends(stress));
-    findings.extend(digests(stress));
-    findings.extend(outage(stress));
+    findings.extend(unknown_sends_finding(stress));
+    findings.extend(digests_finding(stress));
+    findings.extend(outage_finding(stress));
     findings
 }
 
@@ -164,7 +164,7 @@ fn runs(n: usize) -> String {
 }
 
 /// Describes how much was checked.
-fn extent(stress: &[Stress]) -> String {
+fn coverage_sentence(stress: &[Stress]) -> String {
     let sizes: BTreeSet<usize> = verdicts(stress).map(|verdict| verdict.replicas).collect();
     let plural = text_if(sizes != BTreeSet::from([1]), "s");
     let replicas = listed(sizes, "and");
@@ -287,7 +287,7 @@ fn violation_count(stress: &[Stress], rule: &str) -> u64 {
 }
 
 /// Describes the reads that must not be stale.
-fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
+fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
     let operations = verdicts(stress).flat_map(|verdict| &verdict.check.operations);
     let answered = |consistency| {
         let reads = operations.clone().filter(move |counts| {
@@ -346,7 +346,7 @@ fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Optio
 }
 
 /// Describes the reads that may be stale.
-fn on_local_reads(stress: &[Stress]) -> Option<Text> {
+fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
     let reads = total(stress, |verdict| verdict.check.staleness.reads);
     if reads == 0 {
         return verdicts(stress).next().is_some().then(|| {
@@ -412,7 +412,7 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
 }
 
 /// Describes the sends whose outcome is unknown.
-pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
+pub(crate) fn unknown_sends_finding(stress: &[Stress]) -> Option<Text> {
     let sends = total(stress, |verdict| verdict.check.unknown_sends);
     let appeared = total(stress, |verdict| verdict.check.unknown_appeared);
     let implied = total(stress, |verdict| verdict.check.unknown_implied);
@@ -431,7 +431,7 @@ pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
 }
 
 /// Describes the comparison of the replicas' digests.
-fn digests(stress: &[Stress]) -> Option<Text> {
+fn digests_finding(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
     let compared = total(stress, |verdict| verdict.check.digests_compared);
     Some(Text::plain(
@@ -457,7 +457,7 @@ pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
 }
 
 /// Describes the longest outage, and the time to heal.
-fn outage(stress: &[Stress]) -> Option<Text> {
+fn outage_finding(stress: &[Stress]) -> Option<Text> {
     let longest = longest_outage(stress)?;
     let healed = verdicts(stress).filter_map(|verdict| verdict.heal_ms);
     let healed = healed.reduce(f64::max).map_or(String::new(), |ms| {

@@ -14,8 +14,8 @@ mod tables;
 mod violations;
 
 pub(crate) use answer::{
-    effective_faults, gaps, gaps_in_sentences, longest_outage, main_findings, on_unknown_sends,
-    values, verdict,
+    effective_faults, gaps, gaps_in_sentences, longest_outage, main_findings,
+    unknown_sends_finding, values, verdict,
 };
 
 use super::situations;
@@ -37,13 +37,10 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     let title = "Are all replicas consistent at any time?";
     let mut section = Section::question("stress", title);
     let mut scripted = Section::new("situations", "Scripted situations");
-    let verdict = situations::verdict(context.for_answers());
-    scripted.list(
-        verdict
-            .into_iter()
-            .map(|(_, sentence)| Text::plain(sentence))
-            .collect::<Vec<_>>(),
-    );
+    let subject_only = context.for_answers();
+    if let Some((_, sentence)) = situations::verdict(subject_only) {
+        scripted.list(vec![Text::plain(sentence)]);
+    }
     scripted.table(situations::table(context));
     section.section(scripted);
     if context.data.stress.is_empty() {
@@ -51,13 +48,13 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     }
     let answers = main_findings(context).into_iter().map(Block::Answer);
     section.blocks.extend(answers);
-    section.list(answer::further_findings(context));
+    section.list(answer::detailed_findings(context));
     section.figures(figure::figures(context));
     section.table(tables::staleness(context));
     section.table(tables::runs(context));
     // These tables add up the runs, and name no system.
-    section.table(tables::faults(context.for_answers()));
-    section.table(tables::operations(context.for_answers()));
+    section.table(tables::faults(subject_only));
+    section.table(tables::operations(subject_only));
     section.paragraph(Text::parse(CHECKED));
     section.section(violations::section(context));
     section

@@ -39,7 +39,12 @@ fn verdicts<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a StressVerdict
 }
 
 /// Returns an empty table with the conditions of all stress runs.
-fn table(context: &Context<'_>, name: &'static str, caption: &str, columns: &[Column]) -> Table {
+fn empty_table(
+    context: &Context<'_>,
+    name: &'static str,
+    caption: &str,
+    columns: &[Column],
+) -> Table {
     Table {
         conditions: conditions(context),
         ..Table::new(name, Text::parse(caption), columns)
@@ -71,7 +76,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         Column::number("outage_s", "outage", "s"),
         Column::number("heal_s", "recovery", "s"),
     ];
-    let mut table = table(context, "stress-runs", RUNS_CAPTION, &columns);
+    let mut table = empty_table(context, "stress-runs", RUNS_CAPTION, &columns);
     for stress in &context.data.stress {
         let verdict = stress.verdict.as_ref();
         let number = |field: fn(&StressVerdict) -> u64| {
@@ -137,7 +142,7 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         Column::number("happened", "had an effect", ""),
         Column::text("seen", "observed"),
     ];
-    let mut table = table(context, "stress-faults", FAULTS_CAPTION, &columns);
+    let mut table = empty_table(context, "stress-faults", FAULTS_CAPTION, &columns);
     let mut kinds: BTreeMap<FaultKind, FaultTotals> = BTreeMap::new();
     for (kind, tally) in verdicts(context).flat_map(|verdict| &verdict.faults) {
         let totals = kinds.entry(*kind).or_default();
@@ -268,7 +273,7 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         Column::number("unknown", "unknown", ""),
         Column::text("promise", "guarantee"),
     ];
-    let mut table = table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
+    let mut table = empty_table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
     let mut outcome_counts: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
     for outcomes in verdicts(context).flat_map(|verdict| &verdict.check.operations) {
         let counts = outcome_counts
@@ -318,7 +323,7 @@ pub(super) fn staleness(context: &Context<'_>) -> Table {
         Column::number("p99", "p99", ""),
         Column::number("max", "max", ""),
     ];
-    let mut table = table(context, "stress-staleness", STALENESS_CAPTION, &columns);
+    let mut table = empty_table(context, "stress-staleness", STALENESS_CAPTION, &columns);
     for stress in &context.data.stress {
         let staleness = stress
             .verdict

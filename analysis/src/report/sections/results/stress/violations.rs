@@ -37,8 +37,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         if verdict.wrong_answers > 0 {
             let examples = verdict.wrong_examples.iter().take(MAX_SHOWN);
             let name = &stress.name;
-            let wrong = |text| warning(format!("{name}: a wrong response: {text}"));
-            let examples = examples.map(|text| wrong(first_line(text)));
+            let wrong_response_warning =
+                |text| warning(format!("{name}: a wrong response: {text}"));
+            let examples = examples.map(|text| wrong_response_warning(first_line(text)));
             section.warnings(examples.collect());
         }
         for (nth, violation) in verdict.check.violations.iter().take(MAX_SHOWN).enumerate() {

@@ -161,7 +161,7 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     }
     let limit = groups
         .iter()
-        .find_map(|group| failover::client_limit(group));
+        .find_map(|group| failover::retry_timeout_note(group));
     notes.extend(limit.map(|text| Text::plain(text).trim_start()));
     notes
 }
