@@ -10,7 +10,7 @@ use super::{Block, Cell, Document, MARK, Section, Table, TableId, Text};
 use crate::lists::{distinct, grouped_by, text_if};
 
 /// Tables with more rows are folded. Under a question, all tables are folded.
-pub(super) const LONGEST_TABLE: usize = 15;
+pub(super) const MAX_UNFOLDED_ROWS: usize = 15;
 
 /// The number of unfolded plots, side by side, at the top of a page and under a question.
 pub(crate) const OPEN_PLOTS: usize = 2;
@@ -48,7 +48,7 @@ fn arrange(section: &mut Section) {
     section.blocks = if section.is_question {
         answer_first(blocks)
     } else {
-        blocks.into_iter().flat_map(in_place).collect()
+        blocks.into_iter().flat_map(fold_in_place).collect()
     };
     section.sections.iter_mut().for_each(arrange);
 }
@@ -79,7 +79,9 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
             Block::Warnings(texts) => warnings.extend(texts),
             Block::Figure(_) => plots.push(block),
             Block::Table(table) => folds.extend(folded_table(table)),
-            Block::Folded { title, blocks } => folds.extend(folded(&title, with_notes(blocks))),
+            Block::Folded { title, blocks } => {
+                folds.extend(folded(&title, with_notes_last(blocks)))
+            }
             Block::Paragraph(_) | Block::Filed(_) => notes.push(block),
             _ => shown.push(block),
         }
@@ -87,7 +89,7 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
     let more_plots = plots.split_off(plots.len().min(OPEN_PLOTS));
     folds.extend(folded(
         &format!("More plots ({})", more_plots.len()),
-        with_notes(more_plots),
+        with_notes_last(more_plots),
     ));
     notes.extend(take_notes(&mut plots));
     let mut answers = answers.into_iter();
@@ -103,9 +105,9 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
 }
 
 /// Leaves a block where it is, but folds a long table, a table's caption and a plot's notes.
-fn in_place(block: Block) -> Vec<Block> {
+fn fold_in_place(block: Block) -> Vec<Block> {
     match block {
-        Block::Table(table) if table.brief().rows.len() > LONGEST_TABLE => {
+        Block::Table(table) if table.brief().rows.len() > MAX_UNFOLDED_ROWS => {
             folded_table(table).into_iter().collect()
         }
         block => {
@@ -127,7 +129,7 @@ fn folded_table(table: Table) -> Option<Block> {
     let name = table.title();
     let count = rows.len();
     let title = format!("Table: {name} ({count} row{plural}){mark}");
-    folded(&title, with_notes(vec![Block::Table(table)]))
+    folded(&title, with_notes_last(vec![Block::Table(table)]))
 }
 
 /// Folds blocks, if there are any.
@@ -136,7 +138,7 @@ pub(super) fn folded(title: &str, blocks: Vec<Block>) -> Option<Block> {
     (!blocks.is_empty()).then_some(Block::Folded { title, blocks })
 }
 
-fn with_notes(mut blocks: Vec<Block>) -> Vec<Block> {
+fn with_notes_last(mut blocks: Vec<Block>) -> Vec<Block> {
     let notes = take_notes(&mut blocks);
     blocks.extend(notes);
     blocks

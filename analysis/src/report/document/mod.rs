@@ -14,7 +14,7 @@ pub(crate) use text::{Span, Text};
 pub(crate) use titles::{PART_PREFIX, TableId};
 
 use crate::plots::{Drawing, Plot};
-use layout::LONGEST_TABLE;
+use layout::MAX_UNFOLDED_ROWS;
 
 /// A report.
 #[derive(Clone, Debug)]
@@ -203,7 +203,7 @@ impl Section {
 
     /// Adds a table that few readers need. If it is long, the report only names its file.
     pub(crate) fn appendix(&mut self, table: Table) {
-        if table.brief().rows.len() > LONGEST_TABLE {
+        if table.brief().rows.len() > MAX_UNFOLDED_ROWS {
             self.blocks.push(Block::Filed(table));
         } else {
             self.table(table);

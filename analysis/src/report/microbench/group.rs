@@ -106,7 +106,7 @@ pub(super) fn time_units(benchmarks: &[&Benchmark]) -> Units {
     let times = || benchmarks.iter().map(|benchmark| time(benchmark).value);
     // Where times differ widely, the short ones get decimals so that the long ones get fewer zeros.
     let is_wide = spread(times()).is_some_and(|spread| spread.max > spread.min * 1e3);
-    Units::suiting(NS, &TIME_UNITS, times(), if is_wide { 0.01 } else { 1.0 })
+    Units::best_fit(NS, &TIME_UNITS, times(), if is_wide { 0.01 } else { 1.0 })
 }
 
 /// Returns a benchmark's name within its group.
@@ -136,8 +136,6 @@ pub(super) struct Group<'b> {
     pub(super) file: String,
     pub(super) benchmarks: Vec<&'b Benchmark>,
     pub(super) time: Units,
-    /// The confidence of its intervals, in percent.
-    pub(super) level: String,
     /// The throughputs that its benchmarks give.
     pub(super) rates: Vec<(ThroughputKind, Units)>,
 }
@@ -173,7 +171,6 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
             file: file_name(&title, &mut taken),
             title,
             time: time_units(&benchmarks),
-            level: level(&benchmarks),
             rates: throughput_units(&benchmarks),
             benchmarks,
         });
@@ -192,7 +189,7 @@ fn throughput_units(benchmarks: &[&Benchmark]) -> Vec<(ThroughputKind, Units)> {
             .collect();
         if !values.is_empty() {
             let units = kind.units();
-            rates.push((kind, Units::suiting(units[0], &units, values, 1.0)));
+            rates.push((kind, Units::best_fit(units[0], &units, values, 1.0)));
         }
     }
     rates
@@ -216,8 +213,8 @@ fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
         .expect("the numbers do not end")
 }
 
-/// Returns the confidence of the intervals of some benchmarks, in percent.
-fn level(benchmarks: &[&Benchmark]) -> String {
+/// Returns the benchmarks' confidence levels in percent, for example `95 or 99`.
+fn confidence_label(benchmarks: &[&Benchmark]) -> String {
     let levels = benchmarks
         .iter()
         .map(|benchmark| benchmark.time.confidence_interval.confidence_level);
@@ -225,8 +222,15 @@ fn level(benchmarks: &[&Benchmark]) -> String {
 }
 
 impl Group<'_> {
+    /// Whether every benchmark was measured with a confidence level of 95 %.
+    pub(super) fn has_95_percent_intervals(&self) -> bool {
+        self.benchmarks
+            .iter()
+            .all(|benchmark| benchmark.time.confidence_interval.confidence_level == 0.95)
+    }
+
     pub(super) fn table(&self) -> Table {
-        let level = &self.level;
+        let level = &confidence_label(&self.benchmarks);
         let mut columns = vec![Column::text("benchmark", "benchmark")];
         columns.extend(self.time.columns("time", "time", level));
         for (kind, units) in &self.rates {

@@ -22,7 +22,7 @@ use group::{Group, groups, name, ratio, time, time_units};
 const MAX_PAUSE: Duration = Duration::from_mins(10);
 
 /// Criterion calls a smaller change noise.
-const NOISE: f64 = 0.01;
+const NOISE_THRESHOLD: f64 = 0.01;
 
 /// The most groups that a sentence names.
 const MAX_NAMES: usize = 6;
@@ -166,10 +166,10 @@ fn baseline_warnings(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
     let without_ratio = benchmarks
         .iter()
         .filter(|benchmark| ratio(benchmark).is_none());
-    let (lacking, copies): (Vec<_>, Vec<_>) =
+    let (without_baseline, copies): (Vec<_>, Vec<_>) =
         without_ratio.partition(|benchmark| benchmark.baseline.is_none());
     let causes = [
-        (lacking, "is missing for"),
+        (without_baseline, "is missing for"),
         (copies, "is a copy of the last run of"),
     ];
     let mut sentences = Vec::new();
@@ -203,7 +203,10 @@ impl<'a> Compared<'a> {
     }
 
     fn is_significant(&self) -> bool {
-        matches!(Change::classify(self.ratio, NOISE), Change::Significant(_))
+        matches!(
+            Change::classify(self.ratio, NOISE_THRESHOLD),
+            Change::Significant(_)
+        )
     }
 }
 

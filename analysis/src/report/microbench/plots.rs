@@ -55,7 +55,7 @@ fn time_axis(group: &Group<'_>) -> String {
 
 /// Plots call their whiskers 95 % intervals, so other intervals are only in the table.
 fn drawn_estimate(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
-    if group.level != "95" {
+    if !group.has_95_percent_intervals() {
         estimate.interval = None;
     }
     estimate.into()

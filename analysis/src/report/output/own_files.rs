@@ -20,7 +20,7 @@ pub(super) const TEX_BEGINNING: &str = "% Needs \\usepackage{";
 const HEAD_BYTES: u64 = 16 << 10;
 
 /// Sections that each `report.md` had before the mark was introduced.
-const OLDER_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
+const LEGACY_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
 
 /// Returns the first [`HEAD_BYTES`] of a regular file.
 pub(crate) fn head(path: &Path) -> Option<String> {
@@ -45,7 +45,7 @@ pub(super) fn is_markdown(path: &Path) -> bool {
             .and_then(|line| line.strip_prefix("# Telegraft"));
         let has_title = title.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', ',']));
         head.contains(MARKDOWN_MARK)
-            || has_title && OLDER_SECTIONS.iter().any(|section| head.contains(section))
+            || has_title && LEGACY_SECTIONS.iter().any(|section| head.contains(section))
     })
 }
 

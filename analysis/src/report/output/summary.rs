@@ -60,7 +60,7 @@ impl Summary {
             Some(results) => with_notes(results),
             None => styled_table(&main) + &self.row_notes(),
         };
-        let further: Vec<String> = layout.further_tables.iter().map(titled).collect();
+        let extra_tables: Vec<String> = layout.further_tables.iter().map(titled_table).collect();
         let marked_notes: String = layout
             .marked_notes
             .iter()
@@ -78,7 +78,7 @@ impl Summary {
             self.styled_verdict() + &warnings(above),
             results,
             warnings(below),
-            further.join("\n") + &marked_notes,
+            extra_tables.join("\n") + &marked_notes,
             labelled(&answers, LABEL),
             labelled(&facts, NOTE),
             end.to_owned(),
@@ -183,7 +183,7 @@ fn note(text: &str) -> String {
     painted(NOTE, &wrap(text, ""))
 }
 
-fn titled(table: &Table) -> String {
+fn titled_table(table: &Table) -> String {
     let notes: Vec<String> = table.notes.iter().map(Text::terminal).collect();
     format!(
         "{}:\n{}{}",
@@ -246,10 +246,10 @@ fn table(rows: &[Row]) -> Table {
                 .collect(),
         );
     }
-    let is_alarming = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
+    let has_audit_problem = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
     // Two columns are dispensable: the verdict covers the audits that passed, and no answer quotes
     // the ceiling.
-    if !rows.iter().any(is_alarming) {
+    if !rows.iter().any(has_audit_problem) {
         table = drop_column_if_too_wide(table, "audit");
     }
     drop_column_if_too_wide(table, "ceiling")
@@ -265,7 +265,7 @@ fn drop_column_if_too_wide(table: Table, key: &str) -> Table {
 
 /// Returns the columns that say which configuration a row is.
 fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
-    let mut workloads = TextColumn::names("workload", rows, |row| cut_name(&row.workload));
+    let mut workloads = TextColumn::names("workload", rows, |row| truncated_name(&row.workload));
     for (at, pair) in rows.windows(2).enumerate() {
         if pair[0].workload == pair[1].workload {
             workloads.cells[at + 1].clear();
@@ -280,8 +280,8 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
     let head = if by_system { "system" } else { "replicas" };
     columns.push(TextColumn::names(head, rows, |row| match row.replicas {
         replicas if !by_system => replicas.to_string(),
-        replicas if replicas == 0 || same_size => cut_name(&row.system),
-        replicas => format!("{} ×{replicas}", cut_name(&row.system)),
+        replicas if replicas == 0 || same_size => truncated_name(&row.system),
+        replicas => format!("{} ×{replicas}", truncated_name(&row.system)),
     }));
     let settings = rows.iter().take(1).flat_map(|row| &row.settings);
     for (at, first) in settings.enumerate() {
@@ -289,7 +289,9 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
         if across_rows.any(|setting| setting.is_named || setting.value != first.value) {
             let cell = |row: &Row| {
                 let value = row.settings[at].value.as_ref();
-                value.map_or(UNKNOWN.to_owned(), |value| cut_name(&value.to_string()))
+                value.map_or(UNKNOWN.to_owned(), |value| {
+                    truncated_name(&value.to_string())
+                })
             };
             columns.push(TextColumn::names(first.setting.names().short, rows, cell));
         }
@@ -303,7 +305,7 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
         }));
     }
     if rows.iter().any(|row| row.directory.is_some()) {
-        let name = |row: &Row| cut_name(row.directory.as_deref().unwrap_or_default());
+        let name = |row: &Row| truncated_name(row.directory.as_deref().unwrap_or_default());
         columns.push(TextColumn::names("directory", rows, name));
     }
     columns
@@ -354,6 +356,6 @@ fn rate(row: &Row) -> String {
 }
 
 /// Returns a name that is cut if it is too long.
-fn cut_name(text: &str) -> String {
+fn truncated_name(text: &str) -> String {
     shortened(text, MAX_NAME_WIDTH)
 }

@@ -37,21 +37,29 @@ times in ms.
 pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     let mut text = summary_macros(summary);
     let sizes = replicas::pairs(context).into_iter();
-    let sizes = sizes.map(|(group, base)| (stem(group, ""), ratios(group, base)));
+    let sizes = sizes.map(|(group, base)| (macro_prefix(group, ""), ratios(group, base)));
     define_rows(&mut text, TableId::Replicas, sizes);
     let changes = settings::pairs(context).into_iter();
-    let changes = changes.map(|pair| (stem(pair.base, &pair.id), ratios(pair.group, pair.base)));
+    let changes = changes.map(|pair| {
+        (
+            macro_prefix(pair.base, &pair.id),
+            ratios(pair.group, pair.base),
+        )
+    });
     define_rows(&mut text, TableId::Settings, changes);
     let floors = floor::measured(context).into_iter().map(|(group, ms)| {
         let floor = Cell::number(Some(ms));
         let p50 = Cell::number(floor::p50_ms(group));
-        (stem(group, ""), vec![("Floor", floor), ("SendPFifty", p50)])
+        (
+            macro_prefix(group, ""),
+            vec![("Floor", floor), ("SendPFifty", p50)],
+        )
     });
     define_rows(&mut text, TableId::Floor, floors);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {
         let [outage, _] = measurement(&group.measure(ALL, Metric::Outage));
-        (stem(group, ""), vec![("Outage", outage)])
+        (macro_prefix(group, ""), vec![("Outage", outage)])
     });
     define_rows(&mut text, TableId::Failover, outages);
     let stress = stress::values(context).into_iter();
@@ -87,7 +95,7 @@ fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
 /// The values of a row, each with the suffix of its macro's name.
 type Quantities = Vec<(&'static str, Cell)>;
 
-/// Appends the macros for the rows of a table. If two rows have the same stem, the last one gets
+/// Appends the macros for the rows of a table. If two rows have the same prefix, the last one gets
 /// it.
 fn define_rows(
     text: &mut String,
@@ -96,12 +104,12 @@ fn define_rows(
 ) {
     let known = rows.filter(|(_, values)| values.iter().any(|(_, cell)| *cell != Cell::Unknown));
     let mut macros = Vec::new();
-    for mut same_stem in grouped_by(known, |(stem, _)| stem.clone()) {
-        let (stem, values) = same_stem.pop().expect("no group is empty");
+    for mut same_prefix in grouped_by(known, |(prefix, _)| prefix.clone()) {
+        let (prefix, values) = same_prefix.pop().expect("no group is empty");
         macros.extend(
             values
                 .into_iter()
-                .map(|(suffix, cell)| (stem.clone() + suffix, cell)),
+                .map(|(suffix, cell)| (prefix.clone() + suffix, cell)),
         );
     }
     define(text, table.title(), macros);
@@ -109,7 +117,7 @@ fn define_rows(
 
 /// Returns the beginning of the names of a configuration's macros. `change` is the id of a change
 /// to it, or empty.
-fn stem(group: &Group<'_>, change: &str) -> String {
+fn macro_prefix(group: &Group<'_>, change: &str) -> String {
     // Macro names must stay stable, so the client count "as needed" is not part of them.
     let label = group.label.replace(" as needed", "");
     let row = group.config();

@@ -26,7 +26,7 @@ pub(crate) struct Selection<'a> {
     pub(super) left_out: Vec<String>,
 }
 
-fn unknown(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
+fn unknown_name_error(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
     QueryError::Unknown {
         kind: kind.to_owned(),
         given: given.to_owned(),
@@ -72,7 +72,7 @@ impl<'a> Selection<'a> {
         // The references are found before the filters apply, so that a table need not show them.
         if let Some(filter) = &query.relative_to {
             let dimension = selection.dimension(&filter.setting)?;
-            let rows = selection.matching(filter)?;
+            let rows = selection.matching_rows(filter)?;
             if dimension.values(&rows).len() > 1 {
                 return Err(QueryError::Conflict(
                     "--relative-to takes one value".to_owned(),
@@ -81,7 +81,7 @@ impl<'a> Selection<'a> {
             selection.references = Some(References { dimension, rows });
         }
         for filter in &query.filters {
-            selection.rows = selection.matching(filter)?;
+            selection.rows = selection.matching_rows(filter)?;
         }
         let all: Vec<&Dimension> = dimensions.iter().collect();
         if partition(&selection.rows, &all).len() < selection.rows.len() {
@@ -113,7 +113,7 @@ impl<'a> Selection<'a> {
             let ends: Vec<usize> = commas.take(max_parts.unwrap_or(1)).collect();
             let Some(end) = ends.into_iter().rfind(|end| exists(&rest[..*end])) else {
                 let missing = rest.split(',').next().unwrap_or_default().trim();
-                return Err(unknown(
+                return Err(unknown_name_error(
                     &dimension.name,
                     missing,
                     dimension.values(&self.rows),
@@ -126,7 +126,7 @@ impl<'a> Selection<'a> {
         Ok(values)
     }
 
-    fn matching(&self, filter: &Filter) -> Result<Vec<Row>, QueryError> {
+    fn matching_rows(&self, filter: &Filter) -> Result<Vec<Row>, QueryError> {
         let dimension = self.dimension(&filter.setting)?;
         let values = self.split_values(dimension, &filter.values)?;
         // Names appear in the order of the filter.
@@ -141,10 +141,10 @@ impl<'a> Selection<'a> {
         Ok(rows)
     }
 
-    fn known_dimensions(&self) -> impl Iterator<Item = &'a Dimension> {
-        let is_known =
+    fn dimensions_with_values(&self) -> impl Iterator<Item = &'a Dimension> {
+        let has_values =
             |dimension: &&Dimension| self.rows.iter().any(|row| dimension.value(*row).is_some());
-        self.dimensions.iter().filter(is_known)
+        self.dimensions.iter().filter(has_values)
     }
 
     pub(super) fn dimension(&self, name: &str) -> Result<&'a Dimension, QueryError> {
@@ -154,11 +154,11 @@ impl<'a> Selection<'a> {
                 .any(|alias| same_name(alias, name))
         };
         let valid = self
-            .known_dimensions()
+            .dimensions_with_values()
             .map(|dimension| dimension.name.clone());
-        self.known_dimensions()
+        self.dimensions_with_values()
             .find(is_named)
-            .ok_or_else(|| unknown("setting", name, valid.collect()))
+            .ok_or_else(|| unknown_name_error("setting", name, valid.collect()))
     }
 
     fn applies(&self, metric: &MetricInfo) -> bool {
@@ -167,13 +167,13 @@ impl<'a> Selection<'a> {
             .any(|row| self.read(*row, metric).is_some())
     }
 
-    pub(super) fn has(&self, row: Row, metric: &MetricInfo) -> bool {
+    pub(super) fn has_value(&self, row: Row, metric: &MetricInfo) -> bool {
         self.read(row, metric)
             .is_some_and(|reading| !reading.is_lacking())
     }
 
     fn any_row_has(&self, metric: &MetricInfo) -> bool {
-        self.rows.iter().any(|row| self.has(*row, metric))
+        self.rows.iter().any(|row| self.has_value(*row, metric))
     }
 
     pub(super) fn metric_names(&self) -> Vec<String> {
@@ -188,7 +188,7 @@ impl<'a> Selection<'a> {
                 "{name:?} is not measured by {dimension}. Leave out {dimension}, or choose from: {}",
                 self.metric_names().join(", ")
             )),
-            None => unknown("metric", name, self.metric_names()),
+            None => unknown_name_error("metric", name, self.metric_names()),
         }
     }
 
@@ -236,20 +236,23 @@ impl<'a> Selection<'a> {
 
     /// Finds the dimensions of a layout. Drops the rows that lack one, such as `null` in a table by
     /// replicas.
-    pub(super) fn place(&mut self, names: &[String]) -> Result<Vec<&'a Dimension>, QueryError> {
-        let mut placed = Vec::new();
+    pub(super) fn choose_dimensions(
+        &mut self,
+        names: &[String],
+    ) -> Result<Vec<&'a Dimension>, QueryError> {
+        let mut chosen = Vec::new();
         for name in names {
             let dimension = self.dimension(name)?;
-            if placed.contains(&dimension) {
+            if chosen.contains(&dimension) {
                 return Err(QueryError::Conflict(format!("{name} is named twice")));
             }
             self.keep(
                 |row| dimension.value(*row).is_some(),
                 &format!("without the setting {name}"),
             );
-            placed.push(dimension);
+            chosen.push(dimension);
         }
-        Ok(placed)
+        Ok(chosen)
     }
 
     /// Whether the rows differ in a dimension. A system that lacks the setting altogether makes no
@@ -265,10 +268,10 @@ impl<'a> Selection<'a> {
             || !dimension.follows_from(system.as_slice(), &self.rows)
     }
 
-    /// Returns the dimensions that vary besides the `placed` ones. ⚠ Together they tell all rows
+    /// Returns the dimensions that vary besides the `chosen` ones. ⚠ Together they tell all rows
     /// apart.
-    pub(super) fn further(&self, placed: &[&'a Dimension]) -> Vec<&'a Dimension> {
-        let mut all = placed.to_vec();
+    pub(super) fn other_varying_dimensions(&self, chosen: &[&'a Dimension]) -> Vec<&'a Dimension> {
+        let mut all = chosen.to_vec();
         let (tiebreaks, settings): (Vec<_>, Vec<_>) = self
             .dimensions
             .iter()
@@ -276,14 +279,14 @@ impl<'a> Selection<'a> {
         all.extend(
             settings
                 .into_iter()
-                .filter(|dimension| !placed.contains(dimension) && self.varies(dimension)),
+                .filter(|dimension| !chosen.contains(dimension) && self.varies(dimension)),
         );
         for dimension in tiebreaks {
             if !dimension.follows_from(&all, &self.rows) {
                 all.push(dimension);
             }
         }
-        all.split_off(placed.len())
+        all.split_off(chosen.len())
     }
 
     /// Splits the rows by the dimensions `by` into lines that run along `across`. Across systems,
@@ -329,7 +332,7 @@ impl<'a> Selection<'a> {
     pub(crate) fn list(&self) -> String {
         let mut varying = Vec::new();
         let mut constant = Vec::new();
-        for dimension in self.known_dimensions() {
+        for dimension in self.dimensions_with_values() {
             let name = &dimension.name;
             let mut rows = self.rows.clone();
             if !self.varies(dimension) {

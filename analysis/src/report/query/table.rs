@@ -103,13 +103,13 @@ pub(super) fn build(
     layout: &TableLayout,
 ) -> Result<Table, QueryError> {
     let metrics = selection.choose_metrics(&layout.metrics)?;
-    let placed = selection.place(&[&layout.rows[..], &layout.cols].concat())?;
-    let (row_dimensions, column_dimensions) = placed.split_at(layout.rows.len());
-    let (implied, further): (Vec<_>, Vec<_>) = selection
-        .further(&placed)
+    let chosen = selection.choose_dimensions(&[&layout.rows[..], &layout.cols].concat())?;
+    let (row_dimensions, column_dimensions) = chosen.split_at(layout.rows.len());
+    let (implied, other_dimensions): (Vec<_>, Vec<_>) = selection
+        .other_varying_dimensions(&chosen)
         .into_iter()
         .partition(|dimension| dimension.follows_from(column_dimensions, &selection.rows));
-    let row_dimensions = [row_dimensions, &further].concat();
+    let row_dimensions = [row_dimensions, &other_dimensions].concat();
     let mut annotations =
         selection.annotate(&metrics, &[&row_dimensions, column_dimensions].concat());
     let caption = annotations
@@ -127,7 +127,7 @@ pub(super) fn build(
     let title = layout
         .title
         .clone()
-        .unwrap_or_else(|| title(&metrics, &placed));
+        .unwrap_or_else(|| title(&metrics, &chosen));
     let mut builder = Builder {
         table: Table {
             own_title: Some(one_line(&title)),
@@ -156,7 +156,8 @@ pub(super) fn build(
             );
             builder.add_metric(
                 metric,
-                [&key, &head],
+                &key,
+                &head,
                 &lines.iter().map(in_part).collect::<Vec<_>>(),
             );
         }
@@ -228,7 +229,7 @@ impl Builder<'_> {
     }
 
     /// Adds the values of `rows`, one for each line, and their ratios.
-    fn add_metric(&mut self, metric: &MetricInfo, [key, head]: [&str; 2], rows: &[Option<Row>]) {
+    fn add_metric(&mut self, metric: &MetricInfo, key: &str, head: &str, rows: &[Option<Row>]) {
         let selection = self.selection;
         let column = Column::owned_number(one_line(key), one_line(head), metric.unit);
         let digits = match metric.kind {

@@ -37,7 +37,7 @@ impl<'a> View<'a> {
     pub(crate) fn covering(&self, wanted: &[Row]) -> Self {
         let mut kept: Vec<Row> = (0..self.dataset.row_count()).collect();
         let mut filters = Vec::new();
-        while let Some((dimension, rows)) = self.narrowest(&kept, wanted) {
+        while let Some((dimension, rows)) = self.most_selective_dimension(&kept, wanted) {
             filters.push(dimension.filter(wanted));
             kept = rows;
         }
@@ -46,11 +46,15 @@ impl<'a> View<'a> {
 
     /// Returns the setting whose filter drops the most rows, and the rows that remain. Tiebreaks
     /// are not used: a hash tells readers nothing, and a directory would split pooled rows.
-    fn narrowest(&self, rows: &[Row], wanted: &[Row]) -> Option<(&Dimension, Vec<Row>)> {
+    fn most_selective_dimension(
+        &self,
+        rows: &[Row],
+        wanted: &[Row],
+    ) -> Option<(&Dimension, Vec<Row>)> {
         self.dimensions
             .iter()
             .filter(|dimension| dimension.kind != DimensionKind::Tiebreak)
-            .map(|dimension| (dimension, rows_like(wanted, rows, dimension)))
+            .map(|dimension| (dimension, rows_sharing_value(wanted, rows, dimension)))
             .filter(|(_, kept)| kept.len() < rows.len())
             .min_by_key(|(_, kept)| kept.len())
     }
@@ -122,7 +126,7 @@ impl<'a> View<'a> {
 }
 
 /// Returns the `rows` whose value in a dimension is that of a `wanted` row.
-fn rows_like(wanted: &[Row], rows: &[Row], dimension: &Dimension) -> Vec<Row> {
+fn rows_sharing_value(wanted: &[Row], rows: &[Row], dimension: &Dimension) -> Vec<Row> {
     let values: HashSet<&str> = wanted.iter().map(|row| dimension.spelled(*row)).collect();
     let mut kept = rows.to_vec();
     kept.retain(|row| values.contains(dimension.spelled(*row)));

@@ -16,8 +16,8 @@ pub(super) type Curve<'t> = Vec<&'t Vec<usize>>;
 pub(super) struct Axis<'t> {
     pub(super) setting: &'t Column,
     /// The settings whose values match this one's, one to one.
-    pub(super) twins: Vec<&'t Column>,
-    /// The settings that may change along a curve: this one, its twins, and the settings that it
+    pub(super) confounded: Vec<&'t Column>,
+    /// The settings that may change along a curve: this one, the confounded ones, and those that it
     /// determines.
     pub(super) changing: Vec<&'t Column>,
     /// The settings that tell the curves apart.
@@ -47,9 +47,9 @@ pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
         .iter()
         .filter(|column| column.basis != Basis::Follows)
     {
-        let mut twins = axes.iter().flat_map(|axis| &axis.twins);
-        let is_twin = twins.any(|twin| twin.name == setting.name);
-        if !is_twin {
+        let mut confounded = axes.iter().flat_map(|axis| &axis.confounded);
+        let is_confounded = confounded.any(|other| other.name == setting.name);
+        if !is_confounded {
             axes.push(axis(table, setting, &varied));
         }
     }
@@ -63,7 +63,7 @@ pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
 }
 
 fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> Axis<'t> {
-    let mut twins = Vec::new();
+    let mut confounded = Vec::new();
     let mut changing = vec![setting];
     let mut others = Vec::new();
     for other in varied
@@ -73,7 +73,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     {
         let is_determined = determines(setting, other);
         if is_determined && determines(other, setting) {
-            twins.push(other);
+            confounded.push(other);
             changing.push(other);
         } else if other.basis == Basis::Follows || is_determined && setting.has_text() {
             changing.push(other);
@@ -100,7 +100,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     numbered.retain(|column| column.varies() && column.basis != Basis::Follows);
     numbered.sort_by_key(|column| column.meaning == Meaning::Label);
     let is_on_axis = |column: &&Column| {
-        column.name == setting.name || twins.iter().any(|twin| twin.name == column.name)
+        column.name == setting.name || confounded.iter().any(|other| other.name == column.name)
     };
     let file = match setting.meaning {
         Meaning::Label => format!(
@@ -111,7 +111,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     };
     Axis {
         setting,
-        twins,
+        confounded,
         changing,
         others,
         curves,

@@ -55,7 +55,7 @@ fn compare_along(
     let mut samples = Vec::new();
     let mut values = Vec::new();
     for rows in curve {
-        if let Some(estimate) = measure.shown(rows)
+        if let Some(estimate) = measure.displayed_estimate(rows)
             && !are_failed_requests(table, rows)
         {
             let labels: Vec<&str> = changing

@@ -75,7 +75,7 @@ impl<'t> UserDataset<'t> {
     }
 
     /// Computes a metric from a log's requests: a count, the error rate or a percentile.
-    fn log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
+    fn request_log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
         let requests = self.table.requests.as_ref()?;
         match metric.key.as_str() {
             REQUESTS => Some(requests.counts[row] as f64),
@@ -92,7 +92,7 @@ impl<'t> UserDataset<'t> {
     fn sample(&self, row: Row, metric: &MetricInfo) -> Option<Sample> {
         match self.measure(metric) {
             Some(measure) => measure.sample(&self.table.configurations[row]),
-            None => Sample::geometric_mean(&[self.log_value(row, metric)?]),
+            None => Sample::geometric_mean(&[self.request_log_value(row, metric)?]),
         }
     }
 
@@ -144,7 +144,7 @@ fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
 fn metric_info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
     MetricInfo {
         name: name.to_owned(),
-        key: units.columns(stem, "", "95")[0].key.to_string(),
+        key: units.key(stem),
         head: name.to_owned(),
         unit: units.symbol(),
         is_default: false,
@@ -234,8 +234,8 @@ impl Dataset for UserDataset<'_> {
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let estimate = match self.measure(metric) {
-            Some(measure) => measure.shown(&self.table.configurations[row]),
-            None => self.log_value(row, metric).map(|value| Estimate {
+            Some(measure) => measure.displayed_estimate(&self.table.configurations[row]),
+            None => self.request_log_value(row, metric).map(|value| Estimate {
                 value,
                 interval: None,
                 trials: 1,

@@ -50,7 +50,7 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     let times = latencies
         .iter()
         .flat_map(|column| column.numbers.iter().flatten().copied());
-    let latency_units = Units::suiting(MS, &[NS, US, MS], times, MIN_SHOWN);
+    let latency_units = Units::best_fit(MS, &[NS, US, MS], times, MIN_SHOWN);
     let measure = |column: &'t Column| {
         let column_name = one_line(&column.name);
         let statistic = column.meaning.to_string();
@@ -176,7 +176,7 @@ impl Measure<'_> {
     }
 
     /// Returns the estimate in the displayed unit.
-    pub(super) fn shown(&self, rows: &[usize]) -> Option<Estimate> {
+    pub(super) fn displayed_estimate(&self, rows: &[usize]) -> Option<Estimate> {
         Some(self.units.estimate(self.estimate(rows)?))
     }
 }

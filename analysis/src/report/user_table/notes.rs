@@ -25,12 +25,12 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     let line_warnings =
         marked(skipped_line_warnings(table)).chain(marked(similar_label_warnings(table)));
     marked(failure_warnings(table))
-        .chain(marked(doubtful_outcomes(table)))
+        .chain(marked(outcome_warnings(table)))
         .chain(request_log_warning(table))
-        .chain(unused_elapsed(table))
+        .chain(unused_elapsed_warning(table))
         .chain(mixed_metrics_warning(table))
         .chain(truncation_warning(table))
-        .chain(repeated_trials(table))
+        .chain(repeated_trials_warning(table))
         .chain(spread_warning(table))
         .chain(line_warnings)
         .collect()
@@ -40,9 +40,9 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
 pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
     let confounded = axes
         .iter()
-        .filter(|axis| !axis.twins.is_empty())
+        .filter(|axis| !axis.confounded.is_empty())
         .map(|axis| {
-            let names = names(&[&[axis.setting][..], &axis.twins].concat());
+            let names = names(&[&[axis.setting][..], &axis.confounded].concat());
             Text::plain(format!(
                 "{names} change together, so their effects are confounded."
             ))
@@ -69,14 +69,14 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
             option(alternative, &column.name),
         )
     });
-    let missing_metric_note = [Meaning::Rate, Meaning::Latency]
+    let missing_metrics = [Meaning::Rate, Meaning::Latency]
         .into_iter()
         .filter_map(|meaning| missing_metric_note(table, meaning));
     confounded
         .chain(guessed)
         .chain(numbers_read_as_names(table))
         .chain(merged_rows_note(table))
-        .chain(missing_metric_note)
+        .chain(missing_metrics)
         .collect()
 }
 
@@ -178,7 +178,7 @@ fn request_log_warning(table: &RunTable) -> Option<Text> {
 }
 
 /// Warns if the latency of a log may be read from the wrong column.
-fn unused_elapsed(table: &RunTable) -> Option<Text> {
+fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
     table.requests.as_ref()?;
     let mut unused = table.columns.iter().filter(|column| column.is_unknown());
     let name = &unused.find(|column| column.name == "elapsed")?.name;
@@ -228,7 +228,7 @@ fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
 }
 
 /// Warns if a trial number repeats within a configuration, because a setting may have been missed.
-fn repeated_trials(table: &RunTable) -> Option<Text> {
+fn repeated_trials_warning(table: &RunTable) -> Option<Text> {
     let repeated = table.repeated_trials();
     let rows = repeated.first()?;
     let trial = columns(table, |meaning| meaning == Meaning::Trial)[0];
@@ -237,7 +237,7 @@ fn repeated_trials(table: &RunTable) -> Option<Text> {
         "Trial numbers repeat within a configuration: {:?} is {:?} in {}{}. These rows are averaged as separate trials.",
         trial.name,
         shortened(&trial.texts[rows[0]], MAX_LIST_CHARS),
-        counted_lines(&lines),
+        describe_lines(&lines),
         settings_clause(table, rows)
     ));
     let is_suspect =
@@ -309,7 +309,7 @@ fn spread_warning(table: &RunTable) -> Option<Text> {
     Some(text)
 }
 
-fn counted_lines(lines: &[impl ToString]) -> String {
+fn describe_lines(lines: &[impl ToString]) -> String {
     let numbers: Vec<String> = lines
         .iter()
         .take(MAX_LIST_CHARS)
@@ -321,7 +321,7 @@ fn counted_lines(lines: &[impl ToString]) -> String {
 }
 
 /// Warns of runs that a column marks as failed, and of columns that mix `5%` with plain numbers.
-fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
+fn outcome_warnings(table: &RunTable) -> Vec<String> {
     let warning = |column: &Column| {
         let name = &column.name;
         let is_plain =
@@ -343,7 +343,7 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
         if !may_be_outcome || lines.is_empty() {
             return None;
         }
-        let lines = counted_lines(&lines);
+        let lines = describe_lines(&lines);
         Some(format!(
             "{name:?} says that the run failed in {lines}. The results include these runs."
         ))
@@ -355,20 +355,20 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
 fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
     let mut warnings = Vec::new();
     if !table.skipped.remarks.is_empty() {
-        let lines = counted_lines(&table.skipped.remarks);
+        let lines = describe_lines(&table.skipped.remarks);
         warnings.push(format!(
             "Skipped as a total, a comment or a repeated header: {lines}. To keep a label such as \"sum\", name its column with --columns label=NAME."
         ));
     }
     if !table.skipped.cut_off.is_empty() {
-        let lines = counted_lines(&table.skipped.cut_off);
+        let lines = describe_lines(&table.skipped.cut_off);
         warnings.push(format!(
             "Skipped because the end of the file is cut off: {lines}."
         ));
     }
     if let Some(requests) = &table.requests {
         if !requests.unterminated.is_empty() {
-            let lines = counted_lines(&requests.unterminated);
+            let lines = describe_lines(&requests.unterminated);
             warnings.push(format!(
                 "Read without a final line break, so the latency may be cut off: {lines}."
             ));
@@ -390,7 +390,7 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
         warnings.push(format!(
             "{} {verb} no value in {}.{remedy}",
             names(&same_gaps),
-            counted_lines(&lines_without_value(same_gaps[0]))
+            describe_lines(&lines_without_value(same_gaps[0]))
         ));
     }
     warnings

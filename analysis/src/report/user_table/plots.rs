@@ -54,11 +54,11 @@ fn sweeps(
         ..PlotLayout::default()
     };
     let title = format!("Results by {}", setting_name(axis.setting));
-    let twins = axis
-        .twins
+    let confounded = axis
+        .confounded
         .iter()
-        .map(|twin| format!(" {} changes too.", setting_name(twin)));
-    let note = join_filled(twins, "");
+        .map(|setting| format!(" {} changes too.", setting_name(setting)));
+    let note = join_filled(confounded, "");
     let figures = view
         .figures(&layout, &heading(&axis.file, title))?
         .into_iter();
@@ -93,7 +93,12 @@ fn named_bars(
     let mut plotted = vec![(&measures[0], "")];
     plotted.extend(tail.map(|measure| (measure, "-latency")));
     for (measure, suffix) in plotted {
-        let bar = |rows: &Vec<usize>| Some((name(rows), DrawnEstimate::from(measure.shown(rows)?)));
+        let bar = |rows: &Vec<usize>| {
+            Some((
+                name(rows),
+                DrawnEstimate::from(measure.displayed_estimate(rows)?),
+            ))
+        };
         let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
         let command = tables::command(view, vec![measure.name.clone()]);
         for (part, chunk) in evenly(&all_bars, MAX_BARS).enumerate() {

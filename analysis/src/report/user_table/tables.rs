@@ -30,7 +30,7 @@ const OTHER_METRICS_CAPTION: &str =
     "Numeric columns with an unknown meaning. Each value is the mean over trials.";
 
 /// The most unknown metrics beside the results. More of them get a table of their own.
-const MAX_OTHERS: usize = 2;
+const MAX_INLINE_OTHER_METRICS: usize = 2;
 
 /// A table that grows by columns.
 struct Builder<'t> {
@@ -57,7 +57,7 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
         summary.add_estimates(measure, false);
     }
     let others = other_measures(table);
-    if others.len() <= MAX_OTHERS {
+    if others.len() <= MAX_INLINE_OTHER_METRICS {
         summary.add_means(&others);
         return vec![summary.finish(view)];
     }

@@ -19,9 +19,9 @@ impl Audience {
     }
 
     /// Returns a reference to a run or to a section of the report.
-    pub(crate) fn reference(self, place: &str) -> String {
+    pub(crate) fn reference(self, target: &str) -> String {
         match self {
-            Audience::User => format!(" ({place})"),
+            Audience::User => format!(" ({target})"),
             Audience::Examiner => String::new(),
         }
     }

@@ -14,16 +14,16 @@ use crate::plots::{Heading, Latency};
 use crate::report::document::{Cell, MARK, Text};
 use crate::stats::Estimate;
 
-/// Whether more than one in five trials is `lost`. The remaining trials may then not be
+/// Whether more than one in five trials is `excluded`. The remaining trials may then not be
 /// representative.
-fn is_many(lost: usize, all: usize) -> bool {
-    lost * 5 > all
+fn has_many_excluded(excluded: usize, all: usize) -> bool {
+    excluded * 5 > all
 }
 
 /// Whether many of a group's trials are invalid.
 pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
     let invalid = group.runs.iter().filter(|run| !run.valid());
-    is_many(invalid.count(), group.runs.len())
+    has_many_excluded(invalid.count(), group.runs.len())
 }
 
 /// Returns a group's system, with a mark if many of its trials are invalid.
@@ -88,7 +88,7 @@ pub(crate) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     let cell = Cell::Of(counted as u64, all as u64);
     match all.saturating_sub(counted) {
         0 => Cell::text(all.to_string()),
-        lost if is_many(lost, all) => cell.marked(),
+        excluded if has_many_excluded(excluded, all) => cell.marked(),
         _ => cell,
     }
 }
@@ -160,7 +160,7 @@ pub(crate) fn share(value: f64) -> Number {
 
 /// Returns the value and the interval as cells.
 pub(crate) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
-    with_digits(estimate, Number::sig3)
+    value_and_interval(estimate, Number::sig3)
 }
 
 /// Returns the value and the confidence interval as cells.
@@ -182,12 +182,12 @@ pub(crate) fn ratio(difference: Option<Difference>, digits: fn(f64) -> Number) -
 
 /// Like [`ratio`], for a ratio from any source.
 pub(crate) fn estimated_ratio(ratio: Option<Estimate>, digits: fn(f64) -> Number) -> [Cell; 2] {
-    let [_, interval] = with_digits(ratio, |end| digits(end).apart_from(1.0));
-    let [value, _] = with_digits(ratio, digits);
+    let [_, interval] = value_and_interval(ratio, |end| digits(end).apart_from(1.0));
+    let [value, _] = value_and_interval(ratio, digits);
     [value, interval]
 }
 
-fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {
+fn value_and_interval(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {
     let interval = estimate.and_then(|estimate| estimate.interval);
     [
         estimate.map_or(Cell::Unknown, |estimate| {

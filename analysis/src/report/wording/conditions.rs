@@ -83,7 +83,7 @@ fn machine(data: &Data, runs: &[&Run]) -> String {
             [
                 processor(environment),
                 environment.file_system.clone(),
-                fdatasync_short(environment),
+                fdatasync_summary(environment),
             ]
             .join(SEPARATOR)
         } else {
@@ -114,7 +114,7 @@ pub(crate) fn values_by_directory<'a>(values: impl Iterator<Item = (String, &'a 
     parts.join(", ")
 }
 
-fn fdatasync_short(environment: &Environment) -> String {
+fn fdatasync_summary(environment: &Environment) -> String {
     let ms = |us: f64| sig3(us / 1000.0);
     let probe = &environment.fdatasync;
     format!(

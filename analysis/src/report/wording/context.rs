@@ -46,10 +46,10 @@ impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
-        for similar in by_workload(&groups) {
-            let workload = similar[0].config().workload.as_str();
+        for same_workload in by_workload(&groups) {
+            let workload = same_workload[0].config().workload.as_str();
             for setting in Setting::further() {
-                if setting.is_load() && setting.varies(similar.iter().map(Group::config)) {
+                if setting.is_load() && setting.varies(same_workload.iter().map(Group::config)) {
                     varied_loads.push((workload, setting));
                 }
             }
@@ -249,7 +249,7 @@ impl<'a> Context<'a> {
                 .filter(|group| !group.is_null_system() && !group.is_stress())
                 .any(|group| !has_general_benchmark || !self.has_own_section(group));
             if is_compared {
-                usual.extend(self.most_usual(same_workload));
+                usual.extend(self.most_representative(same_workload));
             }
         }
         usual.sort_by_key(|group| !self.is_subject(group));
@@ -257,7 +257,7 @@ impl<'a> Context<'a> {
     }
 
     /// The criteria are in order of priority. Of equal groups, the first one wins.
-    fn most_usual<'c>(&self, groups: &'c [Group<'a>]) -> Option<&'c Group<'a>> {
+    fn most_representative<'c>(&self, groups: &'c [Group<'a>]) -> Option<&'c Group<'a>> {
         let clusters = groups.iter().filter(|group| !group.is_null_system());
         clusters.min_by_key(|group| {
             let row = group.config();

@@ -19,17 +19,18 @@ const MAX_TERMINAL_ROWS: usize = 8;
 /// A longer finding is harder to read than its table.
 const MAX_WORDS: usize = 30;
 
-/// A reader with a calculator notices if a ratio is this far from the quotient of its rows.
-const VISIBLE_GAP: f64 = 0.02;
+/// A ratio that deviates by this fraction from the quotient of its two values needs a note.
+const QUOTIENT_TOLERANCE: f64 = 0.02;
 
 const CAPTION: &str = "Each ratio is the metric after the change, divided by the metric before it.";
 
-const PER_TRIAL: &str = "Ratios are computed per trial, so they can differ from the pooled results. \
+const PER_TRIAL_NOTE: &str = "Ratios are computed per trial, so they can differ from the pooled results. \
     Pairing drops a trial that only one side has.";
 
-const LEFT_OUT: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
+const NO_RATIO_NOTE: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
 
-const BORDERLINE: &str = "Borderline: not significant once corrected for multiple comparisons.";
+const BORDERLINE_NOTE: &str =
+    "Borderline: not significant once corrected for multiple comparisons.";
 
 const COLUMNS: [Column; 7] = [
     Column::text("setting", "setting"),
@@ -99,7 +100,7 @@ impl Ratio {
         self.estimate().value.ln().abs().exp()
     }
 
-    fn is_clear(self) -> bool {
+    fn is_large_or_significant(self) -> bool {
         self.factor() >= MIN_PEAK_FACTOR || matches!(self.change(), Change::Significant(_))
     }
 }
@@ -121,8 +122,13 @@ impl Curve {
             // Only the lowest and the highest point can be a trough or a peak.
             endpoints.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
             endpoints.drain(1..endpoints.len() - 1);
-            let is_clear = |from, to| from < to && divide(from, to).is_some_and(Ratio::is_clear);
-            endpoints.retain(|turn| is_clear(first, *turn) && is_clear(*turn, last));
+            let is_large_or_significant = |from, to| {
+                from < to && divide(from, to).is_some_and(Ratio::is_large_or_significant)
+            };
+            endpoints.retain(|extremum| {
+                is_large_or_significant(first, *extremum)
+                    && is_large_or_significant(*extremum, last)
+            });
             endpoints.extend([first, last]);
             endpoints.sort_unstable();
         }
@@ -158,7 +164,7 @@ impl Comparison {
 
     pub(crate) fn is_quotient_of_rows(&self) -> bool {
         let quotient = self.curve.value(self.to) / self.curve.value(self.from);
-        (self.ratio.estimate().value / quotient - 1.0).abs() < VISIBLE_GAP
+        (self.ratio.estimate().value / quotient - 1.0).abs() < QUOTIENT_TOLERANCE
     }
 }
 
@@ -213,22 +219,27 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
     let mut table = tabulate(&shown);
     table.notes.extend(notes);
     if table.position("with").is_some() {
-        table = under_headings(table);
+        table = under_headings(table, &shown);
     }
     table.for_readers()
 }
 
 /// Saves two columns: each setting and change become a heading above their rows.
-fn under_headings(mut table: Table) -> Table {
-    let changes = grouped_by(table.rows.drain(..), |row| (row[0].shown(), row[1].shown()));
+fn under_headings(mut table: Table, judged: &[(&Comparison, Verdict)]) -> Table {
+    let comparisons = judged.iter().map(|&(comparison, _)| comparison);
+    let changes = grouped_by(comparisons.zip(table.rows.drain(..)), |&(comparison, _)| {
+        (&comparison.curve.setting, comparison.labels())
+    });
     table
         .columns
         .splice(..3, [Column::text("change", "change")]);
     for rows in changes {
+        let (first, _) = rows[0];
+        let [from, to] = first.labels();
         let mut heading = vec![Cell::text(""); table.columns.len()];
-        heading[0] = Cell::text(format!("{} {}", rows[0][0].shown(), rows[0][1].shown()));
+        heading[0] = Cell::text(format!("{} {from} → {to}", first.curve.setting));
         table.row(heading);
-        for mut row in rows {
+        for (_, mut row) in rows {
             let name = Cell::text(format!("  {}", row[2].shown()));
             row.splice(..3, [name]);
             table.row(row);
@@ -259,17 +270,17 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
         table.columns[at] = table.columns[at].clone().data_only();
     }
     if !rows.iter().all(|(row, _)| row.is_quotient_of_rows()) {
-        table.notes.push(Text::plain(PER_TRIAL));
+        table.notes.push(Text::plain(PER_TRIAL_NOTE));
     }
     let mut points = rows.iter().flat_map(|(row, _)| &row.curve.points);
     if points.any(|(_, value)| *value <= 0.0) {
-        table.notes.push(Text::plain(LEFT_OUT));
+        table.notes.push(Text::plain(NO_RATIO_NOTE));
     }
     if rows
         .iter()
         .any(|(_, verdict)| *verdict == Verdict::Borderline)
     {
-        table.notes.push(Text::plain(BORDERLINE));
+        table.notes.push(Text::plain(BORDERLINE_NOTE));
     }
     table.without_empty_columns()
 }

@@ -8,7 +8,7 @@ use super::phrases::capitalized;
 use crate::lists::listed;
 
 /// A site name with fewer characters is treated as an abbreviation, and is not capitalized.
-const SHORTEST_PLACE: usize = 4;
+const MIN_SITE_NAME_CHARS: usize = 4;
 
 /// A value that a sentence names by its presence or absence.
 #[derive(Clone, Copy)]
@@ -106,7 +106,7 @@ pub(crate) fn with_second(named: Setting, row: &RunLine) -> String {
 /// `without fsync`.
 pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> String {
     // One position of a switch implies the other.
-    let instead = |named: Setting| {
+    let baseline_clause = |named: Setting| {
         let is_switch = |line: &RunLine| Switch::for_setting(named, line).is_some();
         if is_switch(row) && is_switch(base) {
             String::new()
@@ -115,17 +115,17 @@ pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> Stri
         }
     };
     if let [only] = *changed {
-        return with(only, row) + &instead(only);
+        return with(only, row) + &baseline_clause(only);
     }
     let changes = changed
         .iter()
-        .map(|named| setting(*named, row) + &instead(*named));
+        .map(|named| setting(*named, row) + &baseline_clause(*named));
     format!("with {}", listed(changes, "and"))
 }
 
 /// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.
 pub(crate) fn place(site: &str) -> String {
-    if site.len() >= SHORTEST_PLACE && site.chars().all(char::is_alphabetic) {
+    if site.len() >= MIN_SITE_NAME_CHARS && site.chars().all(char::is_alphabetic) {
         capitalized(site)
     } else {
         site.to_owned()

@@ -40,10 +40,10 @@ fn fdatasync_ms(host: &TestbedHost) -> f64 {
 /// Describes the hosts in one line.
 pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
-    let processors = distinct(hosts().map(|host| processor(&host.environment)));
+    let cpus = distinct(hosts().map(|host| processor(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
     let count = pluralize(hosts().len(), "host");
-    let machines = format!("{count}: {}", processors.join("; "));
+    let machines = format!("{count}: {}", cpus.join("; "));
     let mut parts = vec![machines, listed(&file_systems, "and")];
     parts.extend(span(hosts().map(fdatasync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
     let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
@@ -100,11 +100,11 @@ pub(crate) fn table(data: &Data) -> Table {
 /// measured there.
 pub(crate) fn limits(data: &Data) -> Vec<String> {
     let mut threats = Vec::new();
-    let shared = data.runs.iter().map(|run| names(run.config()));
-    let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
-    if let Some(fewest) = shared.map(|names| names.len()).min() {
+    let hosts_per_run = data.runs.iter().map(|run| names(run.config()));
+    let shared = hosts_per_run.filter(|names| distinct(names.iter()).len() < names.len());
+    if let Some(min_replicas) = shared.map(|names| names.len()).min() {
         threats.push(format!(
-            "In clusters of {fewest} or more replicas, several replicas share a host, and so its CPUs and its disk."
+            "In clusters of {min_replicas} or more replicas, several replicas share a host, and so its CPUs and its disk."
         ));
     }
     for source in &data.sources {

@@ -148,7 +148,7 @@ pub(crate) const ACROSS_DIRECTORIES: &str =
 
 /// Ends a comparison by these `ratios`. What both sides have in `common` follows in parentheses.
 pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Difference]) -> String {
-    match join_filled([common.join(", "), limit_notes(ratios)], "; ").as_str() {
+    match join_filled([common.join(", "), ratio_caveats(ratios)], "; ").as_str() {
         "" => capitalized(&format!("{text}.")),
         notes => capitalized(&format!("{text} ({notes}).")),
     }
@@ -163,11 +163,11 @@ pub(crate) fn few_trials(trials: usize) -> Option<String> {
 
 /// Returns a remark in parentheses if ratios have too few trials for a test, or span directories.
 pub(crate) fn limits(ratios: &[Difference]) -> String {
-    let notes = limit_notes(ratios);
+    let notes = ratio_caveats(ratios);
     text_if(!notes.is_empty(), format!(" ({notes})"))
 }
 
-fn limit_notes(ratios: &[Difference]) -> String {
+fn ratio_caveats(ratios: &[Difference]) -> String {
     let trials = ratios
         .iter()
         .map(|difference| difference.ratio.trials)

@@ -13,6 +13,7 @@ const MAX_EXTENTS: usize = 3;
 struct Extent {
     trials: String,
     seconds: String,
+    is_single_trial: bool,
 }
 
 impl Extent {
@@ -21,6 +22,7 @@ impl Extent {
         let counts = groups.iter().map(|group| group.valid_runs.len() as f64);
         let runs = groups.iter().flat_map(|group| &group.valid_runs);
         Some(Extent {
+            is_single_trial: groups.iter().all(|group| group.valid_runs.len() <= 1),
             trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
             seconds: span(runs.map(|run| seconds(run)), all_digits)?,
         })
@@ -28,7 +30,7 @@ impl Extent {
 
     /// For example `20 trials of 0.35 s`.
     fn text(&self) -> String {
-        let plural = if self.trials == "1" { "" } else { "s" };
+        let plural = if self.is_single_trial { "" } else { "s" };
         format!("{} trial{plural} of {} s", self.trials, self.seconds)
     }
 }

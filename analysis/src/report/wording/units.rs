@@ -9,16 +9,16 @@ use crate::stats::Estimate;
 pub(crate) struct Unit {
     pub(crate) symbol: &'static str,
     /// The suffix of its columns' keys, such as `_ms`.
-    pub(crate) ending: &'static str,
+    pub(crate) key_suffix: &'static str,
     /// Its size in the smallest unit of its kind.
     pub(crate) size: f64,
 }
 
 impl Unit {
-    pub(crate) const fn new(symbol: &'static str, ending: &'static str, size: f64) -> Self {
+    pub(crate) const fn new(symbol: &'static str, key_suffix: &'static str, size: f64) -> Self {
         Unit {
             symbol,
-            ending,
+            key_suffix,
             size,
         }
     }
@@ -46,25 +46,32 @@ impl Units {
         }
     }
 
-    /// Chooses the largest of the ascending `choices` in which no positive value is below `least`.
-    pub(crate) fn suiting(
+    /// Chooses the largest of the ascending `choices` in which no positive value is below
+    /// `min_shown`.
+    pub(crate) fn best_fit(
         stored: Unit,
         choices: &[Unit],
         values: impl IntoIterator<Item = f64>,
-        least: f64,
+        min_shown: f64,
     ) -> Units {
         let smallest = values
             .into_iter()
             .filter(|value| *value > 0.0)
             .reduce(f64::min);
-        let suits =
-            |unit: &&Unit| smallest.is_none_or(|value| value * stored.size / unit.size >= least);
+        let suits = |unit: &&Unit| {
+            smallest.is_none_or(|value| value * stored.size / unit.size >= min_shown)
+        };
         let shown = *choices.iter().rfind(suits).unwrap_or(&choices[0]);
         Units { stored, shown }
     }
 
     pub(crate) fn symbol(self) -> &'static str {
         self.shown.symbol
+    }
+
+    /// Returns the key of the column that has the values in the shown unit.
+    pub(crate) fn key(self, stem: &str) -> String {
+        format!("{stem}{}", self.shown.key_suffix)
     }
 
     /// Converts a stored value.
@@ -80,9 +87,12 @@ impl Units {
     /// Returns the columns of a value and its interval, whose confidence is `level` percent. The
     /// keys begin with `stem`.
     pub(crate) fn columns(self, stem: &str, head: &str, level: &str) -> Vec<Column> {
-        let pair = |Unit { symbol, ending, .. }: Unit| {
-            let key = format!("{stem}{ending}");
-            let interval = format!("{stem}_{level}{ending}");
+        let pair = |unit: Unit| {
+            let Unit {
+                symbol, key_suffix, ..
+            } = unit;
+            let key = format!("{stem}{key_suffix}");
+            let interval = format!("{stem}_{level}{key_suffix}");
             [
                 Column::owned_number(key, head.to_owned(), symbol),
                 Column::owned_interval(interval, format!("{level} % CI"), ""),

@@ -45,11 +45,11 @@ pub(super) fn lines(text: &str) -> String {
 
 fn escape(text: &str) -> String {
     // These characters would reverse the order of the following text, up to the end of the paragraph.
-    let is_reversing = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let is_bidi_control = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")
         .replace('"', "&quot;")
         .replace('\'', "&#39;")
-        .replace(is_reversing, "\u{fffd}")
+        .replace(is_bidi_control, "\u{fffd}")
 }

@@ -34,7 +34,7 @@ const SCRIPT_SHA256: &str = "sha256-eThZht5d4pL30nXVVt4Ro5yfkHrpXYx9YU+rBD5Vz74=
 
 /// The Content-Security-Policy: the page may run its script and use embedded styles, which plots
 /// have too. It may load nothing.
-fn policy() -> String {
+fn content_security_policy() -> String {
     format!(
         "default-src 'none'; script-src '{SCRIPT_SHA256}'; style-src 'unsafe-inline'; \
          img-src data:; base-uri 'none'; form-action 'none'"
@@ -60,7 +60,7 @@ pub(crate) fn html(document: &Document) -> String {
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n\
          {PAGE_MARK}\n<title>{}</title>\n<style>\n{COLOURS}{STYLE}</style>\n</head>\n",
-        attribute(&policy()),
+        attribute(&content_security_policy()),
         attribute(&document.title),
     );
     page += &body(document);

@@ -6,13 +6,13 @@ use crate::lists::{present, text_if};
 use crate::report::document::{Cell, Column, ColumnKind, MARK, Table};
 use crate::report::output::files::TABLES;
 
-/// The width from which on a table is wider than a phone, in characters.
+/// The width at which a table is wider than a phone, in characters.
 const WIDE: usize = 42;
 
-/// The width from which on a table is wider than a printed page, in characters.
+/// The width at which a table is wider than a printed page, in characters.
 const VERY_WIDE: usize = 96;
 
-/// The width from which on cells wrap, in characters.
+/// The width above which cells wrap, in characters.
 const WRAP_WIDTH: usize = 34;
 
 /// The maximum number of rows of a table that stays on one printed page.

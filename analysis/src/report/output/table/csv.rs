@@ -40,7 +40,7 @@ const DIGITS: usize = 9;
 
 /// Columns that were added to the end of released tables. They follow the extra columns, because
 /// scripts may read those by position.
-const ADDED_COLUMNS: [(TableId, &str); 5] = [
+const APPENDED_COLUMNS: [(TableId, &str); 5] = [
     (TableId::Actors, "ops_per_s_95"),
     (TableId::Actors, "heartbeat_95_ms"),
     (TableId::Actors, "p99_95_ms"),
@@ -64,11 +64,11 @@ impl Table {
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
         let extra = self.extra_columns();
-        let released = self
+        let original_columns = self
             .columns
             .iter()
-            .take_while(|column| !self.is_added(column));
-        let extra_at = released.flat_map(heads).count();
+            .take_while(|column| !self.is_appended(column));
+        let extra_at = original_columns.flat_map(heads).count();
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
         head.splice(
             extra_at..extra_at,
@@ -90,9 +90,9 @@ impl Table {
         String::from_utf8(bytes).expect("it is made of text")
     }
 
-    fn is_added(&self, column: &Column) -> bool {
+    fn is_appended(&self, column: &Column) -> bool {
         self.id()
-            .is_some_and(|id| ADDED_COLUMNS.contains(&(id, &*column.key)))
+            .is_some_and(|id| APPENDED_COLUMNS.contains(&(id, &*column.key)))
     }
 
     /// Returns the extra columns that have values.

@@ -105,11 +105,11 @@ struct JsonNumber(Number);
 impl Serialize for JsonNumber {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         /// Whole numbers below 2^53 are exact in floating point, and in every JSON parser.
-        const EXACT: f64 = 9_007_199_254_740_992.0;
+        const EXACT_INTEGER_LIMIT: f64 = 9_007_199_254_740_992.0;
         match measured(self.0) {
             None => serializer.serialize_none(),
             // Write `12` instead of `12.0`.
-            Some(value) if value.fract() == 0.0 && value.abs() < EXACT => {
+            Some(value) if value.fract() == 0.0 && value.abs() < EXACT_INTEGER_LIMIT => {
                 serializer.serialize_i64(value as i64)
             }
             Some(value) => serializer.serialize_f64(value),

@@ -12,6 +12,13 @@ use super::files;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, Text};
 
+struct ThroughputRow {
+    system: &'static str,
+    rate: f64,
+    ceiling_fraction: f64,
+    trials: &'static str,
+}
+
 /// Throughput with intervals, a row without an interval, and an invalid trial.
 pub(crate) fn throughput() -> Table {
     let columns = [
@@ -32,16 +39,43 @@ pub(crate) fn throughput() -> Table {
     );
     let mut table = Table::new("throughput", caption, &columns);
     let systems = [
-        ("telegraft ×1", 20_312.4, 0.412, "5"),
-        ("telegraft ×3", 19_234.7, 0.3899, "5"),
-        ("⚠ telegraft ×5", 13_650.2, 0.277, "⚠ 4/5"),
-        ("null", 49_312.9, 1.0, "5"),
+        ThroughputRow {
+            system: "telegraft ×1",
+            rate: 20_312.4,
+            ceiling_fraction: 0.412,
+            trials: "5",
+        },
+        ThroughputRow {
+            system: "telegraft ×3",
+            rate: 19_234.7,
+            ceiling_fraction: 0.3899,
+            trials: "5",
+        },
+        ThroughputRow {
+            system: "⚠ telegraft ×5",
+            rate: 13_650.2,
+            ceiling_fraction: 0.277,
+            trials: "⚠ 4/5",
+        },
+        ThroughputRow {
+            system: "null",
+            rate: 49_312.9,
+            ceiling_fraction: 1.0,
+            trials: "5",
+        },
     ];
     for (workload, op, factor) in [("write-heavy", "send", 1.0), ("read-only", "read", 2.41)] {
-        for (system, rate, share, trials) in systems {
+        for &ThroughputRow {
+            system,
+            rate,
+            ceiling_fraction,
+            trials,
+        } in &systems
+        {
             let rate: f64 = rate * factor;
             let [typical, low, high] = [rate, rate * 0.951, rate * 1.048].map(Number::sig3);
-            let [of_null, least, most] = [share, share * 0.93, share * 1.06].map(Number::sig3);
+            let [of_null, of_null_low, of_null_high] =
+                [1.0, 0.93, 1.06].map(|scale| Number::sig3(ceiling_fraction * scale));
             let mut cells = vec![
                 Cell::text(workload),
                 Cell::text(op),
@@ -50,7 +84,7 @@ pub(crate) fn throughput() -> Table {
                 Cell::Number(typical),
                 Cell::Interval(low, high),
                 Cell::Number(of_null),
-                Cell::Interval(least, most),
+                Cell::Interval(of_null_low, of_null_high),
                 Cell::text(trials),
             ];
             if system == "null" {

@@ -30,7 +30,7 @@ impl Table {
     /// number is broken.
     pub(crate) fn text_with_notes(&self) -> String {
         let needed: usize = (0..self.columns.len())
-            .map(|index| self.least_width(index, 0) + GAP)
+            .map(|index| self.min_width(index, 0) + GAP)
             .sum();
         let mut lines = self.lines(needed.max(WIDTH), 0);
         lines.push(String::new());
@@ -70,7 +70,7 @@ impl Table {
             .unwrap_or(1);
         let width = |table: &Table| {
             (0..table.columns.len())
-                .map(|index| table.least_width(index, label_columns) + GAP)
+                .map(|index| table.min_width(index, label_columns) + GAP)
                 .sum::<usize>()
         };
         while first.columns.len() > label_columns + 1 && width(&first) > WIDTH + GAP {
@@ -119,7 +119,7 @@ impl Table {
         }
         let mut widths: Vec<usize> = shown_columns
             .iter()
-            .map(|index| self.least_width(*index, label_columns))
+            .map(|index| self.min_width(*index, label_columns))
             .collect();
         let needed: usize = widths.iter().map(|width| width + GAP).sum();
         let fits = needed.saturating_sub(1) <= width;
@@ -151,7 +151,7 @@ impl Table {
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.
-    fn least_width(&self, index: usize, label_columns: usize) -> usize {
+    fn min_width(&self, index: usize, label_columns: usize) -> usize {
         let longest_word = |text: &str| text.split(' ').map(|word| word.chars().count()).max();
         let cell_width = |text: String| match text.chars().count() {
             width if width <= MAX_UNWRAPPED_CELL && index >= label_columns => width,

@@ -20,7 +20,7 @@ pub(super) struct Lines<'a> {
     /// The dimensions of `--series`.
     series: Vec<&'a Dimension>,
     /// The other dimensions that tell the lines apart.
-    further: Vec<&'a Dimension>,
+    other_dimensions: Vec<&'a Dimension>,
     /// The dimensions that follow from the `subjects`. The legend leaves them out.
     implied: Vec<&'a Dimension>,
     subjects: Vec<&'a Dimension>,
@@ -40,7 +40,7 @@ pub(crate) struct Part {
 
 /// Whether two of a user's labels change together, so that a line for each value would be one
 /// point.
-fn are_twin_labels(one: &Dimension, other: &Dimension, rows: &[Row]) -> bool {
+fn are_confounded_labels(one: &Dimension, other: &Dimension, rows: &[Row]) -> bool {
     one.setting.is_none()
         && other.setting.is_none()
         && one.follows_from(&[other], rows)
@@ -53,31 +53,31 @@ impl<'a> Lines<'a> {
         series: &[&'a Dimension],
         along: Option<&'a Dimension>,
     ) -> Self {
-        let placed = [along.as_slice(), series].concat();
-        let mut subjects = placed.clone();
+        let chosen = [along.as_slice(), series].concat();
+        let mut subjects = chosen.clone();
         subjects.retain(|dimension| dimension.kind == DimensionKind::Subject);
-        let mut further = Vec::new();
+        let mut other_dimensions = Vec::new();
         let mut implied = Vec::new();
-        for dimension in selection.further(&placed) {
+        for dimension in selection.other_varying_dimensions(&chosen) {
             if dimension.kind == DimensionKind::Subject {
                 subjects.push(dimension);
-                further.push(dimension);
+                other_dimensions.push(dimension);
             } else if dimension.follows_from(&subjects, &selection.rows) {
                 implied.push(dimension);
             } else if let Some(along) = along
-                && are_twin_labels(along, dimension, &selection.rows)
+                && are_confounded_labels(along, dimension, &selection.rows)
             {
                 subjects.push(along);
                 implied.push(dimension);
             } else {
-                further.push(dimension);
+                other_dimensions.push(dimension);
             }
         }
         Lines {
-            rows: selection.lines(&[series, &further].concat(), along.as_slice()),
+            rows: selection.lines(&[series, &other_dimensions].concat(), along.as_slice()),
             along,
             series: series.to_vec(),
-            further,
+            other_dimensions,
             implied,
             subjects,
         }
@@ -88,9 +88,9 @@ impl<'a> Lines<'a> {
         selection: &mut Selection<'a>,
         series: &[String],
     ) -> Result<Self, QueryError> {
-        let series = selection.place(series)?;
+        let series = selection.choose_dimensions(series)?;
         let find_cut = |part: &Selection<'a>| Lines::new(part, &series, None).cut(MAX_SERIES);
-        require_one(&readable_parts(selection, &find_cut))?;
+        require_single_part(&readable_parts(selection, &find_cut))?;
         Ok(Lines::new(selection, &series, None))
     }
 
@@ -102,17 +102,17 @@ impl<'a> Lines<'a> {
             .iter()
             .map(|line| self.short_name(line[0]))
             .collect();
-        if self.further.len() > 1 && distinct(&short).len() == short.len() {
+        if self.other_dimensions.len() > 1 && distinct(&short).len() == short.len() {
             return short;
         }
         self.rows
             .iter()
-            .map(|line| self.name(line[0], &self.further))
+            .map(|line| self.name(line[0], &self.other_dimensions))
             .collect()
     }
 
     fn short_name(&self, row: Row) -> String {
-        let mut non_default = self.further.clone();
+        let mut non_default = self.other_dimensions.clone();
         non_default.retain(|dimension| {
             let level = dimension.levels[row].as_ref();
             dimension.kind == DimensionKind::Load || level.is_some_and(|level| !level.is_default)
@@ -120,8 +120,8 @@ impl<'a> Lines<'a> {
         self.name(row, &non_default)
     }
 
-    fn name(&self, row: Row, further: &[&Dimension]) -> String {
-        match label(row, &[&self.series, further].concat()) {
+    fn name(&self, row: Row, other_dimensions: &[&Dimension]) -> String {
+        match label(row, &[&self.series, other_dimensions].concat()) {
             name if name.is_empty() && self.rows.len() > 1 => "default".to_owned(),
             name => name,
         }
@@ -132,7 +132,7 @@ impl<'a> Lines<'a> {
         selection: &Selection<'_>,
         metrics: &[MetricInfo],
     ) -> Annotations {
-        let shown = [&self.series, &self.further, self.along.as_slice()].concat();
+        let shown = [&self.series, &self.other_dimensions, self.along.as_slice()].concat();
         let mut annotations = selection.annotate(metrics, &shown);
         annotations
             .notes
@@ -147,7 +147,7 @@ impl<'a> Lines<'a> {
             return None;
         }
         let rows = self.rows.concat();
-        let mut dimensions = self.further.iter().chain(&self.series).copied();
+        let mut dimensions = self.other_dimensions.iter().chain(&self.series).copied();
         let dimension = dimensions.find(|dimension| dimension.values(&rows).len() > 1)?;
         let pieces = partition(&rows, &[dimension]);
         // A piece for each value would leave a single line in each plot.
@@ -200,7 +200,7 @@ pub(super) fn readable_parts<'a>(
 }
 
 /// Refuses a plot that needs several parts, and suggests the largest.
-pub(super) fn require_one(parts: &[Part]) -> Result<(), QueryError> {
+pub(super) fn require_single_part(parts: &[Part]) -> Result<(), QueryError> {
     match parts.iter().min_by_key(|part| Reverse(part.row_count)) {
         Some(largest) if parts.len() > 1 => {
             Err(QueryError::Crowded(where_options(&largest.filters)))

@@ -28,18 +28,19 @@ impl FromStr for Size {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Size, Self::Err> {
-        const FORM: &str = "write WIDTHxHEIGHT with a unit, such as 8.5x6cm, 5x3in or 1600x900px";
+        const SYNTAX_ERROR: &str =
+            "write WIDTHxHEIGHT with a unit, such as 8.5x6cm, 5x3in or 1600x900px";
         /// The bounds of each side. They leave room for the labels, and keep a PNG below 150 MB of
         /// memory.
-        const BOUNDS: &str = "each side must be from 4 to 40 cm, or from 200 to 6000 px";
+        const RANGE_ERROR: &str = "each side must be from 4 to 40 cm, or from 200 to 6000 px";
         /// A wide picture is laid out at least this high, so that its text does not crowd out the
         /// data.
         const MIN_HEIGHT: f64 = 380.0;
         let unit = ["cm", "in"].into_iter().find(|unit| text.ends_with(unit));
         let numbers = text.replace(unit.unwrap_or("px"), "");
-        let (width, height) = numbers.split_once(['x', '×']).ok_or(FORM)?;
+        let (width, height) = numbers.split_once(['x', '×']).ok_or(SYNTAX_ERROR)?;
         let [Ok(width), Ok(height)] = [width, height].map(|side| side.trim().parse::<f64>()) else {
-            return Err(FORM);
+            return Err(SYNTAX_ERROR);
         };
         let zoom = (width / WIDTH).min(height / MIN_HEIGHT);
         let (bounds, pixels_per_unit, png_scale) = match unit {
@@ -49,7 +50,7 @@ impl FromStr for Size {
         };
         let sides = [width, height].map(|side| (side * pixels_per_unit * 100.0).round() / 100.0);
         if !bounds.contains(&width) || !bounds.contains(&height) {
-            return Err(BOUNDS);
+            return Err(RANGE_ERROR);
         }
         Ok(Size {
             sides,

@@ -1,7 +1,7 @@
 //! Plots metrics by a setting, or against another metric.
 
 use super::PlotLayout;
-use super::lines::{Cut, Lines, Part, readable_parts, require_one};
+use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
 use super::picture::{JsonPoint, Picture, with_unit};
 use crate::lists::{distinct, join_filled, text_if};
 use crate::number::sig3;
@@ -153,10 +153,10 @@ impl<'a> Plotter<'a> {
                     "a metric as --x needs --y, and cannot have --bars".to_owned(),
                 ));
             }
-            series = selection.place(&layout.series)?;
+            series = selection.choose_dimensions(&layout.series)?;
             XAxis::Metric(metric.remove(0))
         } else {
-            series = selection.place(&[x_name, &layout.series].concat())?;
+            series = selection.choose_dimensions(&[x_name, &layout.series].concat())?;
             XAxis::Setting(series.remove(0))
         };
         Ok(Plotter {
@@ -185,13 +185,13 @@ impl<'a> Plotter<'a> {
                 whole_cm(arranged.min_width())
             )));
         }
-        require_one(&self.readable_parts(MAX_SERIES, width))?;
+        require_single_part(&self.readable_parts(MAX_SERIES, width))?;
         let mut input = self.input(&arranged);
         self.layout
             .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
         self.layout
             .rename_y(input.quantities.iter_mut().map(|panel| &mut panel.axis))?;
-        check_log(&input, self.layout.log.unwrap_or_default())?;
+        check_log_axes(&input, self.layout.log.unwrap_or_default())?;
         let mut metrics = self.metrics.clone();
         if let XAxis::Metric(metric) = &self.x {
             metrics.push(metric.clone());
@@ -351,7 +351,7 @@ impl<'a> Plotter<'a> {
 
     /// Returns the ceilings that hold along a whole line. Systems and workloads share none.
     fn ceilings(&self, lines: &Lines<'_>, metric: &MetricInfo) -> Vec<Ceiling> {
-        let nulls = distinct(
+        let ceiling_rows = distinct(
             lines
                 .rows
                 .iter()
@@ -360,18 +360,20 @@ impl<'a> Plotter<'a> {
         let is_by_subject = lines
             .along
             .is_some_and(|along| along.kind == DimensionKind::Subject);
-        if is_by_subject || nulls.len() > MAX_CEILINGS {
+        if is_by_subject || ceiling_rows.len() > MAX_CEILINGS {
             return Vec::new();
         }
         // Each name says which lines the ceiling belongs to.
-        let naming = self.selection.further(lines.along.as_slice());
+        let label_dimensions = self
+            .selection
+            .other_varying_dimensions(lines.along.as_slice());
         let ceiling = |row: &Row| {
             Some(Ceiling {
-                label: join_filled(["ceiling".to_owned(), label(*row, &naming)], ", "),
+                label: join_filled(["ceiling".to_owned(), label(*row, &label_dimensions)], ", "),
                 value: self.selection.read(*row, metric)?.estimate?.into(),
             })
         };
-        nulls.iter().filter_map(ceiling).collect()
+        ceiling_rows.iter().filter_map(ceiling).collect()
     }
 
     fn shared_ceiling(&self, line: &[Row], metric: &MetricInfo) -> Option<Row> {
@@ -465,7 +467,11 @@ fn axis_metrics(
     let mut metrics = selection.choose_metrics(names)?;
     metrics.truncate(names.len().max(1));
     let unfiltered = selection.clone();
-    let has_value = |row: &Row| metrics.iter().any(|metric| unfiltered.has(*row, metric));
+    let has_value = |row: &Row| {
+        metrics
+            .iter()
+            .any(|metric| unfiltered.has_value(*row, metric))
+    };
     if !unfiltered.rows.iter().any(has_value) {
         return Err(unfiltered.unknown_metric(&metrics[0].name));
     }
@@ -477,13 +483,13 @@ fn axis_metrics(
 /// that varies, if its values are numbers.
 fn swept_load<'a>(selection: &Selection<'a>, series: &[&'a Dimension]) -> Option<&'a Dimension> {
     let rows = &selection.rows;
-    let further = selection.further(series);
-    if let [only] = further[..]
+    let other_dimensions = selection.other_varying_dimensions(series);
+    if let [only] = other_dimensions[..]
         && rows.iter().all(|row| only.number(*row).is_some())
     {
         return Some(only);
     }
-    let loads = further
+    let loads = other_dimensions
         .into_iter()
         .filter(|dimension| dimension.kind == DimensionKind::Load);
     loads.max_by_key(|load| load.values(rows).len())
@@ -499,7 +505,7 @@ fn point_value(reading: &Reading) -> PointValue {
     }
 }
 
-fn check_log(input: &Sweep, [log_x, log_y]: [bool; 2]) -> Result<(), QueryError> {
+fn check_log_axes(input: &Sweep, [log_x, log_y]: [bool; 2]) -> Result<(), QueryError> {
     let points = input
         .quantities
         .iter()

@@ -206,8 +206,8 @@ fn json_points<'a>(input: &'a TimelinePlot, axes: &'a Axes) -> Vec<JsonPoint<'a>
                 .iter()
                 .flatten()
                 .map(|(at_s, y)| (*at_s, Some(*y)));
-            let beyond = curves.beyond_s[nth].iter().map(|at_s| (*at_s, None));
-            let mut points: Vec<_> = known.chain(beyond).collect();
+            let timed_out = curves.beyond_s[nth].iter().map(|at_s| (*at_s, None));
+            let mut points: Vec<_> = known.chain(timed_out).collect();
             points.sort_by(|(one_s, _), (other_s, _)| one_s.total_cmp(other_s));
             for (at_s, y) in points {
                 // Sums of tenths have rounding errors.

@@ -54,21 +54,21 @@ impl Results<'_> {
                 "The values come from several directories, so their trials are not paired.",
             ));
         }
-        let doubtful_review = self
+        let unverified_review = self
             .review
             .as_ref()
             .filter(|review| review.consistent != Some(true));
-        notes.extend(doubtful_review.map(|review| Text::plain(&review.verdict)));
+        notes.extend(unverified_review.map(|review| Text::plain(&review.verdict)));
 
-        let described = if valid.is_empty() { &invalid } else { &valid };
+        let described_runs = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
             caption: Text::plain(common_subject(&groups)),
             trials: extent,
             scope: Text::default(),
-            conditions: Conditions::from_runs(self.context.data, described).line(),
+            conditions: Conditions::from_runs(self.context.data, described_runs).line(),
             notes,
             operation: (!self.split.by_op).then(|| operation(&groups)),
-            has_violation: doubtful_review.is_some_and(|review| review.consistent == Some(false)),
+            has_violation: unverified_review.is_some_and(|review| review.consistent == Some(false)),
         }
     }
 

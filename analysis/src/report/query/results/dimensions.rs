@@ -71,7 +71,7 @@ impl Results<'_> {
         }
     }
 
-    /// Returns a dimension that is no setting of `bench`.
+    /// Returns a dimension that is not a setting of `bench`.
     fn property(
         &self,
         name: &str,

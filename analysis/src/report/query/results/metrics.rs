@@ -107,15 +107,15 @@ impl<'a> Entry<'a> {
     }
 
     /// Returns the runs that a metric comes from.
-    pub(super) fn counted(&self, metric: Metric) -> GroupRef<'a> {
+    pub(super) fn runs_for(&self, metric: Metric) -> GroupRef<'a> {
         let is_election = self.op.as_str() == ELECTION && metric.depends_on_op();
         let metric = if is_election {
             Metric::ElectionTime
         } else {
             metric
         };
-        let wider = self.group.counting_for(metric);
-        wider.map_or_else(|| self.group.clone(), GroupRef::from)
+        let with_extra_runs = self.group.counting_for(metric);
+        with_extra_runs.map_or_else(|| self.group.clone(), GroupRef::from)
     }
 
     fn failed_audit(&self) -> Option<Flag> {
@@ -140,7 +140,7 @@ impl<'a> Entry<'a> {
     }
 
     fn read_runs(&self, metric: Metric) -> Option<Reading> {
-        let group = self.counted(metric);
+        let group = self.runs_for(metric);
         let measured = group.measure(self.op, metric);
         // A configuration without a valid run keeps its row.
         if measured.pooled == PooledValue::Missing

@@ -95,8 +95,8 @@ impl Dataset for Results<'_> {
             && entry.replicas == base.replicas
         {
             let found = difference(
-                &entry.counted(metric),
-                &base.counted(metric),
+                &entry.runs_for(metric),
+                &base.runs_for(metric),
                 entry.op,
                 metric,
             )?;
@@ -149,7 +149,7 @@ impl Dataset for Results<'_> {
         if entry.search.is_some() {
             return None;
         }
-        let pooled = entry.counted(Metric::P50).latencies(entry.op, "")?;
+        let pooled = entry.runs_for(Metric::P50).latencies(entry.op, "")?;
         let buckets = pooled.latencies.buckets();
         Some(Distribution {
             steps: buckets.map(|(us, count)| (ms(us), count)).collect(),
@@ -168,9 +168,9 @@ impl Dataset for Results<'_> {
     fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {
         let entry = &self.entries[row];
         match entry.metric(metric) {
-            // A pooled percentile is no average of those of the trials.
+            // A pooled percentile is not an average of the trials' percentiles.
             None | Some(Metric::Response(_)) => Vec::new(),
-            Some(metric) => entry.counted(metric).per_trial(|run| {
+            Some(metric) => entry.runs_for(metric).per_trial(|run| {
                 let value = metric.trial_value(run, entry.op)?.known()?;
                 Some(metric.in_unit(value))
             }),

@@ -8,7 +8,7 @@ use crate::report::document::{Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
 /// The maximum number of digits in a column. Longer numbers have an exponent.
 const MAX_DIGITS: usize = 14;
 
-/// The width from which on a text may wrap, in points at 10 pt: some twenty letters.
+/// The width above which a text may wrap, in points at 10 pt: some twenty letters.
 const WRAP_WIDTH: f64 = 100.0;
 
 /// The header of a column that holds the CIs of the previous column.

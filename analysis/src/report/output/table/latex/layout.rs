@@ -119,7 +119,7 @@ pub(super) struct Layout {
     /// Whether the table must be scaled to fit.
     pub(super) scaled: bool,
     /// For each column that wraps, its share of the line width.
-    pub(super) shares: Vec<Option<f64>>,
+    pub(super) width_fractions: Vec<Option<f64>>,
     /// The rows of each float.
     pub(super) parts: Vec<Range<usize>>,
 }
@@ -166,7 +166,7 @@ impl Layout {
                         size,
                         larger,
                         scaled: false,
-                        shares: widths
+                        width_fractions: widths
                             .iter()
                             .map(|width| width.map(|width| width / line_width))
                             .collect(),
@@ -181,7 +181,7 @@ impl Layout {
             size: smallest,
             larger: None,
             scaled: true,
-            shares: vec![None; columns.len()],
+            width_fractions: vec![None; columns.len()],
             parts: Vec::new(),
         }
     }
@@ -198,7 +198,7 @@ impl Layout {
         let lines_per_float =
             ((height - FRAME_HEIGHT - notes_height) / largest.line_height).max(MIN_LINES);
         let widths: Vec<Option<f64>> = self
-            .shares
+            .width_fractions
             .iter()
             .map(|share| share.map(|share| share * width))
             .collect();
@@ -279,27 +279,27 @@ fn wrapped_widths(
 ) -> Option<Vec<Option<f64>>> {
     let natural_width = |column: &LatexColumn| column.width() * size.scale * SAFETY_FACTOR;
     let gaps = 2.0 * size.gap * columns.len().saturating_sub(1) as f64;
-    let free = line_width - gaps;
+    let available_width = line_width - gaps;
     let total: f64 = columns.iter().map(natural_width).sum();
-    if total <= free {
+    if total <= available_width {
         return Some(vec![None; columns.len()]);
     }
     // Columns that are no wider than their share do not wrap, which leaves more room for the
     // others.
     let mut wrapped: Vec<bool> = columns.iter().map(|column| column.wraps).collect();
     loop {
-        let mut wanted = 0.0_f64;
-        let mut fixed = 0.0_f64;
+        let mut wrapping_width = 0.0_f64;
+        let mut fixed_width = 0.0_f64;
         let mut wrapping_count = 0_usize;
         for (column, wraps) in columns.iter().zip(&wrapped) {
             if *wraps {
-                wanted += natural_width(column);
+                wrapping_width += natural_width(column);
                 wrapping_count += 1;
             } else {
-                fixed += natural_width(column);
+                fixed_width += natural_width(column);
             }
         }
-        let remaining = free - fixed;
+        let remaining = available_width - fixed_width;
         if wrapping_count == 0 || remaining <= 0.0 {
             return None;
         }
@@ -313,7 +313,7 @@ fn wrapped_widths(
         }
         // Divide the room by the amount of text, but no part of a text may stick out.
         let share = |column: &LatexColumn| {
-            (remaining * natural_width(column) / wanted).max(0.5 * equal_share)
+            (remaining * natural_width(column) / wrapping_width).max(0.5 * equal_share)
         };
         let wrapping = columns.iter().zip(&wrapped).filter(|(_, wraps)| **wraps);
         let excess_factor = wrapping.map(|(column, _)| share(column)).sum::<f64>() / remaining;

@@ -21,13 +21,13 @@ pub(crate) use columns::CONFIDENCE;
 use columns::{Align, LatexColumn};
 use layout::{FontSize, Layout, Space};
 
-/// The number of rows from which on groups of rows are separated by space.
+/// The number of rows above which groups of rows are separated by space.
 const ROWS_WITH_SPACE: usize = 6;
 
 /// A `\clearpage` follows after this many floats. Old LaTeX versions can hold back only 18.
 const MAX_PENDING_FLOATS: usize = 10;
 
-/// The explanation of intervals if the notes have none.
+/// Explains the intervals that are written with ±.
 const MARGIN_NOTE: &str = "±: 95 % CI.";
 
 /// The explanation of the mark if the notes have none.
@@ -92,7 +92,7 @@ impl Table {
                 let has_margins = compact_columns.len() < columns.len();
                 columns = compact_columns;
                 layout = compact_layout;
-                if has_margins && !notes.iter().any(|note| note.terminal().contains('±')) {
+                if has_margins {
                     notes.push(Text::plain(MARGIN_NOTE));
                 }
             }
@@ -338,7 +338,7 @@ impl TableWriter<'_> {
         let columns: Vec<String> = self
             .columns
             .iter()
-            .zip(&self.layout.shares)
+            .zip(&self.layout.width_fractions)
             .map(|(column, share)| column_specification(&column.align, *share))
             .collect();
         if columns.iter().any(|column| column.len() > 1) {
@@ -375,7 +375,7 @@ impl TableWriter<'_> {
     }
 
     fn rows(&self, rows: Range<usize>) -> String {
-        let wrapped = self.layout.shares.iter().any(Option::is_some);
+        let wrapped = self.layout.width_fractions.iter().any(Option::is_some);
         let first_cell = |at: usize| self.table.rows.get(at).and_then(|row| row.first());
         let count = self.table.rows.len();
         let in_groups =

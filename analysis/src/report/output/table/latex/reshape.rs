@@ -1,6 +1,7 @@
 //! Other shapes of a table, which need less width.
 
-use crate::report::document::{Cell, Column, ColumnKind, Table, Text};
+use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
+use crate::report::wording::audit::Audit;
 
 /// A table with more rows is not transposed.
 const MAX_TRANSPOSED_ROWS: usize = 3;
@@ -11,7 +12,7 @@ const DISPENSABLE: [&str; 3] = ["audit", "of_ceiling_percent", "ops_per_s_95"];
 impl Table {
     /// Returns versions of the summary table with fewer and fewer columns; none for other tables.
     pub(super) fn shortened(&self) -> Vec<Table> {
-        if self.name != "summary" {
+        if self.id() != Some(TableId::Summary) {
             return Vec::new();
         }
         let mut table = self.clone();
@@ -21,7 +22,7 @@ impl Table {
                 continue;
             };
             if key == "audit" {
-                if table.rows.iter().any(|row| row[at].shown() != "ok") {
+                if table.rows.iter().any(|row| row[at] != Audit::Ok.cell()) {
                     continue;
                 }
                 table.notes.push(Text::plain("Every audit passed."));
