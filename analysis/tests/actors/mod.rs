@@ -15,7 +15,7 @@ use crate::fixtures::{Variant, sweep};
 /// An overloaded configuration with invented results.
 #[derive(Clone, Copy)]
 struct Overload {
-    added: Option<(Setting, &'static str)>,
+    changed_setting: Option<(Setting, &'static str)>,
     is_fifo: bool,
     is_synced: bool,
     median_us: f64,
@@ -28,7 +28,7 @@ struct Overload {
 }
 
 const BASELINE: Overload = Overload {
-    added: None,
+    changed_setting: None,
     is_fifo: false,
     is_synced: true,
     median_us: 1_000.0,
@@ -59,11 +59,11 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
     fs::remove_file(path.join("runs.csv")).unwrap();
     for run in rows.chunk_by(|one, other| one.run_id == other.run_id) {
         let overload = overloads[run[0].config_hash.parse::<usize>().unwrap()];
-        let mut added = Added::default();
-        if let Some((setting, text)) = overload.added {
-            added.set(setting, text.to_owned());
+        let mut extra_settings = Added::default();
+        if let Some((setting, text)) = overload.changed_setting {
+            extra_settings.set(setting, text.to_owned());
         }
-        let line = |row: &RunRow| RunLine::new(row.clone(), added.clone());
+        let line = |row: &RunRow| RunLine::new(row.clone(), extra_settings.clone());
         dir.append_lines(&run.iter().map(line).collect::<Vec<_>>())
             .unwrap();
         write_scrapes(&dir, &run[0], overload);
@@ -124,12 +124,12 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
 #[test]
 fn each_control_is_compared_with_the_otherwise_equal_configuration() {
     let unbatched = Overload {
-        added: Some((Setting::Batch, "1")),
+        changed_setting: Some((Setting::Batch, "1")),
         sends: 100,
         ..BASELINE
     };
     let small_mailbox = Overload {
-        added: Some((Setting::MailboxSize, "64")),
+        changed_setting: Some((Setting::MailboxSize, "64")),
         sends: 500,
         refused: &[(Some("mailbox"), 450), (Some("apply"), 150)],
         ..BASELINE
@@ -155,7 +155,7 @@ fn each_control_is_compared_with_the_otherwise_equal_configuration() {
 
 fn with_setting(setting: Setting, value: &'static str, sends: u64) -> Overload {
     Overload {
-        added: Some((setting, value)),
+        changed_setting: Some((setting, value)),
         sends,
         ..BASELINE
     }

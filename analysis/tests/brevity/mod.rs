@@ -55,7 +55,7 @@ fn a_report_like_the_default_one_is_short_and_its_files_have_the_details() {
 }
 
 #[test]
-fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
+fn exam_answers_quote_latencies_from_their_own_tables() {
     let markdown = fs::read_to_string(committed("exam").join("report.md")).unwrap();
     let mut checked = 0;
     for section in markdown.split("\n## ").skip(1) {
@@ -86,7 +86,7 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
 }
 
 #[test]
-fn a_set_rate_has_its_interval_only_in_the_files() {
+fn an_open_loop_summary_has_no_confidence_interval_column() {
     let copy = crate::copy("open");
     let markdown = report::write(copy.path()).unwrap().markdown;
     let (summary, _) = markdown.split_once("\n## ").unwrap();

@@ -85,10 +85,10 @@ impl Output<'_> {
                 names.all(|name| self.json.pointer(&format!("{owner}{name}")).is_some())
             }
             ("json", _) => {
-                has_in_order(strings(&self.json["tables"][owner]["columns"], "key"), list)
+                starts_with_pinned(strings(&self.json["tables"][owner]["columns"], "key"), list)
             }
             ("csv", _) => {
-                has_in_order(header(&self.table_file(owner, "csv")), list)
+                starts_with_pinned(header(&self.table_file(owner, "csv")), list)
                     && !self.table_file(owner, "md").is_empty()
                     && self
                         .table_file(owner, "tex")
@@ -103,7 +103,7 @@ impl Output<'_> {
                 let macros = self.table_file("values", "tex");
                 names.all(|suffix| macros.contains(&format!("{{\\{owner}{suffix}}}")))
             }
-            ("table", _) => has_in_order(header(&self.query(owner, TableFormat::Csv)), list),
+            ("table", _) => starts_with_pinned(header(&self.query(owner, TableFormat::Csv)), list),
             ("table-json", _) => {
                 let table: Value =
                     serde_json::from_str(&self.query(owner, TableFormat::Json)).unwrap();
@@ -155,7 +155,7 @@ fn header(csv: &str) -> Vec<&str> {
 }
 
 /// Whether every pinned column has kept its position.
-fn has_in_order(columns: Vec<&str>, pinned: &str) -> bool {
+fn starts_with_pinned(columns: Vec<&str>, pinned: &str) -> bool {
     let pinned: Vec<&str> = pinned.split(',').collect();
     columns.starts_with(&pinned)
 }

@@ -88,9 +88,9 @@ pub(crate) fn write(
 /// Replaces the rows of the original run by copies for all runs.
 fn copy_rows(path: &Path, file: &str, runs: usize) -> io::Result<()> {
     let text = fs::read_to_string(path.join(file))?;
-    let (head, rows) = text.split_once('\n').unwrap_or_default();
+    let (header, rows) = text.split_once('\n').unwrap_or_default();
     let mut writer = BufWriter::with_capacity(1 << 20, File::create(path.join(file))?);
-    writeln!(writer, "{head}")?;
+    writeln!(writer, "{header}")?;
     for run in 0..runs {
         writer.write_all(rows.replace(ORIGINAL_RUN, &id(run)).as_bytes())?;
     }

@@ -31,7 +31,7 @@ fn pages(name: &str) -> Pages {
 }
 
 /// Returns the page without its collapsed blocks.
-fn open_part(page: &str) -> String {
+fn visible_part(page: &str) -> String {
     let parts = page.split("<details>");
     let open = parts.map(|part| match part.split_once("</details>") {
         Some((_, after_fold)) => after_fold,
@@ -86,7 +86,7 @@ fn searches_and_stress_runs_begin_with_their_own_plots() {
     assert!(top.contains("ops/s"), "{top}");
     let markdown = pages("stress").markdown;
     assert_eq!(first_plots(&markdown)[0], "stress-telegraft-3-stress-s8");
-    let open = open_part(&markdown);
+    let open = visible_part(&markdown);
     assert_order(
         &open,
         &["**Stress runs.**", "### Violated guarantees", "```text"],
@@ -116,7 +116,7 @@ fn a_question_shows_its_answer_and_plots_and_folds_its_tables() {
             section,
             &["\n**", "![", "<summary>Table: ", "\n| ", "<summary>Notes"],
         );
-        let open = open_part(section);
+        let open = visible_part(section);
         assert!(!open.contains("\n| "), "{open}");
         assert!(open.matches("![").count() <= 2, "{open}");
     }
@@ -132,7 +132,7 @@ fn no_warning_and_no_file_is_lost() {
         } = pages(name);
         let warnings = |text: &str| text.matches("\n- ⚠").count();
         assert_eq!(
-            warnings(&open_part(&markdown)),
+            warnings(&visible_part(&markdown)),
             warnings(&markdown),
             "{name}"
         );
@@ -176,6 +176,6 @@ fn captions_are_short_and_files_keep_the_definitions() {
     }
     let Pages { dir, markdown, .. } = pages("well");
     let definition = "Successful operations per second, pooled over trials.";
-    assert!(markdown.contains(definition) && !open_part(&markdown).contains(definition));
+    assert!(markdown.contains(definition) && !visible_part(&markdown).contains(definition));
     assert!(read(dir.path(), "tables/throughput.tex").contains(definition));
 }

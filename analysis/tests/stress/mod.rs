@@ -36,13 +36,15 @@ fn report_with_verdict(change: impl FnOnce(&mut StressVerdict)) -> Report {
 fn answer(report: &Report) -> &str {
     let prefixes = ["- Consistent", "- ⚠ Inconclusive: ", "- ⚠ Violated: "];
     let mut lines = report.terminal.lines();
-    let found = lines.find(|line| line.starts_with("- "));
-    let found = found.unwrap_or_default();
+    let first_finding = lines.find(|line| line.starts_with("- "));
+    let first_finding = first_finding.unwrap_or_default();
     assert!(
-        prefixes.iter().any(|prefix| found.starts_with(prefix)),
-        "{found}"
+        prefixes
+            .iter()
+            .any(|prefix| first_finding.starts_with(prefix)),
+        "{first_finding}"
     );
-    found
+    first_finding
 }
 
 #[test]
@@ -128,7 +130,7 @@ fn runs_with_doubts_are_inconclusive() {
 }
 
 #[test]
-fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
+fn coverage_gaps_reach_the_summary_and_the_paper() {
     let (_dir, path) = consistent_run();
     let mut file = StressFixture::consistent(5, 7).verdict_file();
     file.course = [
@@ -159,7 +161,7 @@ fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
 }
 
 #[test]
-fn cuts_in_namespaces_are_counted_in_packets() {
+fn partitions_in_namespaces_report_dropped_packets() {
     let report = |counted| {
         report_with_verdict(|verdict| {
             verdict.links = "namespaces".to_owned();
@@ -207,7 +209,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
     let whole =
         serde_json::to_string_pretty(&StressFixture::consistent(5, 7).verdict_file()).unwrap();
     let another = whole.replace(RUN, "telegraft-5-stress-s8");
-    let later = whole.replacen("\"schema_version\": 1", "\"schema_version\": 9", 1);
+    let newer_schema = whole.replacen("\"schema_version\": 1", "\"schema_version\": 9", 1);
     let half = &whole[..whole.len() / 2];
     let cases: [(&[u8], &str); 6] = [
         (b"", ".json:1: EOF while parsing"),
@@ -218,7 +220,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
             another.as_bytes(),
             "it is the verdict of another run, \"telegraft-5-stress-s8\"",
         ),
-        (later.as_bytes(), ".json:1: this is format version 9"),
+        (newer_schema.as_bytes(), ".json:1: this is format version 9"),
     ];
     for (bytes, expected) in cases {
         let (_dir, path) = consistent_run();
@@ -258,15 +260,15 @@ fn assert_inconclusive(report: &Report, expected: &str) {
 
 /// Violations are reported even if the run's rows were lost.
 #[test]
-fn verdicts_without_rows_count() {
+fn a_verdict_without_rows_is_still_reported() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("results");
     fixtures::stress(dir.path());
     fs::rename(dir.path().join("violated"), &path).unwrap();
     let runs = path.join("runs.csv");
     let text = fs::read_to_string(&runs).unwrap();
-    let head = text.lines().next().unwrap();
-    fs::write(&runs, format!("{head}\n")).unwrap();
+    let header = text.lines().next().unwrap();
+    fs::write(&runs, format!("{header}\n")).unwrap();
     let report = report::write(&path).unwrap();
     assert!(answer(&report).starts_with("- ⚠ Violated: in the only stress run"));
     let expected = "runs.csv: telegraft-3-stress-s8 has a verdict (verdict/telegraft-3-stress-s8.json) but no row";

@@ -149,7 +149,7 @@ fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
 }
 
 #[test]
-fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
+fn background_load_gives_one_warning_that_names_the_distorted_rows() {
     let dir = tempfile::tempdir().unwrap();
     let variants = ["a", "b"].map(|workload| -> Variant {
         Box::new(move |row| {
@@ -188,7 +188,7 @@ fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
 }
 
 #[test]
-fn an_election_without_a_fault_of_its_own_is_a_warning_above_the_table() {
+fn an_unplanned_election_is_a_warning_above_the_table() {
     let copy = copy("well");
     assert!(!printed(&draft(copy.path())).contains('⚠'));
     let path = copy.path().join("events.csv");
@@ -237,10 +237,10 @@ fn chosen_percentiles_reach_every_format() {
     ] {
         assert_order(&fs::read_to_string(paths[0].join(file)).unwrap(), &[part]);
     }
-    for wrong in [
+    for invalid in [
         "", "0", "0.95", "100.1", "999", "9.99999", "-5", "nan", "1e1",
     ] {
-        assert!(wrong.parse::<Percentile>().is_err(), "{wrong}");
+        assert!(invalid.parse::<Percentile>().is_err(), "{invalid}");
     }
 }
 
@@ -258,7 +258,7 @@ fn the_percentiles_of_a_suite_apply_unless_others_are_chosen() {
 }
 
 #[test]
-fn an_interrupted_run_shows_its_figures_and_does_not_count() {
+fn an_interrupted_run_shows_its_values_but_is_invalid() {
     let interrupted: Variant = Box::new(|row| row.verdict = "invalid:interrupted".into());
     let draft = sweep_draft(1, &[interrupted]);
     let text = printed(&draft);

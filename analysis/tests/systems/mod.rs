@@ -20,11 +20,11 @@ fn results(write: impl Fn(&std::path::Path)) -> (TempDir, [PathBuf; 1]) {
     (dir, [path])
 }
 
-fn measured(systems: &[SystemFixture]) -> (TempDir, [PathBuf; 1]) {
+fn write_systems(systems: &[SystemFixture]) -> (TempDir, [PathBuf; 1]) {
     results(|path| fixtures::systems(path, systems))
 }
 
-fn reported(paths: &[PathBuf]) -> Draft {
+fn write_and_check_report(paths: &[PathBuf]) -> Draft {
     let draft = report::draft(paths).unwrap();
     draft.write(&paths[0]).unwrap();
     crate::agreement::check(&draft);
@@ -61,7 +61,7 @@ fn assert_has(text: &str, part: &str) {
 
 #[test]
 fn the_table_of_systems_follows_from_promises_and_settings() {
-    let (_dir, paths) = measured(&SYSTEMS);
+    let (_dir, paths) = write_systems(&SYSTEMS);
     let rows = table(&paths, "systems", &["system", "synced", "not_used_here"]);
     assert_eq!(rows.len(), 18);
     assert_eq!(
@@ -98,8 +98,8 @@ fn local_reads_are_not_fresh_on_any_system() {
 
 #[test]
 fn the_report_compares_throughput_and_fail_over_of_all_systems() {
-    let (_dir, paths) = measured(&SYSTEMS);
-    let draft = reported(&paths);
+    let (_dir, paths) = write_systems(&SYSTEMS);
+    let draft = write_and_check_report(&paths);
     let summary = draft.summary();
     let markdown = &draft.report().markdown;
     assert_eq!(summary.rows.len(), 18);
@@ -135,7 +135,7 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
 
 #[test]
 fn systems_are_paired_only_with_equal_delays() {
-    let (_dir, paths) = measured(&SYSTEMS);
+    let (_dir, paths) = write_systems(&SYSTEMS);
     let comparison = compare::by(&paths, Setting::System, NOISE).unwrap();
     let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
     let rows = json["rows"].as_array().unwrap().iter();
@@ -152,8 +152,8 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
         delay_by: DelayBy::Replicas,
         ..SYSTEMS[0]
     };
-    let (_one, replicas) = measured(&[by_replicas]);
-    let (_other, proxies) = measured(&SYSTEMS[..1]);
+    let (_one, replicas) = write_systems(&[by_replicas]);
+    let (_other, proxies) = write_systems(&SYSTEMS[..1]);
     // With the same nonce, the runs would be copies of each other.
     fs::write(proxies[0].join("suite.toml"), "nonce = \"7b1c\"\n").unwrap();
     let sides = compare::sides(&replicas, &proxies, NOISE).unwrap();
@@ -170,7 +170,7 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
         );
     }
 
-    let (_dir, mixed) = measured(&[by_replicas, SYSTEMS[1]]);
+    let (_dir, mixed) = write_systems(&[by_replicas, SYSTEMS[1]]);
     let by_system = compare::by(&mixed, Setting::System, NOISE).unwrap();
     assert_has(
         &by_system.terminal(),
@@ -189,8 +189,8 @@ fn systems_with_unknown_names_get_a_whole_report() {
         name: "yours",
         ..SYSTEMS[2]
     };
-    let (_dir, paths) = measured(&[own, other]);
-    let draft = reported(&paths);
+    let (_dir, paths) = write_systems(&[own, other]);
+    let draft = write_and_check_report(&paths);
     assert_eq!(draft.summary().consistent, Some(true));
     assert_has(
         answer(&draft, Question::Systems),
@@ -207,14 +207,14 @@ fn systems_with_unknown_names_get_a_whole_report() {
 }
 
 #[test]
-fn a_skipped_audit_is_called_so() {
+fn a_skipped_audit_is_reported_as_skipped() {
     let skipped: Variant = Box::new(|row: &mut RunRow| {
         row.audit = "skipped".into();
         row.duration_s = 2.0;
     });
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, std::slice::from_ref(&skipped)));
     assert_has(
-        &reported(&paths).report().markdown,
+        &write_and_check_report(&paths).report().markdown,
         "| telegraft ×3 | skipped |",
     );
 }
@@ -224,7 +224,7 @@ fn a_single_configuration_is_not_called_interleaved() {
     let same = || -> Variant { Box::new(|row| row.config_hash = "same".to_owned()) };
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, &[same(), same()]));
     assert!(
-        !reported(&paths)
+        !write_and_check_report(&paths)
             .report()
             .markdown
             .contains("are interleaved")
@@ -234,11 +234,11 @@ fn a_single_configuration_is_not_called_interleaved() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
-    let (_dir, paths) = measured(&SYSTEMS);
+    let (_dir, paths) = write_systems(&SYSTEMS);
     let events = paths[0].join("events.csv");
     let last_write = format!("1,etcd-3-failover-t2,1.0,{LAST_WRITE},0,\n");
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
-    let draft = reported(&paths);
+    let draft = write_and_check_report(&paths);
     assert_has(
         answer(&draft, Question::Failover),
         "more than 1,300 ms with etcd",
