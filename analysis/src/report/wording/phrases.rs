@@ -1,5 +1,6 @@
 //! Phrases that the sentences of a report share.
 
+use telegraft_formats::results::RunLine;
 use telegraft_formats::results::{Operation, OrOther};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
@@ -77,6 +78,16 @@ pub(crate) fn settings(
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> Vec<String> {
+    settings_with(context, group, already_named, setting)
+}
+
+/// Like [`settings`], but `spell` names each setting.
+fn settings_with(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    already_named: &[Setting],
+    spell: fn(Setting, &RunLine) -> String,
+) -> Vec<String> {
     let mut named = context.named(group);
     // A sweep has no main configuration, so a default is not assumed either.
     if context.is_sweep() {
@@ -90,7 +101,7 @@ pub(crate) fn settings(
     // Elections are timed after the load, so their number does not affect the load's results.
     let named =
         named.filter(|named| !already_named.contains(named) && *named != Setting::Elections);
-    let named = named.map(|named| setting(named, group.config()));
+    let named = named.map(|named| spell(named, group.config()));
     named.chain(think_time(context, group)).collect()
 }
 
@@ -111,12 +122,22 @@ pub(crate) fn load(
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> Vec<String> {
+    load_with(context, group, already_named, setting)
+}
+
+/// Like [`load`], but `spell` names each setting.
+pub(crate) fn load_with(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    already_named: &[Setting],
+    spell: fn(Setting, &RunLine) -> String,
+) -> Vec<String> {
     let needs_clients = !group.is_open() && !already_named.contains(&Setting::Clients);
-    let clients = needs_clients.then(|| setting(Setting::Clients, group.config()));
+    let clients = needs_clients.then(|| spell(Setting::Clients, group.config()));
     distinct(
         clients
             .into_iter()
-            .chain(settings(context, group, already_named)),
+            .chain(settings_with(context, group, already_named, spell)),
     )
 }
 

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::systems::other_systems;
 use crate::groups::group::Group;
-use crate::groups::id::in_macro;
+use crate::groups::id::in_version_row;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::system::{Subject, has_system_file};
@@ -161,37 +161,14 @@ impl Pair<'_, '_> {
             .nth(row.replicas)
             .map_or(row.replicas.to_string(), str::to_owned);
         let mut words = vec![format!("{size} replica{}", text_if(row.replicas != 1, "s"))];
-        for phrase in phrases::load(context, &self.after, &[]) {
-            let setting =
-                Setting::further().find(|setting| phrases::setting(*setting, row) == phrase);
-            words.push(
-                setting
-                    .and_then(|setting| setting_id(setting, row))
-                    .unwrap_or(phrase),
-            );
-        }
+        words.extend(phrases::load_with(context, &self.after, &[], setting_id));
         format!("{} ({})", row.workload, words.join(", "))
     }
 }
 
-/// Spells a program's setting for [`Pair::id`]. Returns `None` if sentences spell it the same way.
-fn setting_id(setting: Setting, row: &RunLine) -> Option<String> {
-    Some(match (setting, setting.amount(row).as_str()) {
-        (Setting::Durability, "fsync") => "syncs".to_owned(),
-        (Setting::Durability, "none") => "no syncs".to_owned(),
-        (Setting::Durability, "tmpfs") => "logs in memory".to_owned(),
-        (Setting::Rtt, "none") => "no added round trips".to_owned(),
-        (Setting::SyncTime, "none") => "no added time for syncs".to_owned(),
-        (_, "" | "none" | "default") => return None,
-        (Setting::Transport, "websocket") => "WebSockets".to_owned(),
-        (Setting::Cpus, "0.1") => "a tenth of a processor for each replica".to_owned(),
-        (Setting::Cpus | Setting::Rate, _) => in_macro(setting, row),
-        (Setting::Rtt, time) => format!("round trips of {time}"),
-        (Setting::ClientRtt, time) => format!("round trips of {time} to the clients"),
-        (Setting::Jitter, time) => format!("a jitter of {time}"),
-        (Setting::Bandwidth, rate) => format!("links of {rate}"),
-        _ => return None,
-    })
+/// Spells a program's setting for [`Pair::id`].
+fn setting_id(setting: Setting, row: &RunLine) -> String {
+    in_version_row(setting, row).unwrap_or_else(|| phrases::setting(setting, row))
 }
 
 /// Pairs the first program of a directory with its last one, under each load.
