@@ -1,7 +1,6 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_formats::results::RunLine;
-use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::results::{Operation, OrOther, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 
