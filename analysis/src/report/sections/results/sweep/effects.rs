@@ -89,13 +89,18 @@ fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     (setting.amount(group.config()), value)
 }
 
-/// Returns the table for a terminal. A single setting is named once, in the header.
-pub(crate) fn short_table(context: &Context<'_>) -> Table {
+/// Returns the comparisons of all varied settings.
+pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
     let all = context
         .varied
         .iter()
         .flat_map(|varied| setting_effects(context, varied.setting));
-    let comparisons: Vec<_> = all.map(|effect| effect.comparison).collect();
+    all.map(|effect| effect.comparison).collect()
+}
+
+/// Returns the table for a terminal. A single setting is named once, in the header.
+pub(crate) fn short_table(context: &Context<'_>) -> Table {
+    let comparisons = comparisons(context);
     let mut table = effects::short_table(&comparisons);
     if context.varied.len() == 1
         && let Some(at) = table.position("setting")
