@@ -11,7 +11,7 @@ const DIGITS: i32 = 3;
 const MAX_ADDED_DIGITS: i32 = 4;
 
 /// From this ratio on, "1.5 times" is easier to understand than "50 % more".
-pub(crate) const TIMES: f64 = 1.5;
+pub(crate) const MIN_RATIO_AS_FACTOR: f64 = 1.5;
 
 /// A number with its precision.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -160,7 +160,7 @@ pub(crate) fn signed_percent(ratio: f64) -> String {
 /// larger one, and for multiples.
 pub(crate) fn change_in_words(ratio: f64, [less, more, much]: [&str; 3]) -> String {
     match ratio {
-        TIMES.. => format!("{} times as {much}", times(ratio)),
+        MIN_RATIO_AS_FACTOR.. => format!("{} times as {much}", times(ratio)),
         1.0.. => format!("{} % {more}", percent_off(ratio)),
         _ => format!("{} % {less}", percent_off(ratio)),
     }
@@ -168,7 +168,11 @@ pub(crate) fn change_in_words(ratio: f64, [less, more, much]: [&str; 3]) -> Stri
 
 /// Returns the word between [`change_in_words`] and the other side.
 pub(crate) fn than_or_as(ratio: f64) -> &'static str {
-    if ratio >= TIMES { "as" } else { "than" }
+    if ratio >= MIN_RATIO_AS_FACTOR {
+        "as"
+    } else {
+        "than"
+    }
 }
 
 /// Returns a count with all digits: `12,345`.

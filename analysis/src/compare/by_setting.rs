@@ -13,7 +13,7 @@ use crate::groups::differences::{Policy, differ_only_in};
 use crate::groups::group::as_planned;
 use crate::groups::settings::{Aspect, settings};
 use crate::input::data::Data;
-use crate::input::system::{is_null_system, with_replicas};
+use crate::input::system::{is_null_system, system_and_replicas_label};
 use crate::lists::distinct;
 use crate::report::wording::english;
 
@@ -165,11 +165,14 @@ fn pair(
     let from = base.row.as_ref()?;
     let to = other.row.as_ref()?;
     let system = match setting {
-        Setting::System => arrow(&with_replicas(from), &with_replicas(to)),
-        Setting::Replicas => format!("{} → ×{}", with_replicas(from), to.replicas),
+        Setting::System => arrow(
+            &system_and_replicas_label(from),
+            &system_and_replicas_label(to),
+        ),
+        Setting::Replicas => format!("{} → ×{}", system_and_replicas_label(from), to.replicas),
         _ => {
             let values = arrow(&setting.value(from), &setting.value(to));
-            format!("{}, {values}", with_replicas(from))
+            format!("{}, {values}", system_and_replicas_label(from))
         }
     };
     // Use the more detailed label, because one configuration may be paired with several of another
@@ -206,12 +209,12 @@ fn side_wording(
     let system_of_both = match setting {
         Setting::System => {
             return SideWording::for_sides(
-                &(with_replicas(from) + &distinguishing_settings),
-                &with_replicas(to),
+                &(system_and_replicas_label(from) + &distinguishing_settings),
+                &system_and_replicas_label(to),
             );
         }
         Setting::Replicas => from.system.to_string(),
-        _ => with_replicas(from),
+        _ => system_and_replicas_label(from),
     };
     let value = setting.value(to);
     let with_base_value = format!("with {}", setting.value(from));

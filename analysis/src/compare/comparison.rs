@@ -14,7 +14,7 @@ use super::trend_rows::Trend;
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::situations::Standing;
+use crate::input::situations::SituationOutcome;
 use crate::lists::{distinct, text_if};
 use crate::report::sections::precision::shortfalls;
 
@@ -252,7 +252,7 @@ impl Comparison {
             let violated = data
                 .situations
                 .iter()
-                .filter(|situation| situation.standing == Standing::Violated);
+                .filter(|situation| situation.standing == SituationOutcome::Violated);
             self.warnings.push(format!(
                 "not compared (no metrics): {situations} of {side} ({} violated); see `telegraft report`",
                 violated.count()
@@ -283,12 +283,12 @@ fn has_failed(run: &Run) -> bool {
     let measurement_flaws = [GeneratorSaturated, ScheduleMissed, Interrupted];
     let system_worked =
         |row: &RunLine| row.counts() || measurement_flaws.iter().any(|flaw| row.verdict == *flaw);
-    !(run.is_complete() && run.audit_fine() && run.rows.iter().all(system_worked))
+    !(run.is_complete() && run.audit_ok_or_skipped() && run.rows.iter().all(system_worked))
 }
 
 /// Returns the reason why a run is invalid.
 fn invalid_reason(run: &Run) -> String {
-    if run.audit_fine() {
+    if run.audit_ok_or_skipped() {
         run.verdict()
     } else {
         format!("{}; audit: {}", run.verdict(), run.audits())

@@ -16,7 +16,9 @@ use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::{delay_by, delay_label, delays_differ, is_null_system, with_replicas};
+use crate::input::system::{
+    delay_label, delay_mechanism, delays_differ, is_null_system, system_and_replicas_label,
+};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::shortened;
@@ -118,7 +120,7 @@ fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Tri
         Selection::Valid => true,
         Selection::WithoutStalls => {
             slowest_percentile(trial) <= outlier_threshold
-                && !trial.waits.is_some_and(|waits| waits.reach(stall_us))
+                && !trial.waits.is_some_and(|waits| waits.has_stall(stall_us))
         }
     };
     side.iter().filter(is_selected).cloned().collect()
@@ -201,7 +203,7 @@ impl Configuration {
     }
 
     fn delay_mechanism(&self) -> Option<&str> {
-        delay_by(self.row.as_ref()?)
+        delay_mechanism(self.row.as_ref()?)
     }
 
     /// Warns if the delays of two configurations come from different mechanisms.
@@ -460,7 +462,7 @@ fn group_into_configurations(
 ) -> Vec<Configuration> {
     let groups = grouped_by(as_planned(data), |&run| {
         let row = run.config();
-        let system = (&row.system, row.replicas, delay_by(row));
+        let system = (&row.system, row.replicas, delay_mechanism(row));
         let part = by_part.then(|| row.configuration_name());
         let origin = machine_and_build(run);
         (&row.config_hash, &row.workload, system, part, origin)
@@ -486,7 +488,7 @@ fn group_into_configurations(
     for configuration in &mut configurations {
         if let Some(row) = &configuration.row {
             configuration.system = [
-                vec![with_replicas(row)],
+                vec![system_and_replicas_label(row)],
                 distinguishing_settings(row, &all_rows, None),
             ]
             .concat()

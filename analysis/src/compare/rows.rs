@@ -5,7 +5,7 @@ use super::trial::{Statistic, Trial, TrialValue};
 use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
 use crate::input::op::{ALL, is_pseudo_operation};
-use crate::input::run::Turn;
+use crate::input::run::Round;
 use crate::lists::distinct;
 use crate::number::sig3;
 use crate::stats::{Estimate, Verdict};
@@ -50,7 +50,7 @@ pub(super) struct OperationKey {
 #[derive(Debug)]
 pub(super) struct SideSample {
     /// The value in each trial that has the operation.
-    values: Vec<(Turn, TrialValue)>,
+    values: Vec<(Round, TrialValue)>,
     statistic: Statistic,
     /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is
     /// beyond it; otherwise 0.
@@ -102,7 +102,7 @@ pub(super) fn correct_for_multiple_tests(rows: &mut [MetricRow]) {
             .collect();
         let tests = tested.len();
         for difference in tested {
-            *difference = difference.among(tests);
+            *difference = difference.corrected_for(tests);
         }
     }
 }
@@ -168,9 +168,9 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
 /// Returns the second side's values and then the first's, as a ratio needs them. Unless
 /// `may_be_interleaved`, no trials can be paired.
 pub(super) fn in_ratio_order(
-    sides: [&[(Turn, TrialValue)]; 2],
+    sides: [&[(Round, TrialValue)]; 2],
     may_be_interleaved: bool,
-) -> [Vec<(Turn, TrialValue)>; 2] {
+) -> [Vec<(Round, TrialValue)>; 2] {
     [1, 0].map(|side| {
         // Trials from different directories are never paired, so give each side its own directory.
         let turn = |original_turn| {
@@ -277,7 +277,7 @@ impl MetricRow {
             return None;
         }
         let [b, a] = difference
-            .figures
+            .values
             .map(|value| sig3(self.statistic.in_shown_unit(value)));
         Some(match difference.ratio.trials {
             count if difference.is_geometric_mean => {
@@ -346,7 +346,7 @@ impl SideSample {
     }
 
     fn new(
-        values: Vec<(Turn, TrialValue)>,
+        values: Vec<(Round, TrialValue)>,
         statistic: Statistic,
         resolution_us: f64,
     ) -> SideSample {

@@ -60,7 +60,7 @@ impl Stalls {
         let stall_us = pair.stall_us();
         let no_stall = TrialValue::Known(1.0);
         let score = |trial: &Trial| {
-            let stalled: f64 = if trial.waits?.reach(stall_us) {
+            let stalled: f64 = if trial.waits?.has_stall(stall_us) {
                 1.0
             } else {
                 0.0
@@ -80,7 +80,9 @@ impl Stalls {
             pair: index,
             // `shared` is in ratio order, with the second side first.
             sides: [1, 0].map(|side| counts(&shared.sides[side])),
-            difference: shared.difference(None, Metric::OkPerS, noise)?.among(tests),
+            difference: shared
+                .difference(None, Metric::OkPerS, noise)?
+                .corrected_for(tests),
         };
         if stalls.sides.iter().all(|side| side.stalled == 0) {
             return None;

@@ -220,8 +220,8 @@ fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
                 let samples: Vec<&SideSample> = sides.iter().map(|(_, sample)| *sample).collect();
                 SideSample::pooled(&samples)
             });
-            let difference =
-                rows::unpaired_difference([&before, &after], comparison.noise)?.among(tests);
+            let difference = rows::unpaired_difference([&before, &after], comparison.noise)?
+                .corrected_for(tests);
             difference.is_significant().then_some(difference)
         };
         let mut ends = splits(&estimated_sides, &test);

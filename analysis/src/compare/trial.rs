@@ -9,7 +9,7 @@ pub(super) use crate::groups::metric::TrialValue;
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op, is_pseudo_operation};
-use crate::input::run::{Run, Turn, missed};
+use crate::input::run::{Round, Run, missed};
 use crate::stats::Better;
 
 /// What a row compares.
@@ -38,7 +38,7 @@ pub(super) struct Reading {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Trial {
     pub(super) readings: Vec<Reading>,
-    pub(super) turn: Turn,
+    pub(super) turn: Round,
     /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
     /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or

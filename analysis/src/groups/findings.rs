@@ -78,7 +78,7 @@ impl Saturation {
 
 /// Returns the throughput as `table` shows it, which includes the runs with errors.
 fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
-    let with_error_runs = group.counting_for(Metric::AchievedPerS);
+    let with_error_runs = group.with_usable_invalid_runs(Metric::AchievedPerS);
     with_error_runs.as_ref().unwrap_or(group).ok_per_s(ALL)
 }
 
@@ -133,7 +133,7 @@ impl<'g> Step<'g> {
         tests: usize,
     ) -> Option<Self> {
         let mut step = Step::new(from, to, metric)?;
-        step.difference = step.difference.among(tests);
+        step.difference = step.difference.corrected_for(tests);
         Some(step)
     }
 

@@ -15,7 +15,7 @@ use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, ascending, missed, recorded, sum};
-use crate::input::system::{delay_label, is_null_system, with_replicas};
+use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
 
@@ -143,7 +143,7 @@ impl<'a> Group<'a> {
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
     pub(crate) fn system(&self) -> String {
-        with_replicas(self.config()) + &self.label
+        system_and_replicas_label(self.config()) + &self.label
     }
 
     /// Returns the operations. If there are several, [`ALL`] comes last.

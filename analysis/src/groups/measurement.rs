@@ -20,14 +20,14 @@ pub(crate) struct Measurement {
 impl<'a> Group<'a> {
     /// Returns a copy of the group that also counts the invalid runs in which `metric` is still
     /// meaningful, as `table` and `plot` do. Returns `None` if there are no such runs.
-    pub(crate) fn counting_for(&self, metric: Metric) -> Option<Group<'a>> {
+    pub(crate) fn with_usable_invalid_runs(&self, metric: Metric) -> Option<Group<'a>> {
         let is_usable: fn(&Run) -> bool = match metric {
             // Without these runs, an overload would hide its own errors.
             Metric::OkPerS | Metric::AchievedPerS | Metric::ErrorRate => {
                 Run::is_valid_but_for_errors
             }
             // Elections do not depend on the load before them.
-            Metric::ElectionTime => Run::audit_fine,
+            Metric::ElectionTime => Run::audit_ok_or_skipped,
             _ => return None,
         };
         let mut counted = self.runs.clone();

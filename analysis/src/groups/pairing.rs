@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue, sample};
 use crate::input::op::Op;
-use crate::input::run::{Run, Turn};
+use crate::input::run::{Round, Run};
 use crate::stats::{self, Estimate, Interval, LogMean, NOISE, Verdict};
 
 /// The largest relative difference between numbers that differ only by rounding errors.
@@ -67,14 +67,14 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
     Some(reduced)
 }
 
-fn has_valid_trial(group: &Group<'_>, turn: Turn) -> bool {
+fn has_valid_trial(group: &Group<'_>, turn: Round) -> bool {
     group.valid_runs.iter().any(|run| run.turn() == turn)
 }
 
 /// Returns the trials that have a value. A percentile beyond the timeout has no logarithm. If at
 /// most one trial in five has such a value, those are dropped, so that the others still give a
 /// ratio.
-fn usable_trials(side: &[(Turn, TrialValue)]) -> Vec<&(Turn, TrialValue)> {
+fn usable_trials(side: &[(Round, TrialValue)]) -> Vec<&(Round, TrialValue)> {
     let timeouts = side
         .iter()
         .filter(|(_, value)| value.known_or_infinite() == Some(f64::INFINITY))
@@ -86,11 +86,11 @@ fn usable_trials(side: &[(Turn, TrialValue)]) -> Vec<&(Turn, TrialValue)> {
         .collect()
 }
 
-fn turns(side: &[&(Turn, TrialValue)]) -> BTreeSet<Turn> {
+fn turns(side: &[&(Round, TrialValue)]) -> BTreeSet<Round> {
     side.iter().map(|(turn, _)| *turn).collect()
 }
 
-fn directories(turns: &BTreeSet<Turn>) -> BTreeSet<usize> {
+fn directories(turns: &BTreeSet<Round>) -> BTreeSet<usize> {
     turns.iter().map(|(directory, _)| *directory).collect()
 }
 
@@ -104,7 +104,7 @@ pub(crate) struct SharedTrials<'a> {
 impl<'a> SharedTrials<'a> {
     /// Rows from different directories have no turns in common, and keep all their trials. A suite
     /// that lists a configuration twice has two trials in a turn, which make no independent pairs.
-    pub(crate) fn new(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
+    pub(crate) fn new(sides: [&'a [(Round, TrialValue)]; 2]) -> Self {
         let mut sides = sides.map(usable_trials);
         let numerator_turns = turns(&sides[0]);
         let denominator_turns = turns(&sides[1]);
@@ -146,11 +146,11 @@ impl<'a> SharedTrials<'a> {
             mean,
             tests: 1.0,
             spans_directories: false,
-            figures: [a, b],
+            values: [a, b],
             is_paired: self.is_paired,
             is_geometric_mean: self.count() > 1
                 && !matches!(self.sides[0][0], TrialValue::Rate(..)),
-            has_own_figures: quotient_of_rows
+            differs_from_rows: quotient_of_rows
                 .is_some_and(|quotient| (a / b / quotient - 1.0).abs() > DISPLAY_PRECISION),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
             metric,
@@ -168,16 +168,16 @@ pub(crate) struct Difference {
     /// The number of tests for which the interval is widened. With 1, it is the 95 % interval.
     pub(crate) tests: f64,
     /// The ratio's numerator and denominator.
-    pub(crate) figures: [f64; 2],
+    pub(crate) values: [f64; 2],
     pub(crate) is_paired: bool,
     /// Whether two groups of a report were measured by different commands, so that the machine may
     /// have changed in between.
     pub(crate) spans_directories: bool,
-    /// Whether `figures` are geometric means over trials, and not pooled values.
+    /// Whether `values` are geometric means over trials, and not pooled values.
     pub(crate) is_geometric_mean: bool,
-    /// Whether the ratio differs from the quotient of the two table rows. `figures` must then be
+    /// Whether the ratio differs from the quotient of the two table rows. `values` must then be
     /// shown with it.
-    pub(crate) has_own_figures: bool,
+    pub(crate) differs_from_rows: bool,
     /// The largest change that does not matter, or that the resolution of the values may cause.
     pub(crate) noise: f64,
     pub(crate) metric: Metric,
@@ -195,7 +195,7 @@ impl Difference {
     }
 
     /// Widens the confidence interval to correct for this many `tests`.
-    pub(crate) fn among(self, tests: usize) -> Difference {
+    pub(crate) fn corrected_for(self, tests: usize) -> Difference {
         let tests = tests.max(1) as f64;
         Difference {
             ratio: self.mean.estimate(tests),
@@ -317,12 +317,12 @@ mod tests {
     #[test]
     fn a_ratio_has_the_trials_that_both_rows_have() {
         let result = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
-        assert!(result.is_significant() && result.has_own_figures);
+        assert!(result.is_significant() && result.differs_from_rows);
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
-        assert!((result.figures[1] - expected).abs() < 1e-9, "{result:?}");
+        assert!((result.values[1] - expected).abs() < 1e-9, "{result:?}");
         assert!((result.ratio.value - 0.8).abs() < 1e-9, "{result:?}");
         assert_eq!(result.trials(), "3 paired trials");
-        assert!(!throughput(&trials(0, ".x..", 0.8), &trials(0, ".x..", 1.0)).has_own_figures);
+        assert!(!throughput(&trials(0, ".x..", 0.8), &trials(0, ".x..", 1.0)).differs_from_rows);
     }
 
     #[test]

@@ -59,7 +59,7 @@ impl Waits {
     }
 
     /// Whether the longest wait is at least `stall_us`, or no response came at all.
-    pub(crate) fn reach(self, stall_us: u64) -> bool {
+    pub(crate) fn has_stall(self, stall_us: u64) -> bool {
         self.longest_us.is_none_or(|us| us >= stall_us)
     }
 }

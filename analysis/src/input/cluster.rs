@@ -16,13 +16,13 @@ pub(crate) struct Cluster {
     /// The cores that the leader of each second used.
     pub(crate) leader_cores: Option<Rate>,
     /// The metrics of the leader's consensus actor.
-    pub(crate) actor: Actor,
+    pub(crate) actor: ActorMetrics,
 }
 
 /// The metrics of the consensus actor, over the leader's seconds. Older results have none of these
 /// values.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Actor {
+pub(crate) struct ActorMetrics {
     /// The highest p99 of the mailbox's depth in any second.
     pub(crate) depth: Option<f64>,
     pub(crate) batch: Option<Rate>,
@@ -52,7 +52,7 @@ impl ActorSample {
     }
 }
 
-impl Actor {
+impl ActorMetrics {
     fn add(&mut self, sample: ActorSample) {
         self.depth = max_known(self.depth, sample.depth);
         add_second(&mut self.batch, sample.batch);
@@ -86,10 +86,10 @@ pub(crate) struct ReplicaTotals {
     /// fdatasyncs of its log; none if they were never known.
     pub(crate) fdatasyncs: Option<Rate>,
     /// Entries that were missing from its log, compared with the longest log.
-    pub(crate) lag_entries: Option<OverSeconds>,
+    pub(crate) lag_entries: Option<MedianAndMax>,
     /// Entries that the leader had committed and this replica had not applied. The seconds in which
     /// it led itself are left out.
-    pub(crate) stale_entries: Option<OverSeconds>,
+    pub(crate) stale_entries: Option<MedianAndMax>,
     /// Raft messages that it sent; none if they were never known.
     pub(crate) raft_messages: Option<Rate>,
     pub(crate) in_any_role: Usage,
@@ -127,18 +127,18 @@ impl Rate {
 
 /// The median and the maximum of a count over the seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct OverSeconds {
+pub(crate) struct MedianAndMax {
     pub(crate) median: u64,
     pub(crate) max: u64,
 }
 
-impl OverSeconds {
+impl MedianAndMax {
     /// Returns the median by nearest rank, and the maximum; none without seconds.
-    fn from_counts(mut seconds: Vec<u64>) -> Option<OverSeconds> {
+    fn from_counts(mut seconds: Vec<u64>) -> Option<MedianAndMax> {
         seconds.sort_unstable();
         let max = *seconds.last()?;
         let median = seconds[(seconds.len() - 1) / 2];
-        Some(OverSeconds { median, max })
+        Some(MedianAndMax { median, max })
     }
 }
 
@@ -284,8 +284,8 @@ impl RunRows {
         }
         for (id, samples) in lags {
             if let Some(replica) = cluster.replicas.get_mut(&id) {
-                replica.lag_entries = OverSeconds::from_counts(samples.lag_entries);
-                replica.stale_entries = OverSeconds::from_counts(samples.stale_entries);
+                replica.lag_entries = MedianAndMax::from_counts(samples.lag_entries);
+                replica.stale_entries = MedianAndMax::from_counts(samples.stale_entries);
             }
         }
         ClusterSummary {
@@ -395,7 +395,7 @@ mod tests {
         assert!((rate.per_s() - 10.0).abs() < 1e-9);
         let replica_2 = &finished.cluster.replicas[&2];
         assert_eq!((replica_2.seconds, replica_2.leader_seconds), (4, 2));
-        let median_and_max = |median, max| Some(OverSeconds { median, max });
+        let median_and_max = |median, max| Some(MedianAndMax { median, max });
         assert_eq!(replica_2.lag_entries, median_and_max(1, 3));
         assert_eq!(replica_2.stale_entries, median_and_max(20, 50));
         assert_eq!(

@@ -44,7 +44,7 @@ pub(crate) struct Data {
     pub(crate) subject: Subject,
     /// The subject's results alone, if it is a user's program beside other systems, or in several
     /// directories.
-    pub(crate) of_program: Option<Box<Data>>,
+    pub(crate) program_data: Option<Box<Data>>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
 }
@@ -107,12 +107,12 @@ impl Data {
     /// Sets the `chosen` percentiles, or else those of the first suite that names some. If the
     /// subject is a user's program, only its suites are searched.
     pub(crate) fn with_percentiles(mut self, chosen: &[Percentile]) -> Data {
-        let mut sources = self.of_program.as_deref().unwrap_or(&self).sources.iter();
+        let mut sources = self.program_data.as_deref().unwrap_or(&self).sources.iter();
         match sources.find_map(|source| percentiles_of(source.suite.as_deref()?)) {
             Some(from_suite) if chosen.is_empty() => self.percentiles.extend(from_suite),
             _ => self.percentiles.extend(chosen),
         }
-        if let Some(program) = &mut self.of_program {
+        if let Some(program) = &mut self.program_data {
             program.percentiles.clone_from(&self.percentiles);
         }
         self
@@ -138,7 +138,7 @@ impl Data {
             problems: self.problems.clone(),
             changed_setup_files: self.changed_setup_files.clone(),
             subject: self.subject.clone(),
-            of_program: self.of_program.clone(),
+            program_data: self.program_data.clone(),
             unreadable: self.unreadable.clone(),
         }
     }
@@ -176,7 +176,7 @@ impl Data {
     }
 
     /// Returns warnings about what could not be read, with the first reason for each file.
-    pub(crate) fn unread(&self) -> Vec<String> {
+    pub(crate) fn read_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.lost_runs > 0 {
             let runs = counted(self.lost_runs, "run");
@@ -212,12 +212,17 @@ impl Data {
         warnings
     }
 
-    /// Returns [`Data::failures`] and [`Data::unread`], and names the directories whose replicas
-    /// synced their logs to a shared folder.
+    /// Returns [`Data::failures`] and [`Data::read_warnings`], and names the directories whose
+    /// replicas synced their logs to a shared folder.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let shared_folders =
             (0..self.sources.len()).filter_map(|index| self.shared_folder_warning(index));
-        [self.failures(), self.unread(), shared_folders.collect()].concat()
+        [
+            self.failures(),
+            self.read_warnings(),
+            shared_folders.collect(),
+        ]
+        .concat()
     }
 
     fn shared_folder_warning(&self, source_index: usize) -> Option<String> {
@@ -243,7 +248,7 @@ impl Data {
     ///
     /// # Errors
     /// Some `runs.csv` is not empty but has no readable run.
-    pub(crate) fn readable(&self) -> Result<(), AnalysisError> {
+    pub(crate) fn check_readable(&self) -> Result<(), AnalysisError> {
         match &self.unreadable {
             Some(problem) => Err(ResultsError::Unreadable(problem.clone()).into()),
             None => Ok(()),

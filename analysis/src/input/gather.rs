@@ -127,7 +127,7 @@ impl Data {
             let testbed = resumed_on.or(source.testbed.as_ref());
             run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
             let mut probes = source.probes.iter();
-            run.met_goal =
+            run.met_slo =
                 probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);
             run.source = index;
             run.machine_and_build = machine_and_build;

@@ -9,7 +9,7 @@ use crate::input::run::{Run, missed, sum};
 use crate::stats::Responses;
 
 /// Returns the SLOs that the pooled runs miss; `None` without SLOs, or if a histogram is missing.
-pub(crate) fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
+pub(crate) fn pooled_slo_misses(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
     if workload.slo.is_empty() {
         return None;
     }

@@ -295,7 +295,7 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
             let id = run.config().run_id.clone();
             self.run_index_by_id.entry(id).or_insert(at);
         }
-        if self.problems.is_empty() && self.runs.iter().all(Run::audit_fine) {
+        if self.problems.is_empty() && self.runs.iter().all(Run::audit_ok_or_skipped) {
             return;
         }
         // A damaged row may still name its run and a violation. Errors are ignored, because the

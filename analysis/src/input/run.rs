@@ -17,7 +17,7 @@ use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, SEND, is_pseudo_operation};
 use crate::input::shards::split_shard_texts;
-use crate::input::system::{delay_by, has_system_file, is_default, is_null_system};
+use crate::input::system::{delay_mechanism, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
 use crate::lists::distinct;
 use crate::stats::Responses;
@@ -89,7 +89,7 @@ pub(crate) struct Run {
     pub(crate) missing_ops: Vec<Op>,
     /// Whether it is a probe of `find-max` that met the SLO. Such a probe is valid even if the
     /// generator was late, because that only adds to the response times.
-    pub(crate) met_goal: bool,
+    pub(crate) met_slo: bool,
 }
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -130,7 +130,7 @@ pub(crate) struct ConfigurationKey<'a> {
 
 /// A run's directory and trial number. Runs that agree in both belong to the same round of
 /// interleaved trials.
-pub(crate) type Turn = (usize, u32);
+pub(crate) type Round = (usize, u32);
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
@@ -150,7 +150,7 @@ impl Run {
             system: &row.system,
             replicas: row.replicas,
             config_hash: &row.config_hash,
-            delay_mechanism: delay_by(row),
+            delay_mechanism: delay_mechanism(row),
             pool: self.pool(),
         }
     }
@@ -256,13 +256,13 @@ impl Run {
     }
 
     /// Whether the audit found nothing wrong, or was skipped.
-    pub(crate) fn audit_fine(&self) -> bool {
+    pub(crate) fn audit_ok_or_skipped(&self) -> bool {
         self.rows.iter().all(|row| row.audit.is_known())
     }
 
     /// Whether the audit could not be done, and no violation was seen.
     pub(crate) fn audit_impossible(&self) -> bool {
-        !self.audit_fine() && !self.rows.iter().any(|row| is_violation(&row.audit))
+        !self.audit_ok_or_skipped() && !self.rows.iter().any(|row| is_violation(&row.audit))
     }
 
     /// Whether it measured a cluster whose replicas can be audited.
@@ -296,19 +296,19 @@ impl Run {
     pub(crate) fn valid(&self) -> bool {
         let late_verdicts = [RunVerdict::ScheduleMissed, RunVerdict::GeneratorSaturated];
         let is_late_but_met_slo = |row: &RunLine| {
-            self.met_goal && late_verdicts.iter().any(|verdict| row.verdict == *verdict)
+            self.met_slo && late_verdicts.iter().any(|verdict| row.verdict == *verdict)
         };
         let rows_are_valid = self
             .rows
             .iter()
             .all(|row| row.counts() || is_late_but_met_slo(row));
-        self.is_complete() && self.audit_fine() && rows_are_valid
+        self.is_complete() && self.audit_ok_or_skipped() && rows_are_valid
     }
 
     /// Whether the run would be valid if any number of its operations were allowed to fail.
     pub(crate) fn is_valid_but_for_errors(&self) -> bool {
         let is_measured = |row: &RunLine| row.counts() || row.verdict == RunVerdict::Errors;
-        self.is_complete() && self.audit_fine() && self.rows.iter().all(is_measured)
+        self.is_complete() && self.audit_ok_or_skipped() && self.rows.iter().all(is_measured)
     }
 
     /// Whether the run would be valid if its other shards were there.
@@ -316,13 +316,14 @@ impl Run {
         let only_some_are_missing = |shards: &Shards| {
             shards.found.len() < shards.expected_count as usize && shards.problems.len() == 1
         };
-        let is_otherwise_valid = self.audit_fine() && self.rows.iter().all(|row| row.counts());
+        let is_otherwise_valid =
+            self.audit_ok_or_skipped() && self.rows.iter().all(|row| row.counts());
         self.shards.as_ref().is_some_and(only_some_are_missing)
             && self.missing_ops.is_empty()
             && is_otherwise_valid
     }
 
-    pub(crate) fn turn(&self) -> Turn {
+    pub(crate) fn turn(&self) -> Round {
         (self.source, self.config().trial)
     }
 
@@ -383,6 +384,21 @@ impl Run {
         } else {
             format!("{verdict}; {INCOMPLETE}{problems}")
         }
+    }
+
+    /// Returns the verdict that all invalid rows share, or `Valid` if there are none. Returns
+    /// `None` if the run is incomplete, or its verdicts differ or are unknown.
+    pub(crate) fn sole_verdict(&self) -> Option<RunVerdict> {
+        if !self.is_complete() {
+            return None;
+        }
+        let mut invalid = self
+            .rows
+            .iter()
+            .map(|row| row.verdict.known())
+            .filter(|verdict| *verdict != Some(RunVerdict::Valid));
+        let first = invalid.next().unwrap_or(Some(RunVerdict::Valid))?;
+        invalid.all(|other| other == Some(first)).then_some(first)
     }
 
     /// Lists the missing rows: `its row "all" is missing`. None if no row is missing.

@@ -13,7 +13,7 @@ use telegraft_formats::results::{
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::input::data::Data;
-use crate::input::goals::misses_together;
+use crate::input::goals::pooled_slo_misses;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{self, Run, Shards, StartSkew, missed, unusual_values};
 use crate::input::timeline::Timeline;
@@ -205,7 +205,7 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
 fn check_slos(run: &mut Run, workload: &Workload) {
     let has_rate = workload.slo.values().any(|slo| slo.ok_per_s.is_some());
     let misses = if run.valid() {
-        misses_together(workload, &[&*run])
+        pooled_slo_misses(workload, &[&*run])
     } else {
         None
     };

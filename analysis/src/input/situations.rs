@@ -8,7 +8,7 @@ use serde::Deserialize;
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum Standing {
+pub(crate) enum SituationOutcome {
     /// The cluster violated a consistency guarantee.
     Violated,
     /// A replica crashed, or the cluster did not recover.
@@ -37,7 +37,7 @@ pub(crate) struct Situation {
     pub(crate) name: String,
     /// What happens in the situation.
     pub(crate) text: String,
-    pub(crate) standing: Standing,
+    pub(crate) standing: SituationOutcome,
     /// Why the script did not come to its end.
     pub(crate) reason: Option<String>,
     pub(crate) violations: Vec<String>,
@@ -48,7 +48,7 @@ impl Situation {
     /// It is recognised by its name, because older files do not record this caveat.
     pub(crate) fn result(&self) -> String {
         match self.standing {
-            Standing::Passed if self.name.starts_with("snapshot-") => {
+            SituationOutcome::Passed if self.name.starts_with("snapshot-") => {
                 "passed with no snapshot seen".to_owned()
             }
             standing => standing.to_string(),

@@ -33,7 +33,7 @@ pub(crate) struct ViolationPicture {
 /// Whether the cluster stayed consistent in a run. The worst result comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum StressAnswer {
+pub(crate) enum StressOutcome {
     /// A consistency guarantee was violated.
     Violated,
     /// No violation was found, but the run did not test everything that it should.
@@ -52,18 +52,18 @@ impl Stress {
     }
 
     /// Returns the run's answer. It is the file's judgement, unless something in the file is worse.
-    pub(crate) fn answer(&self) -> StressAnswer {
+    pub(crate) fn outcome(&self) -> StressOutcome {
         let has_violation = |verdict: &StressVerdict| {
             verdict.judgement == Judgement::Violated
                 || !verdict.check.is_consistent()
                 || verdict.wrong_answers > 0
         };
         if self.verdict.as_ref().is_some_and(has_violation) {
-            StressAnswer::Violated
+            StressOutcome::Violated
         } else if self.inconclusive_reasons().is_empty() {
-            StressAnswer::Consistent
+            StressOutcome::Consistent
         } else {
-            StressAnswer::Inconclusive
+            StressOutcome::Inconclusive
         }
     }
 

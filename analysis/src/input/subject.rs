@@ -11,8 +11,8 @@ use telegraft_formats::workload::counted;
 use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::situations::{Situation, Standing};
-use crate::input::stress::{Stress, StressAnswer};
+use crate::input::situations::{Situation, SituationOutcome};
+use crate::input::stress::{Stress, StressOutcome};
 use crate::input::system::{Subject, has_system_file, is_null_system};
 use crate::lists::distinct;
 
@@ -73,7 +73,7 @@ impl Data {
             self.unused.extend(notes);
             let selected = self.of_system(&self.subject);
             self.unused.clone_from(&selected.unused);
-            self.of_program = Some(Box::new(selected));
+            self.program_data = Some(Box::new(selected));
         }
     }
 
@@ -96,7 +96,7 @@ impl Data {
         let systems = self.systems();
         let mut selected = self.clone();
         selected.subject = subject.clone();
-        selected.of_program = None;
+        selected.program_data = None;
         // The null system runs Telegraft's server, so it is no upper bound for another system.
         let is_ceiling = |run: &Run| is_null_system(run.config()) && *subject == Subject::Telegraft;
         selected
@@ -145,7 +145,7 @@ impl Data {
         }
         let is_new =
             |run: &Run| new_workloads.contains(&(run.source, run.config().workload.clone()));
-        let is_violated = |stress: &Stress| stress.answer() == StressAnswer::Violated;
+        let is_violated = |stress: &Stress| stress.outcome() == StressOutcome::Violated;
         let is_kept =
             |stress: &&Stress| is_violated(stress) || self.run_of(stress).is_none_or(is_new);
         self.stress = self.stress.iter().filter(is_kept).cloned().collect();
@@ -156,7 +156,8 @@ impl Data {
         self.situations.retain(|situation| {
             let is_earlier =
                 |other: &Situation| other.source < situation.source && other.name == situation.name;
-            situation.standing == Standing::Violated || !all_situations.iter().any(is_earlier)
+            situation.standing == SituationOutcome::Violated
+                || !all_situations.iter().any(is_earlier)
         });
         let dropped_runs = runs_before - self.runs.len();
         let dropped_situations = all_situations.len() - self.situations.len();

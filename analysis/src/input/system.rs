@@ -38,7 +38,7 @@ pub(crate) fn is_default(row: &RunRow) -> bool {
 }
 
 /// Names the system of a row with its number of replicas, as in `telegraft ×3`.
-pub(crate) fn with_replicas(row: &RunRow) -> String {
+pub(crate) fn system_and_replicas_label(row: &RunRow) -> String {
     match row.replicas {
         0 => row.system.to_string(),
         n => format!("{} ×{n}", row.system),
@@ -70,7 +70,7 @@ fn is_read_fallback(provided: &RunRow, requested: &RunRow) -> bool {
 }
 
 /// Returns the mechanism that injected network delay between the replicas, if any.
-pub(crate) fn delay_by(row: &RunRow) -> Option<&str> {
+pub(crate) fn delay_mechanism(row: &RunRow) -> Option<&str> {
     let conditions = [row.rtt_us, row.jitter_us, row.bandwidth_bytes_per_s];
     let is_slowed = conditions.into_iter().flatten().any(|amount| amount > 0);
     match &row.delay_by {
@@ -83,13 +83,13 @@ pub(crate) fn delay_by(row: &RunRow) -> Option<&str> {
 
 /// Whether both rows have delays, and different mechanisms made them.
 pub(crate) fn delays_differ(one: &RunRow, other: &RunRow) -> bool {
-    let both = delay_by(one).zip(delay_by(other));
+    let both = delay_mechanism(one).zip(delay_mechanism(other));
     both.is_some_and(|(one, other)| one != other)
 }
 
 /// Whether proxies made the delay.
 pub(crate) fn has_proxies(row: &RunRow) -> bool {
-    delay_by(row) == Some(DelayBy::Proxies.name())
+    delay_mechanism(row) == Some(DelayBy::Proxies.name())
 }
 
 /// Returns `delayed by proxies` if one of the `others` got its delay from another mechanism.
@@ -97,7 +97,7 @@ pub(crate) fn delay_label<'a>(
     row: &RunRow,
     mut others: impl Iterator<Item = &'a RunLine>,
 ) -> Option<String> {
-    let mechanism = delay_by(row)?;
+    let mechanism = delay_mechanism(row)?;
     let differs = others.any(|other| delays_differ(row, other));
     differs.then(|| format!("delayed by {mechanism}"))
 }

@@ -170,7 +170,7 @@ impl Draft {
     /// # Errors
     /// If a `runs.csv` is not empty but has no readable run.
     pub fn json(&self) -> Result<String, AnalysisError> {
-        self.data.readable()?;
+        self.data.check_readable()?;
         Ok(json::report_json(&self.data, &self.document, &self.summary))
     }
 

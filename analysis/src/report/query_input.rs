@@ -1,11 +1,10 @@
 //! Reads the input of `telegraft table` and `telegraft plot`, and passes it to their layouts.
 
-use super::Summary;
 use super::query::dataset::{Dataset, same_name};
 use super::query::results::{OP, Results, Review, Split};
 use super::query::selection::Selection;
 use super::query::{Output, PlotLayout, Query, QueryError, TableLayout, plot, table};
-use super::sections::warnings;
+use super::sections::{summary, warnings};
 use super::user_table::{self, UserDataset};
 use super::wording::context::Context;
 use crate::input::data::Data;
@@ -76,12 +75,12 @@ impl Query {
             Data::read
         };
         let data = read(&self.paths)?.with_percentiles(&[]);
-        data.readable()?;
+        data.check_readable()?;
         let context = Context::new(&data);
-        let summary = Summary::new(&context);
+        let (consistent, verdict) = summary::verdict(&context);
         let review = Review {
-            consistent: summary.consistent,
-            verdict: summary.verdict,
+            consistent,
+            verdict,
             warn: warnings::marked_sentences,
         };
         let dataset = Results::split(&context, split).with_review(review);

@@ -78,11 +78,10 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
 fn list_items(section: &Section) -> Vec<String> {
     let item = |text: &Text| format!("- {}", text.markdown());
     let marked = |text: &Text| {
-        let text = text.markdown();
-        if text.starts_with(MARK) {
-            format!("- {text}")
+        if text.is_marked() {
+            item(text)
         } else {
-            format!("- {MARK} {text}")
+            format!("- {MARK} {}", text.markdown())
         }
     };
     let mut warnings = Vec::new();
@@ -119,7 +118,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     })?;
     let wanted = normalized(row);
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
-    let rows = || table.usual_rows.iter().copied().chain(0..keys.len());
+    let rows = || table.preferred_rows.iter().copied().chain(0..keys.len());
     let find_row = |matches: fn(&str, &str) -> bool| {
         rows().find(|at| matches(&normalized(&keys[*at]), &wanted))
     };
@@ -160,7 +159,7 @@ fn matches_with_extra_settings(key: &str, wanted: &str) -> bool {
 fn row_key(table: &Table, row: &[Cell]) -> String {
     let cells = table.columns.iter().zip(row);
     let text = cells.take_while(|(column, _)| column.kind == ColumnKind::Text);
-    let cells = text.map(|(_, cell)| cell.shown().replace(MARK, "").trim().to_owned());
+    let cells = text.map(|(_, cell)| cell.unmarked().shown().trim().to_owned());
     cells.collect::<Vec<String>>().join("/")
 }
 

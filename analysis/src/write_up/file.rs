@@ -157,7 +157,7 @@ impl Results {
             }
             _ => {
                 let data = Data::read(paths)?.with_percentiles(percentiles);
-                data.readable()?;
+                data.check_readable()?;
                 report::document(&data)
             }
         };

@@ -3,7 +3,7 @@
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
 use crate::groups::pairing::Change;
-use crate::number::{TIMES, all_digits, change_in_words, percent_off, times};
+use crate::number::{MIN_RATIO_AS_FACTOR, all_digits, change_in_words, percent_off, times};
 use crate::stats::{Interval, Verdict};
 
 /// The result of a row whose interval allows both no difference and a large one.
@@ -52,7 +52,7 @@ fn change_text(row: &MetricRow) -> String {
         return text;
     };
     match ratio.value {
-        TIMES.. => format!("{text} ({} to {})", times(low), times(high)),
+        MIN_RATIO_AS_FACTOR.. => format!("{text} ({} to {})", times(low), times(high)),
         1.0.. => format!("{text} ({} to {} %)", percent_off(low), percent_off(high)),
         _ => format!("{text} ({} to {} %)", percent_off(high), percent_off(low)),
     }

@@ -76,7 +76,7 @@ impl Comparison {
             "ratio": row.ratio().map(estimate),
             "ratio_confidence": row.difference.map(|difference| confidence(difference.tests)),
             "ratio_from": row.difference.map(|difference| {
-                let [b, a] = difference.figures;
+                let [b, a] = difference.values;
                 json!({"a": a, "b": b})
             }),
             "paired": row.is_paired(),

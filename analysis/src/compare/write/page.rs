@@ -9,7 +9,7 @@ use super::lines::{TableLine, trials_text};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::MetricRow;
 use crate::number::{Number, all_digits, signed_percent};
-use crate::report::document::{Block, Cell, Column, Document, Figure, MARK, Section, Table, Text};
+use crate::report::document::{Block, Cell, Column, Document, Figure, Section, Table, Text};
 use crate::report::output::markdown::page;
 use crate::report::output::own_files::is_plot;
 use crate::stats::{ALPHA, MIN_TRIALS};
@@ -64,11 +64,7 @@ impl Comparison {
         lead.figures(figure);
         lead.list(texts(self.legend()));
         let warnings = self.all_warnings().into_iter();
-        lead.warnings(texts(
-            warnings
-                .map(|warning| format!("{MARK} {warning}"))
-                .collect(),
-        ));
+        lead.warnings(warnings.map(Text::warning).collect());
         if !self.is_empty() {
             lead.blocks.push(Block::Table(self.table()));
         }

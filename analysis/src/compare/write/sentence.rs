@@ -13,7 +13,7 @@ use crate::compare::trend_rows::{TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_pseudo_operation;
 use crate::lists::{listed, text_if};
-use crate::number::{TIMES, percent_off, times};
+use crate::number::{MIN_RATIO_AS_FACTOR, percent_off, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more
@@ -688,7 +688,7 @@ pub(super) fn predicate(change: StatisticChange<'_>, names: Option<&SideWording>
         None => String::new(),
     };
     let amount = match change.ratio {
-        TIMES.. => format!("{}× higher", times(change.ratio)),
+        MIN_RATIO_AS_FACTOR.. => format!("{}× higher", times(change.ratio)),
         1.0.. => format!("{} % higher", percent_off(change.ratio)),
         _ => format!("{} % lower", percent_off(change.ratio)),
     };

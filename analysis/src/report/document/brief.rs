@@ -8,7 +8,7 @@ impl Table {
     /// columns.
     pub(crate) fn brief(&self) -> Table {
         let mut table = self.clone();
-        table.usual_rows.clear();
+        table.preferred_rows.clear();
         for at in std::mem::take(&mut table.fixed_rate_rows) {
             let cells = self.columns.iter().zip(&mut table.rows[at]);
             for (column, cell) in cells {

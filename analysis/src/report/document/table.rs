@@ -28,7 +28,7 @@ pub(crate) struct Table {
     pub(crate) caveats: Vec<String>,
     /// The indexes of the preferred rows when a write-up's key matches several. If none of them
     /// matches, the first match is used.
-    pub(crate) usual_rows: Vec<usize>,
+    pub(crate) preferred_rows: Vec<usize>,
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
     pub(crate) fixed_rate_rows: Vec<usize>,
@@ -51,6 +51,8 @@ pub(crate) struct Column {
     pub(crate) file_only: bool,
     /// Whether only CSV and JSON have the column, because readers see its values elsewhere.
     pub(crate) data_only: bool,
+    /// Whether the column holds the confidence intervals of the previous column.
+    pub(crate) is_confidence_interval: bool,
     /// A second key, under which programs and write-ups find the same values.
     pub(crate) alias: Option<&'static str>,
     /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
@@ -88,6 +90,11 @@ pub(crate) enum Cell {
     Of(u64, u64),
     /// A cell with [`MARK`] before it.
     Marked(Box<Cell>),
+    /// Text with [`MARK`] at one of its parts, for example `8 → 64⚠`.
+    PartlyMarked {
+        shown: String,
+        unmarked: String,
+    },
 }
 
 /// The text for unknown values.
@@ -118,6 +125,7 @@ impl Column {
             page_only: false,
             file_only: false,
             data_only: false,
+            is_confidence_interval: false,
             alias: None,
             labels: Vec::new(),
         }
@@ -152,6 +160,20 @@ impl Column {
             unit,
             ColumnKind::Interval,
         )
+    }
+
+    /// Returns a column for the confidence intervals of the previous column.
+    pub(crate) const fn confidence_interval(key: &'static str, unit: &'static str) -> Self {
+        let mut column = Column::interval(key, "95 % CI", unit);
+        column.is_confidence_interval = true;
+        column
+    }
+
+    pub(crate) fn owned_confidence_interval(key: String, unit: &'static str) -> Self {
+        Column {
+            key: key.into(),
+            ..Column::confidence_interval("", unit)
+        }
     }
 
     /// Returns a text column whose names are only known at run time.
@@ -201,7 +223,7 @@ impl Column {
     }
 
     /// Adds `key` as an alias.
-    pub(crate) const fn also(mut self, key: &'static str) -> Self {
+    pub(crate) const fn with_alias(mut self, key: &'static str) -> Self {
         self.alias = Some(key);
         self
     }
@@ -253,18 +275,24 @@ impl Cell {
         if is_marked { self.marked() } else { self }
     }
 
-    /// Whether the cell contains [`MARK`].
+    /// Whether the cell has a warning mark. The same character in a user's text does not count.
     pub(crate) fn is_marked(&self) -> bool {
+        matches!(self, Cell::Marked(_) | Cell::PartlyMarked { .. })
+    }
+
+    /// Returns the cell without its warning marks.
+    pub(crate) fn unmarked(&self) -> Cell {
         match self {
-            Cell::Text(text) => text.contains(MARK),
-            cell => matches!(cell, Cell::Marked(_)),
+            Cell::Marked(cell) => cell.unmarked(),
+            Cell::PartlyMarked { unmarked, .. } => Cell::text(unmarked),
+            cell => cell.clone(),
         }
     }
 
     /// Returns the text for readers.
     pub(crate) fn shown(&self) -> String {
         match self {
-            Cell::Text(text) => text.clone(),
+            Cell::Text(text) | Cell::PartlyMarked { shown: text, .. } => text.clone(),
             Cell::Number(number) => number.to_string(),
             Cell::Sparse(number) => format!("{MARK} {number}"),
             Cell::Interval(low, high) => format!("{low}–{high}"),
@@ -288,7 +316,7 @@ impl Table {
             rows: Vec::new(),
             notes: Vec::new(),
             caveats: Vec::new(),
-            usual_rows: Vec::new(),
+            preferred_rows: Vec::new(),
             fixed_rate_rows: Vec::new(),
             command: String::new(),
         }
@@ -353,7 +381,7 @@ impl Table {
     /// ids.
     pub(crate) fn for_readers(&self) -> Self {
         let mut table = self.clone().without_columns(|column, _| column.data_only);
-        let note = Text::plain(FEW_SAMPLES);
+        let note = Text::parse(FEW_SAMPLES);
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {
                 let mut labels = column.labels.iter();

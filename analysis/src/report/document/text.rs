@@ -1,11 +1,16 @@
 //! Text with code and emphasis, for all output formats.
 
+use super::MARK;
+
 /// The columns of a narrow terminal.
 pub(crate) const WIDTH: usize = 80;
 
 /// A line of text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Text(Vec<Span>);
+pub(crate) struct Text {
+    spans: Vec<Span>,
+    is_marked: bool,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Span {
@@ -16,7 +21,7 @@ pub(crate) enum Span {
 
 impl Text {
     /// Parses text from this program: backticks enclose code, asterisks enclose emphasis. An
-    /// unmatched delimiter is plain text.
+    /// unmatched delimiter is plain text. A [`MARK`] makes the text marked.
     pub(crate) fn parse(source: &str) -> Self {
         let mut spans = Vec::new();
         let mut rest = source;
@@ -46,28 +51,46 @@ impl Text {
         if !plain.is_empty() {
             spans.push(Span::Plain(plain));
         }
-        Text(spans)
+        Text {
+            spans,
+            is_marked: source.contains(MARK),
+        }
+    }
+
+    fn from_span(span: Span) -> Self {
+        Text {
+            spans: vec![span],
+            is_marked: false,
+        }
+    }
+
+    /// Creates plain text with [`MARK`] before it.
+    pub(crate) fn warning(text: impl Into<String>) -> Self {
+        Text {
+            is_marked: true,
+            ..Text::plain(format!("{MARK} {}", text.into()))
+        }
     }
 
     /// Creates plain text, such as the content of a file. Markup in it is not parsed.
     pub(crate) fn plain(text: impl Into<String>) -> Self {
-        Text(vec![Span::Plain(text.into())])
+        Text::from_span(Span::Plain(text.into()))
     }
 
     /// Creates code, such as a file name.
     pub(crate) fn code(text: impl Into<String>) -> Self {
-        Text(vec![Span::Code(text.into())])
+        Text::from_span(Span::Code(text.into()))
     }
 
     pub(crate) fn emphasis(text: impl Into<String>) -> Self {
-        Text(vec![Span::Emphasis(text.into())])
+        Text::from_span(Span::Emphasis(text.into()))
     }
 
     /// Removes spaces at the beginning.
     pub(crate) fn trim_start(mut self) -> Self {
-        self.0
+        self.spans
             .retain(|span| !matches!(span, Span::Plain(text) if text.is_empty()));
-        if let Some(Span::Plain(first)) = self.0.first_mut() {
+        if let Some(Span::Plain(first)) = self.spans.first_mut() {
             *first = first.trim_start().to_owned();
         }
         self
@@ -77,7 +100,7 @@ impl Text {
     /// which become code.
     pub(crate) fn typeset(&self) -> Self {
         let mut spans = Vec::new();
-        for span in &self.0 {
+        for span in &self.spans {
             match span {
                 Span::Plain(text) if text.matches('`').count().is_multiple_of(2) => {
                     for (index, part) in text.split('`').enumerate() {
@@ -92,36 +115,47 @@ impl Text {
                 span => spans.push(span.clone()),
             }
         }
-        Text(spans)
+        Text { spans, ..*self }
     }
 
     /// Removes the warning marks, which in running text would look like footnotes.
     pub(crate) fn unmarked(mut self) -> Self {
-        for span in &mut self.0 {
+        for span in &mut self.spans {
             if let Span::Plain(text) = span {
-                *text = text.replace(&format!("{} ", super::MARK), "");
+                *text = text.replace(&format!("{MARK} "), "");
             }
         }
+        self.is_marked = false;
         self
     }
 
-    /// Whether the text contains the warning mark.
+    /// Whether the text has a warning mark. The same character in a user's text does not count.
     pub(crate) fn is_marked(&self) -> bool {
-        self.terminal().contains(super::MARK)
+        self.is_marked
+    }
+
+    /// Joins sentences with spaces into plain text.
+    pub(crate) fn join(sentences: &[Text]) -> Self {
+        let contents: Vec<String> = sentences.iter().map(Text::content).collect();
+        Text {
+            is_marked: sentences.iter().any(Text::is_marked),
+            ..Text::plain(contents.join(" "))
+        }
     }
 
     /// Appends more text.
     pub(crate) fn then(mut self, more: Text) -> Self {
-        self.0.extend(more.0);
+        self.spans.extend(more.spans);
+        self.is_marked |= more.is_marked;
         self
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.spans.is_empty()
     }
 
     pub(crate) fn spans(&self) -> &[Span] {
-        &self.0
+        &self.spans
     }
 
     pub(crate) fn markdown(&self) -> String {
@@ -131,15 +165,20 @@ impl Text {
             Span::Code(text) => format!("`{}`", one_line(text).replace('`', "'")),
             Span::Emphasis(text) => format!("*{}*", escape(text)),
         };
-        self.0.iter().map(span).collect()
+        self.spans.iter().map(span).collect()
+    }
+
+    /// Returns the text without markup, on one line.
+    pub(crate) fn terminal(&self) -> String {
+        one_line(&self.content())
     }
 
     /// Returns the text without markup.
-    pub(crate) fn terminal(&self) -> String {
+    pub(crate) fn content(&self) -> String {
         let span = |span: &Span| match span {
-            Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) => one_line(text),
+            Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) => text.clone(),
         };
-        self.0.iter().map(span).collect()
+        self.spans.iter().map(span).collect()
     }
 }
 
@@ -206,6 +245,16 @@ pub(crate) fn wrap(text: &str, indent: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn warning_sign_in_plain_text_is_not_a_mark() {
+        assert!(!Text::plain("⚠ label").is_marked());
+        assert!(
+            Text::warning("See ")
+                .then(Text::code("runs.csv"))
+                .is_marked()
+        );
+    }
 
     #[test]
     fn only_parsed_text_has_markup() {

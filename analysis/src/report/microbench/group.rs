@@ -230,11 +230,12 @@ impl Group<'_> {
     }
 
     pub(super) fn table(&self) -> Table {
-        let level = &confidence_label(&self.benchmarks);
+        let level = confidence_label(&self.benchmarks);
+        let other_level = (!self.has_95_percent_intervals()).then_some(level.as_str());
         let mut columns = vec![Column::text("benchmark", "benchmark")];
-        columns.extend(self.time.columns("time", "time", level));
+        columns.extend(self.time.columns("time", "time", other_level));
         for (kind, units) in &self.rates {
-            let mut rate = units.columns(kind.key_prefix(), "throughput", level);
+            let mut rate = units.columns(kind.key_prefix(), "throughput", other_level);
             // The throughput's CI follows from that of the time, so only the data files have it.
             rate[1] = rate[1].clone().data_only();
             columns.extend(rate);
@@ -242,7 +243,7 @@ impl Group<'_> {
         columns.push(Column::number("change_percent", "change", "%"));
         // A dash between signed numbers is hard to read.
         columns.push(Column::text("change_95", "95 % CI"));
-        columns.push(Column::interval("change_95_percent", "95 % CI", "").data_only());
+        columns.push(Column::confidence_interval("change_95_percent", "").data_only());
         let has_changes = self
             .benchmarks
             .iter()

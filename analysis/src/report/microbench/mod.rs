@@ -12,7 +12,6 @@ use crate::input::criterion::{Benchmark, Benchmarks};
 use crate::lists::{distinct, listed};
 use crate::number::{sig3, signed_percent};
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
-use crate::report::wording::cells::warning;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{Estimate, Interval};
 use group::{Group, groups, name, ratio, time, time_units};
@@ -50,7 +49,7 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
     if let Some(name) = baseline {
         warnings.extend(baseline_warnings(benchmarks, name));
     }
-    lead.warnings(warnings.into_iter().map(warning).collect());
+    lead.warnings(warnings.into_iter().map(Text::warning).collect());
     let changes = baseline.map_or(Vec::new(), |name| changes(benchmarks, name));
     lead.list(changes.into_iter().map(Text::plain).collect());
     let mut terminal_blocks = lead.blocks.clone();

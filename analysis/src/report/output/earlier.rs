@@ -22,7 +22,7 @@ const MAX_NAMED: usize = 5;
 /// If a `runs.csv` has no readable run, or the report in `out` has a complete run that would be
 /// lost.
 pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> {
-    data.readable()?;
+    data.check_readable()?;
     let is_in_runs_csv = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
     let Some(problem) = data.problems.iter().find(is_in_runs_csv) else {
         return Ok(());

@@ -266,7 +266,7 @@ mod tests {
         table.row(vec![Cell::number(Some(1.5))]);
         let mut section = Section::new("speed", "Speed");
         section.list(vec![Text::parse("It is `fast`.")]);
-        section.warnings(vec![Text::plain("⚠ Once.")]);
+        section.warnings(vec![Text::warning("Once.")]);
         section.table(table);
         let document = Document {
             title: "T".to_owned(),

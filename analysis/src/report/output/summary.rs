@@ -60,7 +60,7 @@ impl Summary {
             Some(results) => with_notes(results),
             None => styled_table(&main) + &self.row_notes(),
         };
-        let extra_tables: Vec<String> = layout.further_tables.iter().map(titled_table).collect();
+        let extra_tables: Vec<String> = layout.secondary_tables.iter().map(titled_table).collect();
         let marked_notes: String = layout
             .marked_notes
             .iter()

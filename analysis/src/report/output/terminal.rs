@@ -4,7 +4,7 @@ use crate::report::document::text::one_line;
 use crate::report::document::{Document, MARK, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
-use crate::report::wording::cells::{invalid_reason, marked};
+use crate::report::wording::cells::{invalid_reason, run_name};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 
@@ -71,7 +71,11 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     push_paragraph(bullets(findings.iter().map(Text::terminal)));
     let invalid = context.data.runs.iter().filter(|run| !run.valid());
     push_paragraph(bullets(invalid.map(|run| {
-        one_line(&format!("{}: {}", marked(run), invalid_reason(run)))
+        one_line(&format!(
+            "{}: {}",
+            run_name(run).shown(),
+            invalid_reason(run)
+        ))
     })));
     let problems = context.data.problems.iter();
     push_paragraph(bullets(

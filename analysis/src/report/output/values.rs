@@ -47,14 +47,16 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         )
     });
     define_rows(&mut text, TableId::Settings, changes);
-    let floors = floor::measured(context).into_iter().map(|(group, ms)| {
-        let floor = Cell::number(Some(ms));
-        let p50 = Cell::number(floor::p50_ms(group));
-        (
-            macro_prefix(group, ""),
-            vec![("Floor", floor), ("SendPFifty", p50)],
-        )
-    });
+    let floors = floor::with_lower_bounds(context)
+        .into_iter()
+        .map(|(group, ms)| {
+            let floor = Cell::number(Some(ms));
+            let p50 = Cell::number(floor::p50_ms(group));
+            (
+                macro_prefix(group, ""),
+                vec![("Floor", floor), ("SendPFifty", p50)],
+            )
+        });
     define_rows(&mut text, TableId::Floor, floors);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {

@@ -188,7 +188,7 @@ fn effect(
         phrases::over_transport(group),
         load.join(", "),
         phrases::basis(comparison),
-        phrases::limits(&[comparison])
+        phrases::caveat_clause(&[comparison])
     )
 }
 
@@ -246,7 +246,7 @@ fn effect_for_abstract(
     ]
     .concat();
     let load = listed(&load, "and");
-    let untested = phrases::limits(&[comparison]);
+    let untested = phrases::caveat_clause(&[comparison]);
     format!(
         "With {load}, {change} {}{untested}.",
         throughput_change(comparison)
@@ -257,7 +257,7 @@ fn effect_for_abstract(
 /// replication.
 pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let (group, comparison) = main_share_of_ceiling(context)?;
-    let [with, without] = comparison.figures.map(sig3);
+    let [with, without] = comparison.values.map(sig3);
     let rates = format!(
         "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
         phrases::mix(context, group)
@@ -295,7 +295,7 @@ fn single_replica_loss(
     }
     Some(format!(
         "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %.",
-        sig3(share.figures[0]),
+        sig3(share.values[0]),
         percent_off(share.ratio.value)
     ))
 }
@@ -354,7 +354,7 @@ fn latency_conclusion(context: &Context<'_>) -> Option<Conclusion> {
 
 /// Gives the highest lower bound and its median, if the bound explains most of that median.
 fn dominant_delay(context: &Context<'_>) -> Option<String> {
-    let mut bounds = floor::measured(context);
+    let mut bounds = floor::with_lower_bounds(context);
     let unreliable = floor::unreliable_directories(context);
     bounds.retain(|(group, _)| !unreliable.contains(&group.directory()));
     bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));

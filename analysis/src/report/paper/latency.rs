@@ -25,7 +25,7 @@ const COLUMNS: [Column; 5] = [
 /// Returns the usual open loops without faults, or else the first usual configuration. The first is
 /// most like a chat.
 pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut groups = context.usual_groups();
+    let mut groups = context.main_groups();
     groups.retain(|group| !group.valid_runs.is_empty());
     let mut groups = keep_first_directory(groups, |group| group.directory());
     let is_open_without_faults = |group: &&Group<'_>| group.is_open() && !group.has_faults();

@@ -78,7 +78,7 @@ pub fn write_paper_with(
 ) -> Result<Paper, AnalysisError> {
     let (criterion, paths) = microbench::split_off(paths)?;
     let all_data = Data::read(&paths)?.with_percentiles(percentiles);
-    all_data.readable()?;
+    all_data.check_readable()?;
     let mut data = all_data.of_system(&all_data.subject);
     // These notes are for the author, so the command prints them.
     data.unused.clear();
@@ -180,7 +180,7 @@ pub fn write_paper_with(
         origin: origin(&data),
         left_out: [
             all_data.failures(),
-            all_data.unread(),
+            all_data.read_warnings(),
             all_data.unused.clone(),
             notes,
         ]

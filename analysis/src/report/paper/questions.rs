@@ -273,7 +273,7 @@ fn placement_section(context: &Context<'_>) -> PaperSection {
     PaperSection {
         name: "places",
         answer: answers.map(Text::plain).collect(),
-        tables: vec![places::table_with(context, english::place).brief()],
+        tables: vec![places::table_with(context, english::site_name).brief()],
         switch: Some("HasPlaces"),
         ..PaperSection::default()
     }

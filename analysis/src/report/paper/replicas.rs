@@ -31,7 +31,7 @@ const COLUMNS: [Column; 13] = [
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::number("ops_per_s_ratio", "ratio", ""),
-    Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
+    Column::confidence_interval("ops_per_s_ratio_95", ""),
     Column::text("change", "change (95 % CI)"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),

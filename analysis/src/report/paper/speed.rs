@@ -21,7 +21,7 @@ const COLUMNS: [Column; 9] = [
     Column::text("replicas", "replicas"),
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
-    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
+    Column::confidence_interval("ops_per_s_95", "ops/s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
 ];
@@ -51,7 +51,9 @@ pub(super) fn transport(group: &Group<'_>) -> &'static str {
 
 /// Returns the usual configuration with a closed loop that is most like a chat.
 pub(super) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    chat_first(context, context.usual_closed()).first().copied()
+    chat_first(context, context.main_closed_loops())
+        .first()
+        .copied()
 }
 
 /// Returns the closed loop with the highest throughput on as many replicas as `main` has.

@@ -7,7 +7,6 @@ use crate::groups::metric::Metric;
 use crate::lists::{distinct, grouped_by, join_filled};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
-use crate::report::wording::cells::warning;
 use crate::report::wording::phrases::capitalized;
 
 /// The most rows that a note names.
@@ -100,5 +99,5 @@ fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) 
             note += &format!("; and {} more", rows.len() - MAX_NAMED);
         }
     }
-    warning(note + ".")
+    Text::warning(note + ".")
 }

@@ -7,7 +7,7 @@ use crate::lists::{join_filled, listed, text_if};
 use crate::number::Number;
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown};
-use crate::report::output::table::{csv::key_with, latex::CONFIDENCE};
+use crate::report::output::table::csv::key_with;
 use crate::report::wording::cells;
 use crate::report::wording::phrases::capitalized;
 
@@ -289,7 +289,7 @@ impl Builder<'_> {
         let interval_key = key_with(&column.key, "95");
         self.push(column, values);
         self.push(
-            Column::owned_interval(interval_key, CONFIDENCE, ""),
+            Column::owned_confidence_interval(interval_key, ""),
             intervals,
         );
     }

@@ -11,7 +11,6 @@ use crate::input::run::Run;
 use crate::input::system::has_proxies;
 use crate::lists::distinct;
 use crate::report::document::{Block, Document, Section, Text};
-use crate::report::wording::cells::warning;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts;
@@ -136,7 +135,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let problems = data.problems.iter();
     missing.warnings(
         problems
-            .map(|problem| warning(problem.to_string()))
+            .map(|problem| Text::warning(problem.to_string()))
             .collect(),
     );
     threats.section(missing);

@@ -10,17 +10,17 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
-use crate::input::system::with_replicas;
+use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, listed, span, text_if};
 use crate::number::{rounded_seconds, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::conditions::values_by_directory;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{memory, processor};
 use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.
-const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
+const ENVIRONMENT: [(&str, OfEnvironment); 7] = [
     ("host", |environment| environment.host.clone()),
     ("processor", processor),
     ("memory", memory),
@@ -28,8 +28,6 @@ const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
     ("file system", |environment| environment.file_system.clone()),
     ("fdatasync of 4 KiB, alone", fdatasync),
     ("started", |environment| environment.started_at.clone()),
-    ("telegraft", version),
-    ("compiler", |environment| environment.rustc.clone()),
 ];
 
 /// A row for each configuration.
@@ -69,7 +67,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         let replicas = (row.replicas > 0).then_some(row.replicas as u64);
         let mut cells = vec![
             Cell::text(&row.workload),
-            Cell::System(with_replicas(row), replicas),
+            Cell::System(system_and_replicas_label(row), replicas),
         ];
         for (aspect, value) in &group.settings {
             if aspects.contains(aspect) {
@@ -182,10 +180,15 @@ pub(super) fn environment(data: &Data) -> Table {
         "fdatasync was measured before the first run."
     });
     let mut table = Table::new(TableId::Environment, caption, &columns);
-    for (name, value) in ENVIRONMENT {
-        let value = by_directory(data, value);
-        if !value.is_empty() {
-            table.row(vec![Cell::text(name), Cell::Text(value)]);
+    let machine = ENVIRONMENT.map(|(name, value)| (name, Cell::Text(by_directory(data, value))));
+    let compiler = by_directory(data, |environment| environment.rustc.clone());
+    let build = [
+        ("telegraft", versions(data)),
+        ("compiler", Cell::Text(compiler)),
+    ];
+    for (name, cell) in machine.into_iter().chain(build) {
+        if cell != Cell::text("") {
+            table.row(vec![Cell::text(name), cell]);
         }
     }
     let baselines = distinct(data.runs.iter().filter_map(Run::baseline_version));
@@ -247,11 +250,31 @@ fn fdatasync(environment: &Environment) -> String {
     )
 }
 
-fn version(environment: &Environment) -> String {
+/// Returns Telegraft's version in each directory. Builds other than release builds are marked.
+fn versions(data: &Data) -> Cell {
+    let [shown, unmarked] =
+        [MARK, ""].map(|mark| by_directory(data, |environment| version(environment, mark)));
+    let mut environments = data.sources.iter().flat_map(|source| &source.environment);
+    if environments.all(is_release_build) {
+        Cell::Text(unmarked)
+    } else {
+        Cell::PartlyMarked { shown, unmarked }
+    }
+}
+
+fn is_release_build(environment: &Environment) -> bool {
+    environment.profile == "release"
+}
+
+fn version(environment: &Environment, mark: &str) -> String {
     let revision = environment.git_revision.as_deref().unwrap_or("unknown");
     let Environment {
         version, profile, ..
     } = environment;
-    let warning = if profile == "release" { "" } else { "⚠ " };
+    let warning = if is_release_build(environment) {
+        ""
+    } else {
+        &format!("{mark} ")
+    };
     format!("{version}, revision {revision}, {warning}{profile} build")
 }

@@ -260,7 +260,7 @@ fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
     let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
     let mut stalls = Vec::new();
     for (run, waits) in trials {
-        if waits.reach(stall_us) {
+        if waits.has_stall(stall_us) {
             let wait_ms = waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
             stalls.push(Stall { run, wait_ms });
         }

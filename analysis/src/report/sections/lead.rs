@@ -7,8 +7,9 @@ use super::answers::Question;
 use super::results::{elections, places, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
+use super::warnings;
 use crate::groups::group::Group;
-use crate::input::stress::StressAnswer;
+use crate::input::stress::StressOutcome;
 use crate::input::system::is_default;
 use crate::lists::{distinct, listed};
 use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
@@ -88,7 +89,7 @@ pub(super) fn blocks(
     // The result of a search is its highest rate, so that follows the verdict directly.
     let limits = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(limits.map(Block::Answer));
-    lead.warnings(summary.warnings.iter().map(Text::plain).collect());
+    lead.warnings(warnings::marked_sentences(context));
     let names = plot_prefixes(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
     lead.figures(plots.take(OPEN_PLOTS));
@@ -150,7 +151,7 @@ pub(super) fn facts(context: &Context<'_>, summary: &Summary, machine: &str) -> 
 /// plot. They show what the suite varied, or else a run over time and its response times.
 fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
     let mut stress = context.data.stress.iter();
-    let is_violated = stress.any(|run| run.answer() == StressAnswer::Violated);
+    let is_violated = stress.any(|run| run.outcome() == StressOutcome::Violated);
     let is_stress = context.groups.iter().all(Group::is_stress);
     let mut names: Vec<String> = Vec::new();
     if context.is_sweep() {
@@ -185,7 +186,7 @@ fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
         names = distinct(names);
     }
     let mut throughput_plots = ["timeline-", "throughput-workload"];
-    if context.usual_closed().len() > 1 {
+    if context.main_closed_loops().len() > 1 {
         throughput_plots.reverse();
     }
     names.extend([throughput_plots[0], "percentiles-", throughput_plots[1]].map(String::from));

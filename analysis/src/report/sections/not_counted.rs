@@ -60,7 +60,7 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
     if run.audit_impossible() {
         return "Repeat the run. For a suite: bench --resume DIR --repeat-unaudited.".to_owned();
     }
-    if !run.audit_fine() {
+    if !run.audit_ok_or_skipped() {
         return verdict_advice(RunVerdict::AuditFailed, arrival).to_owned();
     }
     match why_invalid(line) {

@@ -7,7 +7,7 @@ use crate::input::op::ALL;
 use crate::input::run::{P50, P95, P99, Run, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -112,7 +112,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 .iter()
                 .find(|line| line.target == target && line.replicas == replicas);
             if shown_replicas != Some(replicas) {
-                table.row(row(&name, replicas, "original", published_cells(line)));
+                table.row(row(
+                    &name,
+                    replicas,
+                    Cell::text("original"),
+                    published_cells(line),
+                ));
                 shown_replicas = Some(replicas);
                 if line.is_none() {
                     table.notes.push(Text::plain(format!(
@@ -122,17 +127,17 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 }
             }
             let runs = &group.valid_runs;
-            let mark = if runs.is_empty() { "⚠ " } else { "" };
             let system = if is_default(group.config()) {
-                format!("{mark}here{}", group.label)
+                format!("here{}", group.label)
             } else {
-                format!("{mark}here, {}{}", group.config().system, group.label)
+                format!("here, {}{}", group.config().system, group.label)
             };
-            table.row(row(&name, replicas, &system, measured_cells(group, runs)));
+            let system = Cell::text(system).marked_if(runs.is_empty());
+            table.row(row(&name, replicas, system, measured_cells(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
-            let notes = left_out
-                .map(|run| format!("{MARK} {}: {}", run.name, invalid_reason_in_words(run)));
-            table.notes.extend(notes.map(Text::plain));
+            let notes =
+                left_out.map(|run| format!("{}: {}", run.name, invalid_reason_in_words(run)));
+            table.notes.extend(notes.map(Text::warning));
         }
     }
     table
@@ -144,10 +149,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 fn row(
     workload: &str,
     replicas: usize,
-    system: &str,
+    system: Cell,
     numbers: [Cell; VALUES_PER_ROW + 1],
 ) -> Vec<Cell> {
-    let names = [workload, &replicas.to_string(), system].map(Cell::text);
+    let names = [
+        Cell::text(workload),
+        Cell::text(replicas.to_string()),
+        system,
+    ];
     names.into_iter().chain(numbers).collect()
 }
 

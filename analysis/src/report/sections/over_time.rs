@@ -12,7 +12,7 @@ use crate::input::run::Run;
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Figure, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
-use crate::report::wording::cells::{heading, marked};
+use crate::report::wording::cells::{heading, run_name};
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
 
@@ -32,7 +32,7 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let with_faults =
         groups.filter_map(|group| group.runs.iter().filter(has_faults).find(is_plottable));
-    let per_workload = context.usual_groups().into_iter();
+    let per_workload = context.main_groups().into_iter();
     let per_workload = per_workload.filter_map(|group| group.runs.iter().find(is_plottable));
     let mut plotted: Vec<&Run> = Vec::new();
     for &run in with_faults.chain(per_workload) {
@@ -57,7 +57,7 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
         let input = plots::timeline::TimelinePlot {
             heading: heading(
                 format!("timeline-{}", run.name),
-                format!("Throughput and p99 over time: {}", marked(run)),
+                format!("Throughput and p99 over time: {}", run_name(run).shown()),
             ),
             series: series.collect(),
             marks: marks(run),
@@ -120,7 +120,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
         let mut input = plots::lag::Lag {
             heading: heading(
                 format!("lag-{}", run.name),
-                format!("Lag and staleness: {}", marked(run)),
+                format!("Lag and staleness: {}", run_name(run).shown()),
             ),
             replicas: replicas.collect(),
             commits_per_s: run.row(SEND).map(|row| row.ok_per_s),

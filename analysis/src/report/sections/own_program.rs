@@ -84,7 +84,7 @@ pub(super) fn preheat_s(context: &Context<'_>) -> Option<String> {
 
 /// Returns sentences with the measurements that show what to improve first.
 pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
-    let context = context.for_answers();
+    let context = context.subject_only();
     let is_plain_benchmark = |group: &Group<'_>| {
         has_system_file(group.config())
             && context.is_subject(group)

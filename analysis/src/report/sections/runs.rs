@@ -6,8 +6,8 @@ use telegraft_formats::results::cause::Cause;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text, UNKNOWN};
-use crate::report::wording::cells::{marked, ms};
+use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
+use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
 
 const RUNS_CAPTION: &str = "\
@@ -47,10 +47,9 @@ pub(super) fn slos(context: &Context<'_>) -> Table {
         if !results.is_empty() {
             // A missed SLO is recorded as free text, not as one of the known keywords.
             let missed = run.rows.iter().any(|row| !row.slo.is_known());
-            let mark = if missed { "⚠ " } else { "" };
             table.row(vec![
-                Cell::text(marked(run)),
-                Cell::text(format!("{mark}{results}")),
+                run_name(run),
+                Cell::text(results).marked_if(missed),
                 Cell::text(run.verdict()),
             ]);
         }
@@ -84,7 +83,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         ];
         let steady = distinct_values(run, |row| row.steady.as_str());
         has_measurements |= delays_us.iter().any(Option::is_some) || !steady.is_empty();
-        let mut cells = vec![Cell::text(marked(run)), Cell::text(run.verdict())];
+        let mut cells = vec![run_name(run), Cell::text(run.verdict())];
         cells.extend(delays_us.map(|us| Cell::number(us.map(ms))));
         let row = run.config();
         cells.push(Cell::number(Some(row.generator_cpu_cores)));
@@ -143,15 +142,15 @@ pub(super) fn shards(data: &Data) -> Table {
             problems.push(format!("they began {:.1} s apart", skew.seconds));
         }
         let problems = if problems.is_empty() {
-            UNKNOWN.to_owned()
+            Cell::text(UNKNOWN)
         } else {
-            format!("{MARK} {}", problems.join("; "))
+            Cell::text(problems.join("; ")).marked()
         };
         table.row(vec![
-            Cell::text(marked(run)),
+            run_name(run),
             Cell::text(shards.count()),
             Cell::text(from.collect::<Vec<String>>().join(", ")),
-            Cell::text(problems),
+            problems,
         ]);
     }
     table
@@ -208,7 +207,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
     let mut table = Table::new(TableId::EveryRun, caption, &columns);
     for run in &context.data.runs {
         table.row(vec![
-            Cell::text(marked(run)),
+            run_name(run),
             Cell::text(run.verdict()),
             Cell::text(run.audits()),
             Cell::number(Some(run.ok_per_s())),

@@ -106,7 +106,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
 /// Leaves the unusual numbers of clients to the plots by clients, which have a line per system.
 fn drop_other_client_counts(context: &Context<'_>, curves: &mut Vec<Curve<'_, '_>>) {
     let by_clients = context.curves_of(Setting::Clients).concat();
-    if let Some(usual) = context.usual_closed().first() {
+    if let Some(usual) = context.main_closed_loops().first() {
         curves.retain(|curve| {
             curve[0].config().clients == usual.config().clients || !by_clients.contains(&curve[0])
         });
@@ -116,7 +116,9 @@ fn drop_other_client_counts(context: &Context<'_>, curves: &mut Vec<Curve<'_, '_
 /// Counts the points that have a valid run, or a result that does not need one.
 fn measured_points(curve: &[&Group<'_>]) -> usize {
     let measured = curve.iter().filter(|group| {
-        let has_errors = group.counting_for(Metric::AchievedPerS).is_some();
+        let has_errors = group
+            .with_usable_invalid_runs(Metric::AchievedPerS)
+            .is_some();
         !group.valid_runs.is_empty() || has_errors || group.has_elections()
     });
     measured.count()
@@ -297,7 +299,7 @@ pub(super) fn by_offered_load(context: &Context<'_>) -> Vec<Figure> {
 pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
     let mut usual = transports::with_ceilings(context);
     if usual.is_empty() {
-        usual = context.usual_closed();
+        usual = context.main_closed_loops();
     }
     let mut groups = ceilings(context, &usual);
     for group in usual {

@@ -85,7 +85,7 @@ fn machines(context: &Context<'_>) -> Threat {
     }
     sentences.extend(generator_cpu_share(runs));
     sentences.extend(stalling_disk(context));
-    sentences.extend(hosts::limits(data));
+    sentences.extend(hosts::validity_threats(data));
     sentences.extend(directory_caveat(runs).map(str::to_owned));
     let title = if has_local {
         "One machine"

@@ -24,7 +24,7 @@ struct Topic {
     /// The table that replaces the answer in a sweep.
     table: TableId,
     /// The sentences that begin the section and appear in the summary. The first context has only
-    /// the subject's results ([`Context::for_answers`]). The second has those of all systems, for
+    /// the subject's results ([`Context::subject_only`]). The second has those of all systems, for
     /// ranking and comparisons.
     answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
     /// Adds the rest of the section.
@@ -106,7 +106,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.figures(plots(context, |varied| varied.setting == Setting::Replicas));
             if !are_replicas_a_setting(context) {
-                let explanation = replicas::explanation(context.for_answers());
+                let explanation = replicas::explanation(context.subject_only());
                 section.list(explanation.map(Text::plain).into_iter().collect());
             }
             section.table(replica_costs::table(context));
@@ -196,7 +196,7 @@ const TOPICS: [Topic; 11] = [
             ranked(rank, Question::Failover, elections::answer(context))
         },
         content: |context, section| {
-            let other = elections::contrast_with_failover(context.for_answers());
+            let other = elections::contrast_with_failover(context.subject_only());
             section.list(other.map(Text::plain).into_iter().collect());
             section.figures(elections::figure(context));
             section.table(elections::table(context));
@@ -367,7 +367,7 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
         section
             .blocks
             .extend(distinct(texts).into_iter().map(Block::Answer));
-        let lacks_subject_answer = context.data.of_program.is_some() && section.is_empty();
+        let lacks_subject_answer = context.data.program_data.is_some() && section.is_empty();
         if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
             let name = context.data.subject.name();
             section.paragraph(Text::plain(format!(
@@ -386,7 +386,7 @@ pub(crate) fn is_topic(section: &Section) -> bool {
 }
 
 fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
-    let mut all = TOPICS.map(|topic| (topic.answers)(context.for_answers(), context));
+    let mut all = TOPICS.map(|topic| (topic.answers)(context.subject_only(), context));
     let is_exclusive = |(rank, ..): &Ranked| *rank == Rank::Exclusive;
     if all.iter().flatten().any(is_exclusive) {
         all.iter_mut()

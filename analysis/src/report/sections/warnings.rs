@@ -13,7 +13,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
-use crate::report::wording::cells::{has_many_invalid, invalid_reason_in_words, warning};
+use crate::report::wording::cells::{has_many_invalid, invalid_reason_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
 
@@ -23,7 +23,7 @@ const MIN_CLIENTS_WITH_CPU_LIMIT: usize = 8;
 /// Returns the warnings of a report.
 pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
     let sentences = sentences(context, Audience::User);
-    sentences.into_iter().map(warning).collect()
+    sentences.into_iter().map(Text::warning).collect()
 }
 
 /// Returns the warnings without their marks.

@@ -6,7 +6,6 @@ use super::axes::{Axis, Curve, is_numeric};
 use super::figures::{Measure, columns, has_failures, phrase, setting_name};
 use super::tables;
 use crate::lists::text_if;
-use crate::report::document::MARK;
 use crate::report::document::text::one_line;
 use crate::report::query::View;
 use crate::report::wording::effects::{self, Comparison, Ratio};
@@ -52,6 +51,7 @@ fn compare_along(
     let first_rows = [curve.iter().map(|rows| rows[0]).collect()];
     changing.retain(|setting| setting.varies_in(&first_rows));
     let mut points = Vec::new();
+    let mut marked_points = Vec::new();
     let mut samples = Vec::new();
     let mut values = Vec::new();
     for rows in curve {
@@ -62,8 +62,10 @@ fn compare_along(
                 .iter()
                 .map(|setting| setting.texts[rows[0]].as_str())
                 .collect();
-            let label = labels.join("/") + &text_if(has_errors(table, rows), MARK);
-            points.push((label, estimate.value));
+            if has_errors(table, rows) {
+                marked_points.push(points.len());
+            }
+            points.push((labels.join("/"), estimate.value));
             samples.push(measure.sample(rows));
             values.push(&axis.setting.texts[rows[0]]);
         }
@@ -75,6 +77,7 @@ fn compare_along(
         label: phrase(&axis.others, curve[0]),
         is_numeric: is_numeric(axis.setting),
         points,
+        marked_points,
     };
     let comparisons = curve.comparisons(|from, to| {
         Some(Ratio {

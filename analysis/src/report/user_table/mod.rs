@@ -18,7 +18,7 @@ use crate::input::locate::unreadable;
 use crate::lists::{distinct, grouped_by, join_filled};
 use crate::report::document::text::shortened;
 use crate::report::document::{
-    Block, Cell, Column, ColumnKind, Document, MARK, OPEN_PLOTS, Section, Table, TableId, Text,
+    Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, TableId, Text,
 };
 use crate::report::output::own_files;
 use crate::report::query::View;
@@ -143,9 +143,7 @@ fn add_effects(
         .any(|rows| comparisons::has_errors(table, rows));
     if has_errors {
         for effects in [&mut whole, &mut short] {
-            effects
-                .notes
-                .push(Text::plain(format!("{MARK} {ERRORS_NOTE}")));
+            effects.notes.push(Text::warning(ERRORS_NOTE));
         }
     }
     // A terminal shows only the caption of a table.

@@ -11,7 +11,6 @@ use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
-use crate::report::wording::cells;
 use crate::report::wording::phrases::pluralize;
 
 /// The most characters of a list of line numbers, or of a condition's value.
@@ -21,7 +20,7 @@ const MAX_LIST_CHARS: usize = 60;
 const MAX_NAMES: usize = 4;
 
 pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
-    let marked = |texts: Vec<String>| texts.into_iter().map(cells::warning);
+    let marked = |texts: Vec<String>| texts.into_iter().map(Text::warning);
     let line_warnings =
         marked(skipped_line_warnings(table)).chain(marked(similar_label_warnings(table)));
     marked(failure_warnings(table))
@@ -169,7 +168,7 @@ fn failure_warnings(table: &RunTable) -> Vec<String> {
 }
 
 fn request_log_warning(table: &RunTable) -> Option<Text> {
-    let text = cells::warning("Each row is read as a whole run (--each-row trial).".to_owned());
+    let text = Text::warning("Each row is read as a whole run (--each-row trial).".to_owned());
     let remedy = advice(
         " If it is one request".to_owned(),
         "--each-row request".to_owned(),
@@ -184,13 +183,13 @@ fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
     let name = &unused.find(|column| column.name == "elapsed")?.name;
     let condition = " If it is the response time, as in JMeter's logs".to_owned();
     let remedy = advice(condition, option(Meaning::Latency, name));
-    Some(cells::warning(format!("{name:?} is not used.")).then(remedy))
+    Some(Text::warning(format!("{name:?} is not used.")).then(remedy))
 }
 
 /// Warns if some rows of a log may hold other metrics, such as bytes.
 fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
     let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
-    let text = cells::warning(format!(
+    let text = Text::warning(format!(
         "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
         label.name
     ));
@@ -209,7 +208,7 @@ fn truncation_warning(table: &RunTable) -> Option<Text> {
         _ => false,
     };
     let row = (1..table.runs()).find(|row| last.lines[*row].lacks_line_break && drops(*row))?;
-    Some(cells::warning(format!(
+    Some(Text::warning(format!(
         "Line {} has no line break, so {:?} may be cut off. If so, delete the line.",
         last.lines[row], last.name
     )))
@@ -233,7 +232,7 @@ fn repeated_trials_warning(table: &RunTable) -> Option<Text> {
     let rows = repeated.first()?;
     let trial = columns(table, |meaning| meaning == Meaning::Trial)[0];
     let lines: Vec<&Line> = rows.iter().map(|row| &trial.lines[*row]).collect();
-    let text = cells::warning(format!(
+    let text = Text::warning(format!(
         "Trial numbers repeat within a configuration: {:?} is {:?} in {}{}. These rows are averaged as separate trials.",
         trial.name,
         shortened(&trial.texts[rows[0]], MAX_LIST_CHARS),
@@ -294,7 +293,7 @@ fn spread_warning(table: &RunTable) -> Option<Text> {
     } else {
         "from 0 upwards".to_owned()
     };
-    let text = cells::warning(format!(
+    let text = Text::warning(format!(
         "Rows that are averaged as trials differ {factor} in {:?}{}.",
         metric.name,
         settings_clause(table, rows)

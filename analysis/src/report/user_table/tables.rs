@@ -138,7 +138,7 @@ impl<'t> Builder<'t> {
     fn add_estimates(&mut self, measure: &Measure<'_>, is_main: bool) {
         let mut columns = measure
             .units
-            .columns(&measure.key_stem, &measure.name, "95");
+            .columns(&measure.key_stem, &measure.name, None);
         columns[1].page_only = !is_main;
         self.table.columns.extend(columns);
         for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
@@ -151,7 +151,7 @@ impl<'t> Builder<'t> {
         for measure in measures {
             let column = measure
                 .units
-                .columns(&measure.key_stem, &measure.name, "95")
+                .columns(&measure.key_stem, &measure.name, None)
                 .remove(0);
             self.add(column, |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))

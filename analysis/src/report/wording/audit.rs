@@ -7,7 +7,7 @@ use serde::{Serialize, Serializer};
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
-use crate::report::document::{Cell, MARK};
+use crate::report::document::Cell;
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
 /// acknowledged.
@@ -36,10 +36,10 @@ impl Audit {
         let has_violation = group
             .runs
             .iter()
-            .any(|run| !run.audit_fine() && !run.audit_impossible());
+            .any(|run| !run.audit_ok_or_skipped() && !run.audit_impossible());
         if has_violation {
             Audit::Failed
-        } else if audited == 0 && group.runs.iter().all(|run| run.audit_fine()) {
+        } else if audited == 0 && group.runs.iter().all(|run| run.audit_ok_or_skipped()) {
             Audit::Skipped
         } else if audited == of {
             Audit::Ok
@@ -52,7 +52,7 @@ impl Audit {
     pub(crate) fn cell(self) -> Cell {
         match self {
             Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
-            Audit::Failed | Audit::Partly { .. } => Cell::text(format!("{MARK} {self}")),
+            Audit::Failed | Audit::Partly { .. } => Cell::text(self.to_string()).marked(),
         }
     }
 }

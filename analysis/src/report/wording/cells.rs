@@ -1,6 +1,6 @@
 //! Cells, phrases and numbers that several parts of a report share.
 
-use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, Word as _};
+use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
 
 use crate::groups::group::{Group, Pooled};
 use crate::groups::measurement::Measurement;
@@ -11,7 +11,7 @@ use crate::input::run::{Run, known_us};
 use crate::number::{Number, spread};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
-use crate::report::document::{Cell, MARK, Text};
+use crate::report::document::{Cell, Text};
 use crate::stats::Estimate;
 
 /// Whether more than one in five trials is `excluded`. The remaining trials may then not be
@@ -40,41 +40,33 @@ pub(crate) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
 }
 
 /// Returns a run's name, with a mark if the run is invalid.
-pub(crate) fn marked(run: &Run) -> String {
-    if run.valid() {
-        run.name.clone()
-    } else {
-        format!("{MARK} {}", run.name)
-    }
+pub(crate) fn run_name(run: &Run) -> Cell {
+    Cell::text(&run.name).marked_if(!run.valid())
 }
 
 /// Returns the reason why a run is invalid.
 pub(crate) fn invalid_reason(run: &Run) -> String {
-    match (run.verdict(), run.audit_fine()) {
-        (verdict, false) if verdict == RunVerdict::Valid.name() => "its audit failed".to_owned(),
-        (verdict, _) => verdict,
+    if run.sole_verdict() == Some(RunVerdict::Valid) && !run.audit_ok_or_skipped() {
+        "its audit failed".to_owned()
+    } else {
+        run.verdict()
     }
 }
 
 /// Like [`invalid_reason`], in plain words for readers who do not have the result files.
 pub(crate) fn invalid_reason_in_words(run: &Run) -> String {
-    let words = match run.verdict().parse() {
-        Ok(RunVerdict::AuditFailed) if run.audit_impossible() => "it could not be audited",
-        Ok(RunVerdict::AuditFailed) => "its audit failed",
-        Ok(RunVerdict::Interrupted) => "it was interrupted",
-        Ok(RunVerdict::Errors) => "too many operations failed",
-        Ok(RunVerdict::NothingDue) => "no operation was scheduled",
-        Ok(RunVerdict::GeneratorSaturated) => "the load generator was saturated",
-        Ok(RunVerdict::ScheduleMissed) => "the load generator missed its schedule",
-        Ok(RunVerdict::NotSteady) => "it reached no steady state",
-        Ok(RunVerdict::Valid) | Err(_) => return invalid_reason(run),
+    let words = match run.sole_verdict() {
+        Some(RunVerdict::AuditFailed) if run.audit_impossible() => "it could not be audited",
+        Some(RunVerdict::AuditFailed) => "its audit failed",
+        Some(RunVerdict::Interrupted) => "it was interrupted",
+        Some(RunVerdict::Errors) => "too many operations failed",
+        Some(RunVerdict::NothingDue) => "no operation was scheduled",
+        Some(RunVerdict::GeneratorSaturated) => "the load generator was saturated",
+        Some(RunVerdict::ScheduleMissed) => "the load generator missed its schedule",
+        Some(RunVerdict::NotSteady) => "it reached no steady state",
+        Some(RunVerdict::Valid) | None => return invalid_reason(run),
     };
     words.to_owned()
-}
-
-/// Returns `text` with the warning mark before it.
-pub(crate) fn warning(text: impl Into<String>) -> Text {
-    Text::plain(format!("{MARK} {}", text.into()))
 }
 
 /// Returns a cell with the number of valid trials, out of all trials.
@@ -140,9 +132,7 @@ pub(crate) fn response_ms(
 /// Explains the marks on percentiles.
 pub(crate) fn missing_histograms_note(lacks_histograms: bool) -> Option<Text> {
     lacks_histograms.then(|| {
-        Text::plain(format!(
-            "{MARK} Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials."
-        ))
+        Text::warning("Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials.")
     })
 }
 
@@ -207,7 +197,7 @@ pub(crate) fn ratio_operands(difference: Difference) -> ([Number; 2], &'static s
         ""
     };
     let shown = |value| Number::sig3(difference.metric.in_unit(value));
-    (difference.figures.map(shown), unit)
+    (difference.values.map(shown), unit)
 }
 
 /// Names the two values of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
@@ -222,7 +212,7 @@ pub(crate) fn figures(difference: Difference) -> String {
 /// Returns the two values of a ratio, if they differ from the pooled values in the tables.
 pub(crate) fn ratio_basis(difference: Option<Difference>) -> Cell {
     match difference {
-        Some(difference) if difference.has_own_figures => Cell::Text(figures(difference)),
+        Some(difference) if difference.differs_from_rows => Cell::Text(figures(difference)),
         _ => Cell::Unknown,
     }
 }

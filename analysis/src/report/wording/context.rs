@@ -19,7 +19,7 @@ use crate::input::data::{Data, Source};
 use crate::input::run::{P99, Run};
 use crate::input::system::is_default;
 use crate::lists::distinct;
-use crate::report::document::{Column, MARK, Table, TableId, Text};
+use crate::report::document::{Column, Table, TableId, Text};
 use crate::report::wording::phrases::pluralize;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
@@ -38,7 +38,7 @@ pub(crate) struct Context<'a> {
     pub(crate) varied: Vec<Varied>,
     /// Pairs of a workload's name and a load setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
-    /// The context of [`Data::of_program`].
+    /// The context of [`Data::program_data`].
     of_program: Option<Box<Context<'a>>>,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Context<'a> {
             varied: varied(&groups),
             groups,
             varied_loads,
-            of_program: data.of_program.as_deref().map(Context::new).map(Box::new),
+            of_program: data.program_data.as_deref().map(Context::new).map(Box::new),
         };
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
@@ -72,7 +72,7 @@ impl<'a> Context<'a> {
 
     /// Returns the results that answers and verdicts may see. If a user's program was measured,
     /// they are only its own.
-    pub(crate) fn for_answers(&self) -> &Context<'a> {
+    pub(crate) fn subject_only(&self) -> &Context<'a> {
         self.of_program.as_deref().unwrap_or(self)
     }
 
@@ -203,7 +203,7 @@ impl<'a> Context<'a> {
         }
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
-            notes: not_counted(groups),
+            notes: invalid_run_notes(groups),
             caveats: caveats::sentences(self, groups),
             ..Table::new(
                 id,
@@ -228,8 +228,8 @@ impl<'a> Context<'a> {
 
     /// Returns the usual configurations with closed loops, whose throughput depends on the system.
     /// They are those of the first directory that has any.
-    pub(crate) fn usual_closed(&self) -> Vec<&Group<'a>> {
-        let mut usual = self.usual_groups();
+    pub(crate) fn main_closed_loops(&self) -> Vec<&Group<'a>> {
+        let mut usual = self.main_groups();
         usual.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
         keep_first_directory(usual, |group| group.directory())
     }
@@ -237,7 +237,7 @@ impl<'a> Context<'a> {
     /// Returns the configuration of each workload that the findings describe: the subject or else
     /// the default system, with the usual number of replicas if it was measured. Stress runs have
     /// none, because they do not measure what a workload can reach.
-    pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
+    pub(crate) fn main_groups(&self) -> Vec<&Group<'a>> {
         let has_general_benchmark = self
             .groups
             .iter()
@@ -311,7 +311,7 @@ pub(crate) fn keep_first_directory<T>(
 }
 
 /// Returns a note on the groups' invalid runs, with the reasons. It explains the marks in a table.
-pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
+pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
     let invalid = runs.filter(|run| !run.valid());
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
@@ -329,6 +329,6 @@ pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
             parts.push(format!("{} ({reason})", pluralize(runs, "run")));
         }
     }
-    let note = format!("{MARK} Excluded as invalid: {}.", parts.join(", "));
-    vec![Text::plain(note)]
+    let note = format!("Excluded as invalid: {}.", parts.join(", "));
+    vec![Text::warning(note)]
 }

@@ -6,8 +6,8 @@
 use super::cells;
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
-use crate::number::{Number, TIMES, percent_off, times};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, times};
+use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::stats::{Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
@@ -38,7 +38,7 @@ const COLUMNS: [Column; 7] = [
     Column::text("with", "with"),
     Column::text("metric", "metric"),
     Column::number("ratio", "ratio", ""),
-    Column::interval("ratio_95", "95 % CI", ""),
+    Column::confidence_interval("ratio_95", ""),
     Column::text("verdict", "verdict"),
 ];
 
@@ -53,6 +53,8 @@ pub(crate) struct Curve {
     pub(crate) is_numeric: bool,
     /// Each value of the setting with the metric's value, in the order of the axis.
     pub(crate) points: Vec<(String, f64)>,
+    /// The indexes of the points whose labels get a warning mark.
+    pub(crate) marked_points: Vec<usize>,
 }
 
 /// The metric at one point, divided by that at an earlier one.
@@ -151,14 +153,36 @@ impl Curve {
 }
 
 impl Comparison {
-    /// Returns both values of the setting. A unit that they share follows only the second.
-    fn labels(&self) -> [&str; 2] {
+    /// Returns both values of the setting, as readers see them.
+    fn labels(&self) -> [String; 2] {
+        self.labels_with(MARK)
+    }
+
+    /// Returns both values of the setting, with `mark` after a marked one. A unit and mark that
+    /// they share follow only the second.
+    fn labels_with(&self, mark: &str) -> [String; 2] {
         let [(from, _), (to, _)] = [self.from, self.to].map(|at| &self.curve.points[at]);
-        let [from, to] = [from.as_str(), to.as_str()];
+        let [is_from_marked, is_to_marked] = self.are_marked();
         let number = to.rfind(' ').and_then(|at| from.strip_suffix(&to[at..]));
-        match number {
-            Some(number) if self.curve.is_numeric => [number, to],
-            _ => [from, to],
+        let from = match number {
+            Some(number) if self.curve.is_numeric && is_from_marked == is_to_marked => {
+                number.to_owned()
+            }
+            _ => from.clone() + &text_if(is_from_marked, mark),
+        };
+        [from, to.clone() + &text_if(is_to_marked, mark)]
+    }
+
+    fn are_marked(&self) -> [bool; 2] {
+        [self.from, self.to].map(|at| self.curve.marked_points.contains(&at))
+    }
+
+    fn change_cell(&self) -> Cell {
+        let [shown, unmarked] = [MARK, ""].map(|mark| self.labels_with(mark).join(" → "));
+        if self.are_marked().contains(&true) {
+            Cell::PartlyMarked { shown, unmarked }
+        } else {
+            Cell::Text(unmarked)
         }
     }
 
@@ -255,7 +279,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
         let [ratio, interval] = cells::estimated_ratio(Some(row.ratio.estimate()), Number::sig3);
         table.row(vec![
             Cell::text(&curve.setting),
-            Cell::text(row.labels().join(" → ")),
+            row.change_cell(),
             Cell::text(&curve.label).only_if(!curve.label.is_empty()),
             Cell::text(&curve.metric),
             ratio,
@@ -313,7 +337,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
             format!("has an inconclusive effect on {metric}")
         }
         Verdict::Small | Verdict::Negligible => format!("leaves {metric} about the same"),
-        _ if ratio >= TIMES => format!("raises {metric} {}×", times(ratio)),
+        _ if ratio >= MIN_RATIO_AS_FACTOR => format!("raises {metric} {}×", times(ratio)),
         _ if ratio >= 1.0 => format!("raises {metric} by {} %", percent_off(ratio)),
         _ => format!("lowers {metric} by {} %", percent_off(ratio)),
     };

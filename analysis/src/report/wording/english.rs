@@ -64,11 +64,11 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         (Setting::ElectionTimeout, _) => format!("an election timeout of {amount}"),
         (Setting::Heartbeat, _) => format!("heartbeats every {amount}"),
         (Setting::RoundTrips, _) => format!("the network “{amount}”"),
-        (Setting::LeaderSite, _) => format!("the leader in {}", place(&amount)),
-        (Setting::ClientSite, _) => format!("clients in {}", place(&amount)),
+        (Setting::LeaderSite, _) => format!("the leader in {}", site_name(&amount)),
+        (Setting::ClientSite, _) => format!("clients in {}", site_name(&amount)),
         (Setting::Placement, _) => format!(
             "replicas in {}",
-            listed(amount.split('-').map(place), "and")
+            listed(amount.split('-').map(site_name), "and")
         ),
         _ => setting.phrase(row),
     }
@@ -124,7 +124,7 @@ pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> Stri
 }
 
 /// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.
-pub(crate) fn place(site: &str) -> String {
+pub(crate) fn site_name(site: &str) -> String {
     if site.len() >= MIN_SITE_NAME_CHARS && site.chars().all(char::is_alphabetic) {
         capitalized(site)
     } else {

@@ -98,7 +98,7 @@ pub(crate) fn table(data: &Data) -> Table {
 
 /// Returns the threats to validity of runs on hosts: shared resources, and what was not run or
 /// measured there.
-pub(crate) fn limits(data: &Data) -> Vec<String> {
+pub(crate) fn validity_threats(data: &Data) -> Vec<String> {
     let mut threats = Vec::new();
     let hosts_per_run = data.runs.iter().map(|run| names(run.config()));
     let shared = hosts_per_run.filter(|names| distinct(names.iter()).len() < names.len());

@@ -182,7 +182,7 @@ pub(crate) fn few_trials(trials: usize) -> Option<String> {
 }
 
 /// Returns a remark in parentheses if ratios have too few trials for a test, or span directories.
-pub(crate) fn limits(ratios: &[Difference]) -> String {
+pub(crate) fn caveat_clause(ratios: &[Difference]) -> String {
     let notes = ratio_caveats(ratios);
     text_if(!notes.is_empty(), format!(" ({notes})"))
 }
@@ -297,12 +297,12 @@ pub(crate) fn insignificant(difference: Difference) -> Option<String> {
 /// It is empty if the tables already show these values.
 pub(crate) fn basis(difference: Difference) -> String {
     let clause = format!(", at {}", versus(difference, "", ""));
-    text_if(difference.has_own_figures, clause)
+    text_if(difference.differs_from_rows, clause)
 }
 
 /// Like [`basis`], for a sentence that has just given the pooled values.
 pub(crate) fn basis_clause(difference: Difference) -> String {
-    if !(difference.has_own_figures && difference.is_geometric_mean) {
+    if !(difference.differs_from_rows && difference.is_geometric_mean) {
         return basis(difference);
     }
     let ([first, second], time_unit) = cells::ratio_operands(difference);
@@ -313,7 +313,7 @@ pub(crate) fn basis_clause(difference: Difference) -> String {
 /// names their trials unless these are those of the tables.
 fn versus(difference: Difference, unit: &str, other: &str) -> String {
     let ([first, second], time_unit) = cells::ratio_operands(difference);
-    let trials = match (difference.has_own_figures, difference.is_geometric_mean) {
+    let trials = match (difference.differs_from_rows, difference.is_geometric_mean) {
         (false, _) => String::new(),
         (true, true) => " (geometric means)".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
@@ -382,7 +382,7 @@ mod tests {
         let found = SharedTrials::new([&candidate, &baseline])
             .difference(None, Metric::OkPerS, NOISE)
             .unwrap();
-        lower_or_higher(found, "", "") + &limits(&[found])
+        lower_or_higher(found, "", "") + &caveat_clause(&[found])
     }
 
     #[test]

@@ -84,19 +84,23 @@ impl Units {
         estimate.converted(|value| self.value(value))
     }
 
-    /// Returns the columns of a value and its interval, whose confidence is `level` percent. The
-    /// keys begin with `stem`.
-    pub(crate) fn columns(self, stem: &str, head: &str, level: &str) -> Vec<Column> {
+    /// Returns the columns of a value and its interval, whose confidence is 95 % unless
+    /// `other_level` gives another percentage. The keys begin with `stem`.
+    pub(crate) fn columns(self, stem: &str, head: &str, other_level: Option<&str>) -> Vec<Column> {
         let pair = |unit: Unit| {
             let Unit {
                 symbol, key_suffix, ..
             } = unit;
             let key = format!("{stem}{key_suffix}");
-            let interval = format!("{stem}_{level}{key_suffix}");
-            [
-                Column::owned_number(key, head.to_owned(), symbol),
-                Column::owned_interval(interval, format!("{level} % CI"), ""),
-            ]
+            let interval = match other_level {
+                None => Column::owned_confidence_interval(format!("{stem}_95{key_suffix}"), ""),
+                Some(level) => Column::owned_interval(
+                    format!("{stem}_{level}{key_suffix}"),
+                    format!("{level} % CI"),
+                    "",
+                ),
+            };
+            [Column::owned_number(key, head.to_owned(), symbol), interval]
         };
         let mut columns = pair(self.shown).to_vec();
         if self.shown != self.stored {

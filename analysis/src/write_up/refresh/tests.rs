@@ -14,17 +14,20 @@ fn document() -> Document {
         Column::text("trials", "trials"),
     ];
     let mut table = Table::new("latency", Text::parse("*How* long."), &columns);
-    for (system, p99) in [("null", 1.0), ("⚠ telegraft ×3", 1234.5)] {
+    for (system, p99) in [
+        (Cell::text("null"), 1.0),
+        (Cell::text("telegraft ×3").marked(), 1234.5),
+    ] {
         let [value, low, high] = [p99, p99 * 0.9, p99 * 1.1].map(Number::sig3);
         table.row(vec![
             Cell::text("chat"),
-            Cell::text(system),
+            system,
             Cell::Number(value),
             Cell::Interval(low, high),
             Cell::text("3"),
         ]);
     }
-    table.notes = vec![Text::plain("⚠ one <!-- /telegraft --> fails")];
+    table.notes = vec![Text::warning("one <!-- /telegraft --> fails")];
     let mut inner = Section::new("latency", "Latency");
     inner.list(vec![Text::parse("It is `fast`."), Text::plain("Or *not*.")]);
     inner.table(table);
@@ -41,7 +44,7 @@ fn document() -> Document {
     }]);
     let mut threats = Section::new("threats", "Threats");
     threats.list(vec![Text::plain("It is small.")]);
-    threats.warnings(vec![Text::plain("⚠ One failed."), Text::plain("Or two.")]);
+    threats.warnings(vec![Text::warning("One failed."), Text::plain("Or two.")]);
     let mut section = Section::new("results", "Results");
     section.section(inner);
     section.section(threats);

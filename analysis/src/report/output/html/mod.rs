@@ -159,12 +159,12 @@ fn block(block: &Block) -> String {
     match block {
         Block::Answer(answer) => format!("<p class=\"answer\">{}</p>\n", marked_up(answer)),
         Block::Paragraph(paragraph) => format!("<p>{}</p>\n", marked_up(paragraph)),
-        Block::List(items) => list(items, ""),
+        Block::List(items) => list(items.iter().map(marked_up)),
         Block::Links(items) => links(items),
         Block::Facts(items) => facts(items),
         Block::Warnings(items) => format!(
             "<div class=\"warnings\" role=\"note\" aria-label=\"Warnings\">\n{}</div>\n",
-            list(items, &mark())
+            list(items.iter().map(warning))
         ),
         Block::Table(table) => table::table(&table.brief()),
         Block::Filed(table) => {
@@ -190,17 +190,18 @@ fn block(block: &Block) -> String {
     }
 }
 
-/// Returns a list with `prefix` before each item that does not start with it.
-fn list(items: &[Text], prefix: &str) -> String {
-    let item = |item: &Text| {
-        let item = marked_up(item);
-        if prefix.is_empty() || item.starts_with(prefix) {
-            format!("<li>{item}</li>\n")
-        } else {
-            format!("<li>{prefix} {item}</li>\n")
-        }
-    };
-    let items: String = items.iter().map(item).collect();
+/// Converts a warning, and adds the mark if it has none.
+fn warning(text: &Text) -> String {
+    if text.is_marked() {
+        marked_up(text)
+    } else {
+        format!("{} {}", mark(), marked_up(text))
+    }
+}
+
+/// Returns a list of items that are already HTML.
+fn list(items: impl Iterator<Item = String>) -> String {
+    let items: String = items.map(|item| format!("<li>{item}</li>\n")).collect();
     format!("<ul>\n{items}</ul>\n")
 }
 

@@ -3,7 +3,7 @@
 use super::escape::{attribute, escaped_line, marked_up};
 use super::{command, file_links};
 use crate::lists::{present, text_if};
-use crate::report::document::{Cell, Column, ColumnKind, MARK, Table};
+use crate::report::document::{Cell, Column, ColumnKind, Table};
 use crate::report::output::files::TABLES;
 
 /// The width at which a table is wider than a phone, in characters.
@@ -156,13 +156,14 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
         Cell::Marked(cell) if kind != ColumnKind::Text => sort_key(cell, kind),
+        Cell::Marked(cell) => Some(cell.unmarked().shown().trim().to_owned()),
         cell => {
             let text = cell.shown();
-            let unmarked = text.trim_start_matches(MARK).trim();
+            let trimmed = text.trim();
             match kind {
-                ColumnKind::Text => (unmarked != text).then(|| unmarked.to_owned()),
+                ColumnKind::Text => (trimmed != text).then(|| trimmed.to_owned()),
                 ColumnKind::Number | ColumnKind::Interval => {
-                    unmarked.replace(',', "").parse().ok().and_then(number)
+                    trimmed.replace(',', "").parse().ok().and_then(number)
                 }
             }
         }

@@ -12,9 +12,7 @@
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠.
 
 use crate::number::Number;
-use crate::report::document::{
-    BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, TableId, UNKNOWN,
-};
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, TableId, UNKNOWN};
 
 /// The unit suffixes of keys. The first match wins, so `_per_s` must come before `_s`.
 const UNITS: [&str; 15] = [
@@ -99,7 +97,7 @@ impl Table {
     fn extra_columns(&self) -> Vec<ExtraColumn> {
         let mut extra = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
-            let mut cells = self.rows.iter().map(|row| unmarked(&row[at]));
+            let mut cells = self.rows.iter().map(|row| row[at].unmarked());
             let Some(cell) = cells.find(|cell| second_number(cell).is_some()) else {
                 continue;
             };
@@ -139,17 +137,10 @@ impl Table {
 
 /// Returns the number that goes into an extra column: a system's replicas, or the 3 of `2/3`.
 fn second_number(cell: &Cell) -> Option<u64> {
-    match unmarked(cell) {
-        Cell::System(_, replicas) => *replicas,
-        Cell::Of(_, all) => Some(*all),
+    match cell.unmarked() {
+        Cell::System(_, replicas) => replicas,
+        Cell::Of(_, all) => Some(all),
         _ => None,
-    }
-}
-
-fn unmarked(cell: &Cell) -> &Cell {
-    match cell {
-        Cell::Marked(cell) => unmarked(cell),
-        cell => cell,
     }
 }
 
@@ -170,14 +161,14 @@ pub(crate) fn key_with(key: &str, word: &str) -> String {
 
 /// Returns one field for each head of the column.
 fn fields(column: &Column, cell: &Cell) -> Vec<String> {
-    let cell = unmarked(cell);
+    let cell = &cell.unmarked();
     let field = |cell: &Cell| match cell {
         Cell::Text(text) | Cell::System(text, _) => spreadsheet_text(text),
         Cell::Of(count, _) => count.to_string(),
         Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
         Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
         Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        Cell::Unknown | Cell::Marked(_) => String::new(),
+        Cell::Unknown | Cell::Marked(_) | Cell::PartlyMarked { .. } => String::new(),
     };
     match (column.kind, cell) {
         (ColumnKind::Interval, Cell::Interval(low, high)) => {
@@ -189,16 +180,14 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
     }
 }
 
-/// Returns text without marks, in a form that spreadsheets keep as text.
+/// Returns text in a form that spreadsheets keep as text.
 fn spreadsheet_text(text: &str) -> String {
-    let text = text.strip_prefix(MARK).map_or(text, str::trim_start);
-    let text = text.replace(MARK, "");
     if text == UNKNOWN {
         String::new()
-    } else if is_formula(&text) || is_date(&text) {
+    } else if is_formula(text) || is_date(text) {
         format!("'{text}")
     } else {
-        text
+        text.to_owned()
     }
 }
 
@@ -275,7 +264,7 @@ mod tests {
         let mut table = Table::new("t", Text::default(), &columns);
         let [value, low, high] = [1234.567, 1200.0, 1300.25].map(Number::sig3);
         table.row(vec![
-            Cell::text("a, \"b\"\n⚠"),
+            Cell::text("a, \"b\"\n").marked(),
             Cell::Number(value),
             Cell::Interval(low, high),
         ]);
@@ -347,9 +336,15 @@ mod tests {
         ] {
             assert_eq!(spreadsheet_text(kept), kept);
         }
-        assert_eq!(
-            (spreadsheet_text("⚠ none"), spreadsheet_text(UNKNOWN)),
-            ("none".to_owned(), String::new())
-        );
+        assert_eq!(spreadsheet_text(UNKNOWN), "");
+    }
+
+    #[test]
+    fn warning_sign_in_a_label_is_kept_and_is_not_a_mark() {
+        let mut table = Table::new("t", Text::default(), &[Column::text("label", "label")]);
+        table.row(vec![Cell::text("⚠old")]);
+        assert_eq!(table.csv(), "label\n⚠old\n");
+        table.row(vec![Cell::text("new⚠").marked()]);
+        assert_eq!(table.csv(), "label,marked\n⚠old,\nnew⚠,label\n");
     }
 }

@@ -93,7 +93,7 @@ impl Serialize for Cell {
             }
             Cell::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
             Cell::Unknown => serializer.serialize_none(),
-            Cell::System(..) | Cell::Of(..) | Cell::Marked(_) => {
+            Cell::System(..) | Cell::Of(..) | Cell::Marked(_) | Cell::PartlyMarked { .. } => {
                 serializer.serialize_str(&self.shown())
             }
         }

@@ -27,9 +27,9 @@ pub(crate) fn throughput() -> Table {
         Column::text("system", "system"),
         Column::number("pooled_per_s", "pooled", "ops/s"),
         Column::number("typical_per_s", "typical trial", "ops/s"),
-        Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
+        Column::confidence_interval("typical_95_per_s", "ops/s"),
         Column::number("of_null", "of null", ""),
-        Column::interval("of_null_95", "95 % CI", ""),
+        Column::confidence_interval("of_null_95", ""),
         Column::text("trials", "trials"),
     ];
     let caption = Text::parse(
@@ -79,13 +79,13 @@ pub(crate) fn throughput() -> Table {
             let mut cells = vec![
                 Cell::text(workload),
                 Cell::text(op),
-                Cell::text(system),
+                cell(system),
                 Cell::number(Some(rate * 1.0021)),
                 Cell::Number(typical),
                 Cell::Interval(low, high),
                 Cell::Number(of_null),
                 Cell::Interval(of_null_low, of_null_high),
-                Cell::text(trials),
+                cell(trials),
             ];
             if system == "null" {
                 cells[6..8].fill(Cell::Unknown);
@@ -93,8 +93,8 @@ pub(crate) fn throughput() -> Table {
             table.row(cells);
         }
     }
-    table.notes = vec![Text::plain(
-        "⚠ Not counted: telegraft-5-write-heavy-t2 (invalid:not-steady).",
+    table.notes = vec![Text::warning(
+        "Not counted: telegraft-5-write-heavy-t2 (invalid:not-steady).",
     )];
     table
 }
@@ -119,9 +119,9 @@ pub(crate) fn latency() -> Table {
     );
     let mut table = Table::new("latency", caption, &columns);
     let mut row = |names: [&str; 3], values: [Option<f64>; 5], count: &str| {
-        let mut cells: Vec<Cell> = names.map(Cell::text).to_vec();
+        let mut cells: Vec<Cell> = names.map(cell).to_vec();
         cells.extend(values.map(|v| v.map_or(Cell::BeyondTimeout, |v| Cell::number(Some(v)))));
-        cells.push(Cell::text(count));
+        cells.push(cell(count));
         table.row(cells);
     };
     row(
@@ -168,7 +168,7 @@ pub(crate) fn runs(count: u64) -> Table {
         let mark = if is_invalid { "⚠ " } else { "" };
         let replicas = [1, 3, 5][usize::try_from(at % 3).unwrap_or(0)];
         table.row(vec![
-            Cell::text(format!(
+            cell(&format!(
                 "{mark}telegraft-{replicas}-write-heavy-t{}",
                 at / 3 + 1
             )),
@@ -188,7 +188,7 @@ pub(crate) fn runs(count: u64) -> Table {
             Cell::count(at % 5),
         ]);
     }
-    table.notes = vec![Text::plain(
+    table.notes = vec![Text::parse(
         "A run marked ⚠ counts in none of the other tables.",
     )];
     table
@@ -244,7 +244,7 @@ pub(crate) fn hostile() -> Table {
         Column::text("run", "run"),
         Column::text("audit", "audit"),
         Column::number("failover_ms", "fail-over", "ms"),
-        Column::interval("failover_95_ms", "95 % CI", "ms"),
+        Column::confidence_interval("failover_95_ms", "ms"),
     ];
     let caption = Text::parse("Signs: # $ % & ~ _ ^ \\ { } < > – × µ \" | and `--code_{#$%^&}`")
         .then(Text::plain(" \\input{/etc/passwd} $x^2$ ⚠ 中文"));
@@ -294,7 +294,7 @@ pub(crate) fn wide() -> Table {
         Column::number("written_mib_per_s", "written", "MiB/s"),
         Column::number("message_bytes", "a message", "B"),
         Column::number("change_percent", "change", "%"),
-        Column::interval("change_95_percent", "95 % CI", "%"),
+        Column::confidence_interval("change_95_percent", "%"),
         Column::number("sync_us", "fdatasync", "µs"),
         Column::number("per_sync", "messages per fdatasync", "messages"),
     ];
@@ -343,5 +343,13 @@ fn tables_match_the_golden_files() {
 fn latex_tables_are_ascii() {
     for table in all() {
         assert!(table.latex().is_ascii(), "in {}", table.name);
+    }
+}
+
+/// Returns a text cell, which is marked if `text` begins with `⚠ `.
+fn cell(text: &str) -> Cell {
+    match text.strip_prefix("⚠ ") {
+        Some(rest) => Cell::text(rest).marked(),
+        None => Cell::text(text),
     }
 }

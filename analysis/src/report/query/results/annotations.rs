@@ -12,7 +12,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
-use crate::report::wording::cells::{invalid_reason_in_words, warning};
+use crate::report::wording::cells::invalid_reason_in_words;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -21,7 +21,7 @@ use crate::report::wording::trials;
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
     pub(crate) consistent: Option<bool>,
-    pub(crate) verdict: String,
+    pub(crate) verdict: Text,
     /// Returns the warnings of a report.
     pub(crate) warn: fn(&Context<'_>) -> Vec<Text>,
 }
@@ -48,7 +48,7 @@ impl Results<'_> {
             Text::plain(format!(" Median of the searches. SLO: {slos}."))
         };
         if differ_in(&groups, |run| run.machine_and_build) {
-            notes.push(warning("The directories differ in machine or build."));
+            notes.push(Text::warning("The directories differ in machine or build."));
         } else if has_runs && differ_in(&groups, |run| run.source) {
             notes.push(Text::plain(
                 "The values come from several directories, so their trials are not paired.",
@@ -58,7 +58,7 @@ impl Results<'_> {
             .review
             .as_ref()
             .filter(|review| review.consistent != Some(true));
-        notes.extend(unverified_review.map(|review| Text::plain(&review.verdict)));
+        notes.extend(unverified_review.map(|review| review.verdict.clone()));
 
         let described_runs = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
@@ -80,8 +80,8 @@ impl Results<'_> {
         };
         let mut names = HashSet::new();
         for Entry { group, search, .. } in rows.iter().map(|row| &self.entries[*row]) {
-            let has_rate = search.is_some() && group.runs.iter().any(|run| run.met_goal);
-            let runs = group.runs.iter().filter(|run| run.met_goal || !has_rate);
+            let has_rate = search.is_some() && group.runs.iter().any(|run| run.met_slo);
+            let runs = group.runs.iter().filter(|run| run.met_slo || !has_rate);
             names.extend(runs.map(|run| &run.name));
         }
         let data = self.context.data;
@@ -128,5 +128,5 @@ fn invalid_note(invalid: &[&Run]) -> Option<Text> {
         .iter()
         .map(|same| format!("{} ({})", pluralize(same.len(), "run"), same[0]))
         .collect();
-    (!counts.is_empty()).then(|| warning(format!("Invalid: {}.", counts.join(", "))))
+    (!counts.is_empty()).then(|| Text::warning(format!("Invalid: {}.", counts.join(", "))))
 }

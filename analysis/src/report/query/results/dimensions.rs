@@ -8,7 +8,7 @@ use super::{DIRECTORY, OP, ROLE, Results, TRIAL};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::run::Run;
-use crate::input::system::delay_by;
+use crate::input::system::delay_mechanism;
 use crate::lists::distinct;
 use crate::report::query::dataset::{Dimension, DimensionKind, Level};
 
@@ -42,7 +42,7 @@ impl Results<'_> {
             self.tiebreak(DIRECTORY, |run| self.context.data.source_of(run).to_owned()),
             self.tiebreak("warmup", |run| format!("{}s", run.config().warmup_s)),
             self.tiebreak("config-hash", |run| {
-                run.config().config_hash.clone() + delay_by(run.config()).unwrap_or_default()
+                run.config().config_hash.clone() + delay_mechanism(run.config()).unwrap_or_default()
             }),
         ]);
         if self.split.by_role {

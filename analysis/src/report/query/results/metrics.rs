@@ -114,12 +114,12 @@ impl<'a> Entry<'a> {
         } else {
             metric
         };
-        let with_extra_runs = self.group.counting_for(metric);
+        let with_extra_runs = self.group.with_usable_invalid_runs(metric);
         with_extra_runs.map_or_else(|| self.group.clone(), GroupRef::from)
     }
 
     fn failed_audit(&self) -> Option<Flag> {
-        let has_failed = self.group.runs.iter().any(|run| !run.audit_fine());
+        let has_failed = self.group.runs.iter().any(|run| !run.audit_ok_or_skipped());
         has_failed.then_some(Flag::FailedAudit)
     }
 

@@ -13,7 +13,7 @@ use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
-use crate::report::wording::cells::{heading, warning};
+use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 
@@ -179,7 +179,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for same_caveat in grouped_by(named_caveats, |(_, caveat)| caveat.clone()) {
         let (_, caveat) = &same_caveat[0];
         let names = listed(same_caveat.iter().map(|(name, _)| name), "and");
-        table.notes.push(warning(format!("{names}: {caveat}.")));
+        table
+            .notes
+            .push(Text::warning(format!("{names}: {caveat}.")));
     }
     table.without_empty_columns()
 }

@@ -1,14 +1,14 @@
 //! Whether all replicas hold the same messages, including all acknowledged ones.
 
 use crate::groups::group::Group;
-use crate::input::cluster::{OverSeconds, ReplicaTotals};
+use crate::input::cluster::{MedianAndMax, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
-use crate::input::situations::Standing;
-use crate::input::stress::StressAnswer;
+use crate::input::situations::SituationOutcome;
+use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, text_if};
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -24,11 +24,11 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
     let stress = data
         .stress
         .iter()
-        .filter(|run| run.answer() == StressAnswer::Consistent);
+        .filter(|run| run.outcome() == StressOutcome::Consistent);
     let situations = data
         .situations
         .iter()
-        .filter(|situation| situation.standing == Standing::Passed);
+        .filter(|situation| situation.standing == SituationOutcome::Passed);
     let counts = [
         (audits.count(), "audited run"),
         (stress.count(), "stress run"),
@@ -43,7 +43,7 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     // Stress runs are judged by their histories instead.
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
-    let failed: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
+    let failed: Vec<_> = runs().filter(|run| !run.audit_ok_or_skipped()).collect();
     let mut sentences: Vec<Text> = Vec::new();
     for run in &failed {
         let verb = if run.audit_impossible() {
@@ -52,7 +52,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             "found:"
         };
         let text = format!("The audit of {} {verb} {}.", run.name, finding(run));
-        sentences.push(cells::warning(text));
+        sentences.push(Text::warning(text));
     }
     let partly_audited: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
     let fully_audited = runs().filter(|run| run.audited()).count() - partly_audited.len();
@@ -80,20 +80,20 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let reason = " Without local reads, the audit can read only the leader.";
         let reason = text_if(rows.any(|run| has_system_file(run.config())), reason);
-        sentences.push(Text::plain(format!(
-            "{MARK} In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{reason}",
+        sentences.push(Text::warning(format!(
+            "In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{reason}",
             pluralize(partly_audited.len(), "run"),
 listed(distinct(shares), "or")
         )));
     }
     let cluster_runs = runs().filter(|run| run.has_replicas_to_audit());
     let skipped = cluster_runs
-        .filter(|run| run.audit_fine() && !run.audited())
+        .filter(|run| run.audit_ok_or_skipped() && !run.audited())
         .count();
     if skipped > 0 {
         let plural = if skipped == 1 { "run was" } else { "runs were" };
-        sentences.push(Text::plain(format!(
-            "{MARK} {skipped} {plural} not audited, so the stored data is unverified."
+        sentences.push(Text::warning(format!(
+            "{skipped} {plural} not audited, so the stored data is unverified."
         )));
     }
     sentences
@@ -152,8 +152,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .flat_map(|cluster| cluster.replicas.values())
         };
         let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
-        let worst = |samples: fn(&ReplicaTotals) -> Option<OverSeconds>,
-                     statistic: fn(OverSeconds) -> u64| {
+        let worst = |samples: fn(&ReplicaTotals) -> Option<MedianAndMax>,
+                     statistic: fn(MedianAndMax) -> u64| {
             followers().filter_map(samples).map(statistic).max()
         };
         let lag = |statistic| worst(|replica| replica.lag_entries, statistic);

@@ -35,7 +35,7 @@ fn has_deliveries(group: &Group<'_>) -> bool {
 
 /// Whether deliveries were measured in every workload.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
-    let mut main_groups = context.usual_groups().into_iter().peekable();
+    let mut main_groups = context.main_groups().into_iter().peekable();
     main_groups.peek().is_some() && main_groups.all(|group| has_deliveries(group))
 }
 

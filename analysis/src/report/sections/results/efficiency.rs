@@ -20,7 +20,7 @@ const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("ops_per_cpu_s", "per CPU-second", "ops"),
-    Column::interval("ops_per_cpu_s_95", "95 % CI", "ops"),
+    Column::confidence_interval("ops_per_cpu_s_95", "ops"),
     Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
     Column::number("generator_cpu_cores", "generator CPU", "cores"),
     Column::number("log_bytes_per_message", "log per message", "B"),

@@ -123,7 +123,11 @@ fn percentile(ascending: &[f64], percent: usize) -> f64 {
 /// Returns the runs whose audit has not failed. Their elections are valid even if the load before
 /// them was not.
 fn usable_runs<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
-    group.runs.iter().copied().filter(|run| run.audit_fine())
+    group
+        .runs
+        .iter()
+        .copied()
+        .filter(|run| run.audit_ok_or_skipped())
 }
 
 /// Whether a setting describes the cluster: its size, its network or its disks.

@@ -41,7 +41,7 @@ const COLUMNS: [Column; 12] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("failover_ms", "mean", "ms"),
-    Column::interval("failover_95_ms", "95 % CI", "ms"),
+    Column::confidence_interval("failover_95_ms", "ms"),
     Column::interval("failover_trials_ms", "min–max", "ms"),
     Column::interval("election_timeout_ms", "election timeout", "ms"),
     Column::number("attempt_limit_ms", "retry timeout", "ms"),
@@ -298,7 +298,7 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
 
 /// Compares the subject with the systems that had the same faults.
 pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
-    let subject = first_directory_sets(context.for_answers()).concat();
+    let subject = first_directory_sets(context.subject_only()).concat();
     let is_subject = |group: &&Group<'_>| {
         subject
             .iter()

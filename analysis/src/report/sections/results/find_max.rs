@@ -15,7 +15,7 @@ use crate::input::run::{P50, P99, P999};
 use crate::lists::text_if;
 use crate::number::Number;
 use crate::plots::search;
-use crate::report::document::{Cell, Column, Figure, MARK, Table, TableId};
+use crate::report::document::{Cell, Column, Figure, Table, TableId};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
 
@@ -178,11 +178,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             row.extend([
                 Cell::text(&name).only_if(!name.is_empty()),
                 Cell::text(format!("{search}")).only_if(searches.len() > 1),
-                Cell::text(match (probe.valid, probe.meets) {
-                    (false, _) => format!("{MARK} not valid"),
-                    (true, true) => "yes".to_owned(),
-                    (true, false) => "no".to_owned(),
-                }),
+                match (probe.valid, probe.meets) {
+                    (false, _) => Cell::text("not valid").marked(),
+                    (true, true) => Cell::text("yes"),
+                    (true, false) => Cell::text("no"),
+                },
                 Cell::text(&probe.why),
             ]);
             table.row(row);

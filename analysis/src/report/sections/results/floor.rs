@@ -13,7 +13,7 @@ use crate::input::system::has_system_file;
 use crate::lists::{evenly, join_filled, span};
 use crate::number::sig3;
 use crate::plots::{self, Colour, MAX_LINES};
-use crate::report::document::{Cell, Column, Figure, Table, TableId};
+use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
 use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
@@ -72,7 +72,7 @@ pub(crate) fn p50_ms(group: &Group<'_>) -> Option<f64> {
 }
 
 /// Configurations with their lower bounds, if any of them ran on hosts or with an added delay.
-pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
+pub(crate) fn with_lower_bounds<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let groups = context.groups.iter();
     let known = groups
         .filter(|group| !group.is_stress() && !group.has_elections() && p50_ms(group).is_some());
@@ -97,22 +97,22 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
 /// Returns the directories in which a median is below its bound. All bounds of a directory rest on
 /// one timing of its disk.
 pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
-    let mut rows = measured(context);
+    let mut rows = with_lower_bounds(context);
     rows.retain(|(group, bound_ms)| p50_ms(group) < Some(*bound_ms));
     rows.iter().map(|(group, _)| group.directory()).collect()
 }
 
 /// Compares each configuration with its floor.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    table_of(context, measured(context), cells::system)
+    table_of(context, with_lower_bounds(context), cells::system)
 }
 
-/// Like [`measured`], but only with single clients if there are several such configurations.
+/// Like [`with_lower_bounds`], but only with single clients if several configurations have one.
 fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
-    let mut single_client = measured(context);
+    let mut single_client = with_lower_bounds(context);
     single_client.retain(|(group, _)| group.config().clients == 1);
     if single_client.len() < 2 {
-        measured(context)
+        with_lower_bounds(context)
     } else {
         single_client
     }
@@ -153,7 +153,7 @@ fn table_of(
         .iter()
         .any(|group| unreliable.contains(&group.directory()))
     {
-        table.notes.push(cells::warning(UNRELIABLE));
+        table.notes.push(Text::warning(UNRELIABLE));
     }
     for (group, bound_ms) in measured {
         let name = system(group);
@@ -212,7 +212,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             &[Setting::Rtt],
         ));
     }
-    let single_client = measured(context).into_iter().filter(|(group, _)| {
+    let single_client = with_lower_bounds(context).into_iter().filter(|(group, _)| {
         let row = group.config();
         row.clients == 1 && row.replicas > 1
     });
@@ -233,7 +233,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Plots response time and throughput against the lower bound.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let measured = measured(context);
+    let measured = with_lower_bounds(context);
     let mut curves = Vec::new();
     for (base, _) in &measured {
         for (resource, settings) in VARIED {

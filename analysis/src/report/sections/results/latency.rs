@@ -120,7 +120,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
     for percentile in &shown {
         let key = format!("{}_95_ms", percentile.key());
         columns.push(Column::percentile("", *percentile));
-        columns.push(Column::owned_interval(key, "95 % CI", "ms"));
+        columns.push(Column::owned_confidence_interval(key, "ms"));
     }
     columns.push(Column::text("trials", "trials"));
     let groups = context.all();
@@ -229,7 +229,7 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the configuration that the answer is about.
 pub(crate) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    let groups = keep_first_directory(context.usual_groups(), |group| group.directory());
+    let groups = keep_first_directory(context.main_groups(), |group| group.directory());
     // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
     // latencies are more meaningful.
     let open = groups

@@ -19,7 +19,7 @@ use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
-use crate::report::wording::english::place;
+use crate::report::wording::english::site_name;
 use crate::report::wording::phrases;
 
 const CAPTION: &str = "\
@@ -103,25 +103,25 @@ impl<'c, 'a> Row<'c, 'a> {
     }
 
     /// Names a replica by its site, or by its id if it has none.
-    fn replica(&self, id: u64, site_name: fn(&str) -> String) -> String {
+    fn replica(&self, id: u64, spell_site: fn(&str) -> String) -> String {
         match self.places.sites() {
-            Some(_) => site_name(self.places.site(id)),
+            Some(_) => spell_site(self.places.site(id)),
             None => format!("replica {id}"),
         }
     }
 
     /// Describes all replicas: `virginia, ohio (fsync 50 ms), tokyo`.
-    fn replicas(&self, site_name: fn(&str) -> String, disk: &str) -> String {
+    fn replicas(&self, spell_site: fn(&str) -> String, disk: &str) -> String {
         let named =
             (1..=self.group.config().replicas as u64).map(|id| match self.places.slow_disk() {
                 Some((slow, time)) if slow == id => {
                     format!(
                         "{} ({disk} {} ms)",
-                        self.replica(id, site_name),
+                        self.replica(id, spell_site),
                         all_digits(to_ms(time))
                     )
                 }
-                _ => self.replica(id, site_name),
+                _ => self.replica(id, spell_site),
             });
         named.collect::<Vec<_>>().join(", ")
     }
@@ -183,7 +183,7 @@ fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
             medians(others, answer),
-            phrases::limits(&[comparison])
+            phrases::caveat_clause(&[comparison])
         ))
     };
     sets.into_iter().filter_map(sentence).collect()
@@ -194,11 +194,11 @@ fn leader_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
         let from = match set[0].places.clients() {
-            Some(site) => format!("in {}", place(site)),
+            Some(site) => format!("in {}", site_name(site)),
             None => "co-located with its replica".to_owned(),
         };
         let site = |row: &Row<'_, '_>| {
-            let leader = row.replica(row.places.leader(), place);
+            let leader = row.replica(row.places.leader(), site_name);
             format!("with the leader in {leader}")
         };
         format!(
@@ -215,19 +215,19 @@ fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| other.lower_bound_ms.total_cmp(&one.lower_bound_ms));
         let first = set[0];
-        let leader = first.replica(first.places.leader(), place);
+        let leader = first.replica(first.places.leader(), site_name);
         let target = if first.entry == first.places.leader() {
             format!("the leader in {leader}")
         } else {
             format!(
                 "the follower in {} (leader in {leader})",
-                first.replica(first.entry, place)
+                first.replica(first.entry, site_name)
             )
         };
         let latencies = medians(&set, |row| format!("for a {}", row.operation()));
         Some(format!(
             "From a client in {} to {target}, median latency is {latencies}.",
-            place(first.places.clients()?)
+            site_name(first.places.clients()?)
         ))
     };
     let sets = comparable_sets(rows, Kind::Read, &[Setting::Consistency], |_, _| true);
@@ -302,7 +302,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table_with(context, str::to_owned)
 }
 
-pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -> Table {
+pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) -> Table {
     let columns = [
         Column::text("op", "operation"),
         Column::text("replicas", "replicas"),
@@ -319,8 +319,8 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     let pairs = distinct(pairs.map(|([one, other], time)| {
         format!(
             "{}–{} {} ms",
-            place(one),
-            place(other),
+            site_name(one),
+            site_name(other),
             all_digits(to_ms(time))
         )
     }));
@@ -335,18 +335,18 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     }
     let mut labels = Vec::new();
     for row in &rows {
-        let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(site_name, disk));
+        let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(spell_site, disk));
         labels.push((id.clone(), label));
         let site = row
             .places
             .clients()
-            .map(|site| format!(" in {}", site_name(site)));
+            .map(|site| format!(" in {}", spell_site(site)));
         table.row(vec![
             Cell::text(row.operation()),
             Cell::text(id),
-            Cell::text(row.replica(row.places.leader(), site_name)),
+            Cell::text(row.replica(row.places.leader(), spell_site)),
             Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
-            Cell::text(row.replica(row.entry, site_name)),
+            Cell::text(row.replica(row.entry, spell_site)),
             Cell::number(Some(row.lower_bound_ms)),
             Cell::number(Some(row.p50_ms)),
             Cell::number(Some(row.p50_ms - row.lower_bound_ms)),

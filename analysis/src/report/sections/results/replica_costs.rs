@@ -23,7 +23,7 @@ const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 
 
 /// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let usual = context.usual_groups().into_iter();
+    let usual = context.main_groups().into_iter();
     let mut rows: Vec<_> = usual.filter_map(|group| sizes_of(context, group)).collect();
     if let [cpu_limited, _] = &curves(context)[..] {
         rows.push(cpu_limited.clone());
@@ -66,7 +66,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             }
             let comparison = difference(group, base, main_op(base), metric)?;
             spans_directories |= comparison.spans_directories;
-            if comparison.has_own_figures {
+            if comparison.differs_from_rows {
                 let ([value, baseline], unit) = cells::ratio_operands(comparison);
                 compared_values.push((
                     comparison.trials(),

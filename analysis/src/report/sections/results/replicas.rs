@@ -31,11 +31,11 @@ const COLUMNS: [Column; 4] = [
 /// The columns of [`ratio_cells`].
 pub(crate) const RATIO_COLUMNS: [Column; 9] = [
     Column::number("ops_per_s_ratio", "throughput ratio", ""),
-    Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
+    Column::confidence_interval("ops_per_s_ratio_95", ""),
     Column::number("p50_ratio", "p50 ratio", "").file_only(),
-    Column::interval("p50_ratio_95", "95 % CI", "").file_only(),
+    Column::confidence_interval("p50_ratio_95", "").file_only(),
     Column::number("p99_ratio", "p99 ratio", ""),
-    Column::interval("p99_ratio_95", "95 % CI", ""),
+    Column::confidence_interval("p99_ratio_95", ""),
     Column::text("ops_per_s_ratio_from", "throughput ratio computed from").page_only(),
     Column::text("p50_ratio_from", "p50 ratio computed from").file_only(),
     Column::text("p99_ratio_from", "p99 ratio computed from").page_only(),
@@ -95,7 +95,7 @@ pub(crate) fn sizes_of<'c, 'a>(
 /// Returns the sizes of the first usual cluster that was measured in several. Closed loops come
 /// first. If they were also measured with CPU limits, that curve comes before the one without.
 pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let mut main = context.usual_groups();
+    let mut main = context.main_groups();
     main.sort_by_key(|group| (group.directory(), group.is_open()));
     // A later directory may have sizes that the first one lacks.
     let is_later = |group: &&Group<'_>| group.directory() > 0 && !group.is_stress();
@@ -297,7 +297,7 @@ impl<'a> CpuLimitComparison<'a> {
             "at {} CPU per replica, throughput is {}{}",
             Setting::Cpus.amount(self.row),
             phrases::lower_or_higher(self.with_limits, PER_SECOND, &side),
-            phrases::limits(&[self.with_limits])
+            phrases::caveat_clause(&[self.with_limits])
         )
     }
 
@@ -373,7 +373,7 @@ pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
             sharing::contention(context, sizes).map_or("", |_| ", the replicas compete for CPU");
         Some(format!(
             "Without CPU limits{contention_clause}: {effect}{}.",
-            phrases::limits(&ratios)
+            phrases::caveat_clause(&ratios)
         ))
     });
     let understatement_note = understatement(&curves)

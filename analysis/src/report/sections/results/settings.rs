@@ -126,7 +126,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         Column::text("consistency", "reads"),
         Column::text("targets", "targets"),
         Column::number("typical_per_s", "throughput", "ops/s"),
-        Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
+        Column::confidence_interval("typical_95_per_s", "ops/s"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::text("trials", "trials"),
@@ -175,23 +175,26 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
 
 /// Compares throughput with and without fsync.
 pub(crate) fn fsync_cost_finding(context: &Context<'_>) -> Option<String> {
-    context.usual_closed().into_iter().find_map(|baseline| {
-        let not_synced = twin_without_fsync(context, baseline)?;
-        let comparison = difference(
-            not_synced,
-            baseline,
-            phrases::main_op(baseline),
-            Metric::OkPerS,
-        )?;
-        let text = format!(
-            "Without fsync, throughput is {}",
-            phrases::lower_or_higher(comparison, phrases::PER_SECOND, "")
-        );
-        let mut common = vec![
-            baseline.config().workload.clone(),
-            phrases::replicas(context, baseline),
-        ];
-        common.extend(phrases::load(context, baseline, &[]));
-        Some(phrases::ended_comparison(&text, &common, &[comparison]))
-    })
+    context
+        .main_closed_loops()
+        .into_iter()
+        .find_map(|baseline| {
+            let not_synced = twin_without_fsync(context, baseline)?;
+            let comparison = difference(
+                not_synced,
+                baseline,
+                phrases::main_op(baseline),
+                Metric::OkPerS,
+            )?;
+            let text = format!(
+                "Without fsync, throughput is {}",
+                phrases::lower_or_higher(comparison, phrases::PER_SECOND, "")
+            );
+            let mut common = vec![
+                baseline.config().workload.clone(),
+                phrases::replicas(context, baseline),
+            ];
+            common.extend(phrases::load(context, baseline, &[]));
+            Some(phrases::ended_comparison(&text, &common, &[comparison]))
+        })
 }

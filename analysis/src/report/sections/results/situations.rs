@@ -1,10 +1,10 @@
 //! What the scripted situations of `stress --situations` have shown.
 
 use crate::input::data::Data;
-use crate::input::situations::{Situation, Standing};
+use crate::input::situations::{Situation, SituationOutcome};
 use crate::lists::{distinct, grouped_by, listed};
 use crate::report::document::text::shortened;
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
@@ -69,29 +69,29 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns whether the guarantees held in all situations, and the same as a sentence. `None`
 /// without situations.
-pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
+pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
     let situations = &context.data.situations;
-    let mut standings: Vec<_> = situations
+    let mut outcomes: Vec<_> = situations
         .iter()
         .map(|situation| situation.standing)
         .collect();
-    standings.sort();
+    outcomes.sort();
     let mut results = grouped_by(situations, |situation| situation.result());
     results.sort_by_key(|same_result| (same_result[0].standing, same_result[0].result()));
     let counts = results
         .iter()
         .map(|same_result| match same_result[0].standing {
-            Standing::Unknown => "others unknown".to_owned(),
+            SituationOutcome::Unknown => "others unknown".to_owned(),
             _ => format!("{} {}", same_result.len(), same_result[0].result()),
         });
     let counts = format!(
         "Selected situations (scripted fault scenarios): {}.",
         counts.collect::<Vec<_>>().join(", ")
     );
-    Some(if *standings.first()? == Standing::Violated {
+    Some(if *outcomes.first()? == SituationOutcome::Violated {
         let violated = situations
             .iter()
-            .filter(|situation| situation.standing == Standing::Violated);
+            .filter(|situation| situation.standing == SituationOutcome::Violated);
         let names = distinct(violated.map(|situation| match &context.data.sources[..] {
             [_] => format!("{} ({})", situation.name, situation.system),
             several => format!(
@@ -100,13 +100,14 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
             ),
         }));
         let names = listed(&names, "and");
-        let text =
-            format!("{MARK} Violated: the cluster violated a guarantee in {names}. {counts}");
-        (Some(false), text)
-    } else if situations.iter().any(needs_attention) || !standings.contains(&Standing::Passed) {
-        (None, format!("{MARK} Inconclusive. {counts}"))
+        let text = format!("Violated: the cluster violated a guarantee in {names}. {counts}");
+        (Some(false), Text::warning(text))
+    } else if situations.iter().any(needs_attention)
+        || !outcomes.contains(&SituationOutcome::Passed)
+    {
+        (None, Text::warning(format!("Inconclusive. {counts}")))
     } else {
-        (Some(true), counts)
+        (Some(true), Text::plain(counts))
     })
 }
 
@@ -127,5 +128,6 @@ pub(super) fn gaps(data: &Data) -> Vec<String> {
 }
 
 fn needs_attention(situation: &Situation) -> bool {
-    situation.standing <= Standing::Failed || situation.standing == Standing::Unknown
+    situation.standing <= SituationOutcome::Failed
+        || situation.standing == SituationOutcome::Unknown
 }

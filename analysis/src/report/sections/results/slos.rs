@@ -1,10 +1,10 @@
 //! Whether each configuration met the service levels of its workload.
 
 use crate::groups::group::Group;
-use crate::input::goals::misses_together;
+use crate::input::goals::pooled_slo_misses;
 use crate::input::run::Run;
 use crate::lists::distinct;
-use crate::report::document::{MARK, Text};
+use crate::report::document::Text;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
@@ -36,7 +36,7 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
     // or the histograms are missing, each trial's own verdict is used.
     let must_pool = runs.len() > 1 && !trial_misses.is_empty();
     let pooled_misses = match context.workload(group) {
-        Some(workload) if must_pool => misses_together(workload, &runs),
+        Some(workload) if must_pool => pooled_slo_misses(workload, &runs),
         _ => None,
     };
     (!runs.is_empty()).then(|| SloVerdict {
@@ -54,7 +54,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = missed.iter().map(|verdict| {
         let trials = pluralize(verdict.trials, "trial");
         format!(
-            "{MARK} {}: {} missed an SLO in {trials}: {}.",
+            "{}: {} missed an SLO in {trials}: {}.",
             verdict.group.config().workload,
             verdict.group.system(),
             verdict.misses.join("; ")
@@ -65,5 +65,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         1 => Some("1 configuration met its SLOs.".to_owned()),
         met => Some(format!("{met} configurations met their SLOs.")),
     };
-    sentences.chain(met).map(Text::plain).collect()
+    sentences
+        .map(Text::warning)
+        .chain(met.map(Text::plain))
+        .collect()
 }

@@ -25,11 +25,11 @@ const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
-    Column::number("typical_per_s", "throughput", "ops/s").also("pooled_per_s"),
-    Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
+    Column::number("typical_per_s", "throughput", "ops/s").with_alias("pooled_per_s"),
+    Column::confidence_interval("typical_95_per_s", "ops/s"),
     Column::interval("trials_per_s", "min–max", "ops/s").page_only(),
     Column::number("of_null", "of ceiling", ""),
-    Column::interval("of_null_95", "95 % CI", ""),
+    Column::confidence_interval("of_null_95", ""),
     Column::text("trials", "trials"),
     Column::text("audit", "audit").page_only(),
     Column::text("of_null_from", "of ceiling, computed from").page_only(),
@@ -78,7 +78,7 @@ pub(crate) fn share_of_ceiling(
 /// ` (9,600 vs 20,000 in 5 paired trials)`.
 pub(crate) fn ratio_basis(share: Difference) -> String {
     let figures = format!(" ({})", cells::figures(share));
-    text_if(share.has_own_figures, figures)
+    text_if(share.differs_from_rows, figures)
 }
 
 /// Returns the usual closed loops that differ from the first one only in their workloads.
@@ -91,7 +91,7 @@ fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
             load,
         )
     };
-    let mut groups = context.usual_closed();
+    let mut groups = context.main_closed_loops();
     let first = groups.first().map(|group| key(group));
     groups.retain(|group| Some(key(group)) == first);
     groups

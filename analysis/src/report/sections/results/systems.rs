@@ -119,7 +119,7 @@ fn unused_guarantees(group: &Group<'_>) -> String {
 /// any load has such trials.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     // A later directory may repeat a main configuration, interleaved with other systems.
-    let main_groups = context.usual_groups();
+    let main_groups = context.main_groups();
     let later = context.select(|group| group.directory() > 0 && !group.is_stress());
     let mut subject = [main_groups, later].concat();
     subject.retain(|group| {
@@ -168,13 +168,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
         Column::number("ops_per_s", "ops/s", ""),
-        Column::interval("ops_per_s_95", "95 % CI", ""),
+        Column::confidence_interval("ops_per_s_95", ""),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::text("synced", "durable"),
         Column::text("not_used_here", "guarantees not used"),
         Column::number("ops_per_s_ratio", "ratio", ""),
-        Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
+        Column::confidence_interval("ops_per_s_ratio_95", ""),
         Column::text("ops_per_s_ratio_to", "baseline"),
         Column::text("ops_per_s_ratio_from", "computed from"),
     ];

@@ -21,7 +21,7 @@ const COLUMNS: [Column; 10] = [
     Column::text("transport", "transport"),
     Column::text("replicas", "replicas"),
     Column::number("ops_per_s", "throughput", "ops/s"),
-    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
+    Column::confidence_interval("ops_per_s_95", "ops/s"),
     Column::number("ceiling_per_s", "ceiling", "ops/s"),
     Column::number("of_ceiling_percent", "of ceiling", "%"),
     Column::number("p50_ms", "p50", "ms"),
@@ -44,7 +44,7 @@ pub(crate) fn websocket_twin<'c, 'a>(
 
 /// Returns the usual configurations that have a ceiling, and then their loads on a WebSocket.
 pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut main = context.usual_groups();
+    let mut main = context.main_groups();
     main.retain(|group| ceiling(group, &context.groups).is_some());
     let over_websocket: Vec<_> = main
         .iter()

@@ -17,7 +17,7 @@ use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, not_counted};
+use crate::report::wording::context::{Context, USUAL_REPLICAS, invalid_run_notes};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
@@ -31,7 +31,7 @@ const COLUMNS: [Column; 6] = [
     Column::number("before", "before", ""),
     Column::number("after", "after", ""),
     Column::number("ratio", "ratio", ""),
-    Column::interval("ratio_95", "95 % CI", ""),
+    Column::confidence_interval("ratio_95", ""),
 ];
 
 struct ComparedMetric {
@@ -86,7 +86,7 @@ impl Pair<'_, '_> {
         let comparison = difference(&self.after, &self.before, main_op(&self.after), metric)?;
         // The table shows the values behind this ratio, so sentences need not repeat them.
         Some(Difference {
-            has_own_figures: false,
+            differs_from_rows: false,
             ..comparison
         })
     }
@@ -129,7 +129,7 @@ impl Pair<'_, '_> {
             let ratio = sig3(comparison.ratio.value);
             return Some(format!("{change} (ratio {ratio}, 95 % CI {low} to {high})"));
         }
-        Some(change + &phrases::limits(&[comparison]))
+        Some(change + &phrases::caveat_clause(&[comparison]))
     }
 
     /// Describes the change in p50 and p99, except for the metric that [`Pair::change`] covers.
@@ -306,7 +306,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let mut table = (self.context).table(TableId::Versions, CAPTION, &self.groups(), &COLUMNS);
         table.caveats = self.caveats();
         let groups: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
-        table.notes = not_counted(&groups);
+        table.notes = invalid_run_notes(&groups);
         table
             .notes
             .push(Text::plain(format!("Before: {before}. After: {after}.")));

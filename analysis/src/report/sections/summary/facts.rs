@@ -299,7 +299,7 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
         .iter()
         .filter_map(|group| share_of_ceiling(group, phrases::main_op(group), context))
         .collect();
-    let uses_paired_values = shares.iter().any(|share| share.has_own_figures);
+    let uses_paired_values = shares.iter().any(|share| share.differs_from_rows);
     let paired = text_if(uses_paired_values, "; percentages use paired trials only");
     (!shares.is_empty() && !context.is_sweep()).then(|| format!("{CEILING}{paired}"))
 }

@@ -89,7 +89,7 @@ pub(crate) struct Layout {
     /// Takes the place of the summary's rows in a sweep.
     pub(crate) results: Option<Table>,
     /// The tables on the main question, if the main table does not answer it.
-    pub(crate) further_tables: Vec<Table>,
+    pub(crate) secondary_tables: Vec<Table>,
     /// The warnings of the tables that are not printed.
     pub(crate) marked_notes: Vec<Text>,
     pub(crate) headlines: Vec<Headline>,
@@ -109,7 +109,7 @@ impl Layout {
             tables.retain(|table| !table.is_empty());
         } else {
             for headline in &headlines {
-                tables.extend(tables_on(headline.answer.question, context.for_answers()));
+                tables.extend(tables_on(headline.answer.question, context.subject_only()));
             }
             if topics::are_replicas_a_setting(context) {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
@@ -121,7 +121,7 @@ impl Layout {
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
             results,
-            further_tables: tables,
+            secondary_tables: tables,
             marked_notes,
             facts: facts(context, &summary.rows),
             headlines,

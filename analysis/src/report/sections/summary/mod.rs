@@ -18,6 +18,7 @@ pub(crate) use rows::Milliseconds;
 pub use rows::Row;
 pub(crate) use rows::groups;
 use serde::Serialize;
+pub(crate) use verdict::verdict;
 
 use super::answers::{Answer, Question};
 use super::{topics, warnings};
@@ -45,12 +46,12 @@ pub struct Summary {
 
 impl Summary {
     pub(crate) fn new(context: &Context<'_>) -> Self {
-        let (consistent, verdict) = verdict::verdict(context);
+        let (consistent, verdict) = verdict(context);
         let warnings = warnings::marked_sentences(context).into_iter();
         let rows = rows::rows(context);
         Summary {
             consistent,
-            verdict,
+            verdict: verdict.content(),
             warnings: warnings.map(|text| text.terminal()).collect(),
             notes: facts(context, &rows).iter().map(Fact::sentence).collect(),
             rows,

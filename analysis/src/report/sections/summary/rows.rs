@@ -10,7 +10,7 @@ use crate::groups::group::{Group, pooled};
 use crate::groups::id;
 use crate::input::op::seen;
 use crate::input::run::{P50, P99};
-use crate::input::system::with_replicas;
+use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, join_filled, text_if};
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
 use crate::report::sections::results::speed::share_of_ceiling;
@@ -90,8 +90,9 @@ impl Interrupted {
         let [run] = &group.runs[..] else {
             return None;
         };
-        let is_cut_off =
-            run.line().verdict == RunVerdict::Interrupted && run.is_complete() && run.audit_fine();
+        let is_cut_off = run.line().verdict == RunVerdict::Interrupted
+            && run.is_complete()
+            && run.audit_ok_or_skipped();
         if !is_cut_off {
             return None;
         }
@@ -191,7 +192,7 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 /// Returns for each workload the usual configuration, and those that differ only in the number of
 /// replicas or in the system. If only `null` was measured, returns its groups.
 fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let main = context.usual_groups();
+    let main = context.main_groups();
     if main.is_empty() {
         return vec![context.select(|group| group.is_null_system())];
     }
@@ -227,7 +228,8 @@ fn is_repeated_in_other_directory(group: &Group<'_>, all: &[&Group<'_>]) -> bool
     all.iter().any(|other| {
         other.directory() != group.directory()
             && other.config().workload == group.config().workload
-            && with_replicas(other.config()) == with_replicas(group.config())
+            && system_and_replicas_label(other.config())
+                == system_and_replicas_label(group.config())
             && other.settings == group.settings
     })
 }
@@ -317,7 +319,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     columns.extend([
         Column::number("seen_p50_ms", "delivery p50", "ms"),
         Column::number("ops_per_s", "ops/s", ""),
-        Column::interval("ops_per_s_95", "95 % CI", ""),
+        Column::confidence_interval("ops_per_s_95", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),
     ]);
     let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);
@@ -355,7 +357,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         cells.extend([row.audit.cell(), row.interruption(), row.remark]);
         let at = table.rows.len();
         if row.is_usual {
-            table.usual_rows.push(at);
+            table.preferred_rows.push(at);
         }
         if row.open_loop {
             table.fixed_rate_rows.push(at);

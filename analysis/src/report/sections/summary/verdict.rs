@@ -3,7 +3,7 @@
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::lists::text_if;
-use crate::report::document::MARK;
+use crate::report::document::Text;
 use crate::report::sections::results::{consistency, situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
 use crate::report::wording::context::Context;
@@ -11,37 +11,39 @@ use crate::report::wording::phrases::{pluralize, some_of};
 
 /// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
 /// program uses only its results, and then names each other system that failed.
-pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
-    let (mut consistent, mut text) = combined_verdict(context.for_answers());
-    let runs = context.for_answers().data.runs_with_failed_attempts();
+pub(crate) fn verdict(context: &Context<'_>) -> (Option<bool>, Text) {
+    let (mut consistent, text) = combined_verdict(context.subject_only());
+    let mut sentences = vec![text];
+    let runs = context.subject_only().data.runs_with_failed_attempts();
     if runs > 0 && consistent != Some(false) {
-        text += &format!(
-            " This does not cover the failed attempts of {}.",
+        sentences.push(Text::plain(format!(
+            "This does not cover the failed attempts of {}.",
             pluralize(runs, "run")
-        );
+        )));
     }
-    if context.data.of_program.is_some() {
+    if context.data.program_data.is_some() {
         for other in context.data.of_others() {
             if let (Some(false), other_verdict) = combined_verdict(&Context::new(&other)) {
-                text += &format!(
-                    " Another system, {}, failed. {other_verdict}",
+                sentences.push(Text::plain(format!(
+                    "Another system, {}, failed.",
                     other.subject.name()
-                );
+                )));
+                sentences.push(other_verdict);
                 consistent = Some(false);
             }
         }
     }
-    (consistent, text)
+    (consistent, Text::join(&sentences))
 }
 
 /// Combines the verdicts of audits, stress runs and fault scenarios. The worst one decides.
-fn combined_verdict(context: &Context<'_>) -> (Option<bool>, String) {
+fn combined_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     let data = context.data;
     let stress_verdict = stress::verdict(context);
     let has_failed_audit = data
         .runs
         .iter()
-        .any(|run| !run.is_stress() && !run.audit_fine());
+        .any(|run| !run.is_stress() && !run.audit_ok_or_skipped());
     // The history of a stress run shows more than an audit after the load.
     let audits_matter = has_failed_audit || stress_verdict.is_none() && !data.runs.is_empty();
     let mut verdicts = Vec::new();
@@ -56,8 +58,8 @@ fn combined_verdict(context: &Context<'_>) -> (Option<bool>, String) {
     {
         let run = &row.run_id;
         let finding = &row.audit;
-        let text = format!("{MARK} Inconsistent: the audit of {run} failed: {finding}.");
-        verdicts.push((Some(false), text));
+        let text = format!("Inconsistent: the audit of {run} failed: {finding}.");
+        verdicts.push((Some(false), Text::warning(text)));
     }
     verdicts.extend(situations::verdict(context));
     verdicts.sort_by_key(|(consistent, _)| match consistent {
@@ -69,11 +71,11 @@ fn combined_verdict(context: &Context<'_>) -> (Option<bool>, String) {
         return audit_verdict(context);
     };
     verdicts.retain(|(consistent, _)| *consistent == worst);
-    let texts: Vec<String> = verdicts.into_iter().map(|(_, text)| text).collect();
-    (worst, texts.join(" "))
+    let texts: Vec<Text> = verdicts.into_iter().map(|(_, text)| text).collect();
+    (worst, Text::join(&texts))
 }
 
-fn audit_verdict(context: &Context<'_>) -> (Option<bool>, String) {
+fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
     let clusters = || runs().filter(|run| run.has_replicas_to_audit());
     if clusters().next().is_none() {
@@ -81,33 +83,33 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, String) {
             Some(_) => "No cluster was measured, so there was nothing to audit.",
             None => "There are no results.",
         };
-        return (None, reason.to_owned());
+        return (None, Text::plain(reason));
     }
     let (impossible, violated): (Vec<&Run>, Vec<&Run>) = clusters()
-        .filter(|run| !run.audit_fine())
+        .filter(|run| !run.audit_ok_or_skipped())
         .partition(|run| run.audit_impossible());
     let audited = clusters().filter(|run| run.audited()).count();
     if let Some(run) = violated.first() {
         let failed = some_of(violated.len(), violated.len() + audited, "audit");
         let text = format!(
-            "{MARK} Inconsistent: {failed} failed. {}: {}",
+            "Inconsistent: {failed} failed. {}: {}",
             run.name,
             finding(run)
         );
-        return (Some(false), text);
+        return (Some(false), Text::warning(text));
     }
     if !impossible.is_empty() {
         let gap = some_of(impossible.len(), clusters().count(), "benchmark run")
             + " could not be audited.";
         let text = match consistency::passed_checks(context) {
-            Some(passed) => format!("{MARK} Partly checked: no violation in {passed}, but {gap}"),
-            None => format!("{MARK} Unknown: {gap}"),
+            Some(passed) => format!("Partly checked: no violation in {passed}, but {gap}"),
+            None => format!("Unknown: {gap}"),
         };
-        return (None, text);
+        return (None, Text::warning(text));
     }
     if audited == 0 {
         let text = "No run was audited, so consistency is unknown.";
-        return (None, format!("{MARK} {text}"));
+        return (None, Text::warning(text));
     }
     let has_only_leader = |run: &Run| {
         has_system_file(run.config())
@@ -135,5 +137,5 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, String) {
         n => format!(" {n} runs were not audited."),
     };
     let text = format!("Consistent: {replicas} kept every acknowledged message ({runs}).{skipped}");
-    (Some(true), text)
+    (Some(true), Text::plain(text))
 }

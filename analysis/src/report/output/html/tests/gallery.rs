@@ -39,7 +39,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
         Column::text("verdict", "verdict"),
         Column::text("audit", "audit"),
         Column::number("ops_per_s", "ops", "1/s"),
-        Column::interval("interval_per_s", "95 % CI", "1/s"),
+        Column::confidence_interval("interval_per_s", "1/s"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::number("p999_ms", "p99.9", "ms"),
@@ -58,11 +58,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
         let run = format!("telegraft-{}-write-heavy-t{at}", 1 + at % 5);
         let is_invalid = at % 11 == 5;
         table.row(vec![
-            Cell::text(if is_invalid {
-                format!("⚠ {run}")
-            } else {
-                run
-            }),
+            Cell::text(run).marked_if(is_invalid),
             Cell::text(if is_invalid {
                 "invalid:generator-saturated"
             } else {
@@ -87,7 +83,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
                 Cell::number(Some(value / 7.0))
             },
             match at % 17 {
-                3 => Cell::text("⚠ 4,500"),
+                3 => Cell::text("4,500").marked(),
                 _ => Cell::count(u64::from(at) * 1973),
             },
             Cell::count(u64::from(at % 2)),
@@ -97,7 +93,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
         Text::parse(
             "`>timeout`: too many operations have no answer for the percentile to be known.",
         ),
-        Text::plain("⚠ Not counted: telegraft-1-write-heavy-t5 (invalid:generator-saturated)."),
+        Text::warning("Not counted: telegraft-1-write-heavy-t5 (invalid:generator-saturated)."),
     ];
     table
 }
@@ -252,8 +248,8 @@ pub(super) fn gallery() -> Document {
                 Text::parse(
                     "The audit of `telegraft-3-write-heavy-t2` found: 2 acknowledged messages are lost (room 7: 41, 42).",
                 ),
-                Text::plain(
-                    "⚠ runs.csv:19: the last line is half-written, or lacks the line break at its end",
+                Text::warning(
+                    "runs.csv:19: the last line is half-written, or lacks the line break at its end",
                 ),
             ]),
         ],
@@ -272,7 +268,7 @@ pub(super) fn small() -> Document {
         "Half of *all* sends take less than `0.9 ms`, 99 % less than 2 ms.",
     ));
     speed.warnings(vec![
-        Text::plain("⚠ a <b> has no file"),
+        Text::warning("a <b> has no file"),
         Text::parse("Two trials: there is no interval."),
     ]);
     let columns = [
@@ -290,8 +286,8 @@ pub(super) fn small() -> Document {
         Cell::BeyondTimeout,
     ]);
     table.row(vec![
-        Cell::text("⚠ null"),
-        Cell::text("⚠ 1,234"),
+        Cell::text("null").marked(),
+        Cell::text("1,234").marked(),
         Cell::Unknown,
         Cell::number(Some(1234.5)),
     ]);

@@ -137,13 +137,10 @@ fn text_from_files_is_escaped() {
     section.warnings(vec![Text::plain(HOSTILE)]);
     let columns = [Column::text("run", "run"), Column::number("n", "n", "")];
     let mut table = Table::new("runs", Text::plain(HOSTILE), &columns);
-    table.row(vec![
-        Cell::text(HOSTILE),
-        Cell::text(format!("⚠ {HOSTILE}")),
-    ]);
+    table.row(vec![Cell::text(HOSTILE), Cell::text(HOSTILE).marked()]);
     // The sort key is an attribute.
     table.row(vec![
-        Cell::text(format!("⚠ {HOSTILE}")),
+        Cell::text(HOSTILE).marked(),
         Cell::text("1\" onclick=\"x"),
     ]);
     table.notes.push(Text::plain(HOSTILE));
@@ -232,7 +229,7 @@ fn a_question_without_an_answer_takes_one_line() {
     assert!(brief.contains(&title), "{brief}");
 
     // The first finding becomes the answer, and a marked finding is not collapsed.
-    question.list(["first", "plain", "⚠ marked"].map(Text::plain).to_vec());
+    question.list(["first", "plain", "⚠ marked"].map(Text::parse).to_vec());
     let page = page(&question);
     let (open, folded) = page.split_once("<summary>Table").unwrap();
     assert!(open.contains("<p class=\"answer\">first</p>") && open.contains("marked</li>"));

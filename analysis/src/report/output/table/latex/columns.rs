@@ -3,16 +3,13 @@
 use super::escape::escape;
 use super::width::width;
 use crate::number::Number;
-use crate::report::document::{Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
+use crate::report::document::{Cell, Column, ColumnKind, Table, UNKNOWN};
 
 /// The maximum number of digits in a column. Longer numbers have an exponent.
 const MAX_DIGITS: usize = 14;
 
 /// The width above which a text may wrap, in points at 10 pt: some twenty letters.
 const WRAP_WIDTH: f64 = 100.0;
-
-/// The header of a column that holds the CIs of the previous column.
-pub(crate) const CONFIDENCE: &str = "95 % CI";
 
 /// An interval is written with ± only if its longer side is at most this multiple of its shorter.
 const MAX_ASYMMETRY: f64 = 1.5;
@@ -69,7 +66,7 @@ impl LatexColumn {
             (Some(format), _) => Align::Point(format.pattern.clone()),
             // This keeps an interval closer to its own number than to the number in the next
             // column.
-            (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
+            (None, ColumnKind::Interval) if column.is_confidence_interval => Align::Left,
             (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
             (None, ColumnKind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,
             (None, ColumnKind::Text) => Align::Left,
@@ -87,10 +84,7 @@ impl LatexColumn {
     pub(super) fn with_margins(table: &Table, at: usize) -> Option<LatexColumn> {
         let column = &table.columns[at];
         let next = table.columns.get(at + 1)?;
-        if column.kind != ColumnKind::Number
-            || next.kind != ColumnKind::Interval
-            || next.head != CONFIDENCE
-        {
+        if column.kind != ColumnKind::Number || !next.is_confidence_interval {
             return None;
         }
         let align = Align::Right;
@@ -201,14 +195,13 @@ fn unit(column: &Column) -> Option<String> {
 
 /// Whether the cell is unknown or holds a count as text, possibly with a mark.
 fn is_count(cell: &Cell) -> bool {
-    let shown = match cell {
-        Cell::Unknown => return true,
+    let text = match cell {
+        Cell::Unknown | Cell::Of(..) => return true,
         Cell::Number(_) | Cell::Sparse(_) | Cell::Interval(..) | Cell::BeyondTimeout => {
             return false;
         }
-        cell => cell.shown(),
+        cell => cell.unmarked().shown(),
     };
-    let text = shown.trim_start_matches(MARK).trim_start();
     let has_only_numerals = text
         .chars()
         .all(|c| c.is_ascii_digit() || ",./".contains(c));
@@ -336,7 +329,7 @@ mod tests {
             Cell::number(Some(4.2)),
             Cell::BeyondTimeout,
             Cell::Unknown,
-            Cell::text("⚠ none"),
+            Cell::text("none").marked(),
         ];
         let converted = column(cells, Column::number("n", "n", "ms"));
         assert_eq!(
@@ -348,7 +341,11 @@ mod tests {
 
     #[test]
     fn counts_are_aligned_right_and_heads_wrap() {
-        let counts = vec![Cell::text("1,234"), Cell::text("⚠ 2/3"), Cell::Unknown];
+        let counts = vec![
+            Cell::text("1,234"),
+            Cell::text("2/3").marked(),
+            Cell::Unknown,
+        ];
         let converted = column(counts, Column::text("c", "valid trials"));
         assert_eq!(converted.align, Align::Right);
         assert_eq!(converted.head, ["valid", "trials"]);

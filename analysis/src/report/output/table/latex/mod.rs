@@ -17,7 +17,6 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use crate::report::document::{Cell, Table, Text};
-pub(crate) use columns::CONFIDENCE;
 use columns::{Align, LatexColumn};
 use layout::{FontSize, Layout, Space};
 
@@ -149,7 +148,7 @@ impl Table {
         let has_marks = self.rows.iter().flatten().any(Cell::is_marked);
         let is_explained = notes.iter().any(Text::is_marked) || self.caption.is_marked();
         if has_marks && !is_explained {
-            notes.push(Text::plain(MARK_NOTE));
+            notes.push(Text::parse(MARK_NOTE));
         }
         notes
     }

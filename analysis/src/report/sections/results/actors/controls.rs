@@ -300,7 +300,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let load = conditions(self.with, Some(setting));
         let lead = format!("For {name}, the {outcome}.");
         let clause = self.clause(deciding)?;
-        let limits = phrases::limits(self.difference(measure).as_slice());
+        let limits = phrases::caveat_clause(self.difference(measure).as_slice());
         let result = phrases::capitalized(&format!("{change} ({load}), {clause}{limits}."));
         let elections = text_if(self.choice == DesignChoice::Lanes, self.elections());
         let gain = match (measure, self.difference(measure)) {

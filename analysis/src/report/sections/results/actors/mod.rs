@@ -12,7 +12,7 @@ use telegraft_formats::workload::AS_NEEDED;
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::input::cluster::{Actor, Rate};
+use crate::input::cluster::{ActorMetrics, Rate};
 use crate::input::run::{Run, sum};
 use crate::lists::listed;
 use crate::number::{Number, all_digits, count, mean, sig3};
@@ -67,11 +67,11 @@ const COLUMNS: [Column; 17] = [
 const PAPER_COLUMNS: [Column; 10] = [
     Column::text("settings", "settings"),
     Column::number("ops_per_s", "throughput", "ops/s"),
-    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
+    Column::confidence_interval("ops_per_s_95", "ops/s"),
     Column::number("p99_ms", "p99", "ms"),
-    Column::interval("p99_95_ms", "95 % CI", "ms"),
+    Column::confidence_interval("p99_95_ms", "ms"),
     Column::number("heartbeat_ms", "heartbeat", "ms"),
-    Column::interval("heartbeat_95_ms", "95 % CI", "ms"),
+    Column::confidence_interval("heartbeat_95_ms", "ms"),
     Column::number("batch", "batch", ""),
     Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("syncs_per_s", "fsyncs", "1/s"),
@@ -81,7 +81,7 @@ const PAPER_COLUMNS: [Column; 10] = [
 #[derive(Clone, Copy)]
 enum RunMetric {
     /// A metric of the consensus actor. A group's value is the mean of its trials.
-    OfActor(fn(&Actor) -> Option<f64>),
+    OfActor(fn(&ActorMetrics) -> Option<f64>),
     Throughput,
     P99,
 }

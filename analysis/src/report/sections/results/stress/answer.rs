@@ -7,10 +7,10 @@ use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
 use super::violations::truncated;
 use crate::input::run::{Run, sum};
-use crate::input::stress::{Stress, StressAnswer};
+use crate::input::stress::{Stress, StressOutcome};
 use crate::lists::{distinct, listed, text_if};
 use crate::number::{all_digits, count, sig3};
-use crate::report::document::{Cell, MARK, Text};
+use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
@@ -40,7 +40,7 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
 
 /// Returns the most important findings: the answer, and how old reads were.
 pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
-    let stress = &context.for_answers().data.stress;
+    let stress = &context.subject_only().data.stress;
     if stress.is_empty() {
         return Vec::new();
     }
@@ -77,7 +77,7 @@ fn missed_scenarios(stress: &[Stress]) -> String {
 
 /// Says in clauses what the stress runs left out or did not reach, as the summary of `stress` does.
 pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
-    let data = context.for_answers().data;
+    let data = context.subject_only().data;
     let missed = missed_scenarios(&data.stress);
     let mut findings = Vec::new();
     if !missed.is_empty() {
@@ -111,22 +111,22 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
 
 /// Returns whether all stress runs were consistent (`None` if some of them show too little), and
 /// the same as a sentence. Returns `None` without stress runs.
-pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
-    let stress = &context.for_answers().data.stress;
+pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
+    let stress = &context.subject_only().data.stress;
     let any = |answer| runs_with(stress, answer).next().is_some();
-    let consistent = if any(StressAnswer::Violated) {
+    let consistent = if any(StressOutcome::Violated) {
         Some(false)
-    } else if any(StressAnswer::Inconclusive) {
+    } else if any(StressOutcome::Inconclusive) {
         None
     } else {
         Some(true)
     };
-    (!stress.is_empty()).then(|| (consistent, answer(stress).terminal()))
+    (!stress.is_empty()).then(|| (consistent, answer(stress)))
 }
 
 /// Returns the findings that follow the main ones.
 pub(super) fn detailed_findings(context: &Context<'_>) -> Vec<Text> {
-    let stress = &context.for_answers().data.stress;
+    let stress = &context.subject_only().data.stress;
     let mut findings = Vec::new();
     findings.extend(gaps_in_sentences(context).map(Text::plain));
     findings.extend(unknown_sends_finding(stress));
@@ -182,19 +182,19 @@ fn coverage_sentence(stress: &[Stress]) -> String {
     )
 }
 
-fn runs_with(stress: &[Stress], answer: StressAnswer) -> impl Iterator<Item = &Stress> {
+fn runs_with(stress: &[Stress], answer: StressOutcome) -> impl Iterator<Item = &Stress> {
     stress
         .iter()
-        .filter(move |stress| stress.answer() == answer)
+        .filter(move |stress| stress.outcome() == answer)
 }
 
 /// Returns the overall verdict: the worst of any run.
 fn answer(stress: &[Stress]) -> Text {
     let count_runs = |answer| runs_with(stress, answer).count();
-    let violated = count_runs(StressAnswer::Violated);
-    let inconclusive = count_runs(StressAnswer::Inconclusive);
+    let violated = count_runs(StressOutcome::Violated);
+    let inconclusive = count_runs(StressOutcome::Inconclusive);
     let all = stress.len();
-    let others = |rest: &[(usize, StressAnswer)]| {
+    let others = |rest: &[(usize, StressOutcome)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
         let rest: Vec<String> = rest.map(|(n, answer)| format!("{n} {answer}")).collect();
         match rest.as_slice() {
@@ -202,59 +202,59 @@ fn answer(stress: &[Stress]) -> Text {
             rest => format!(" Other runs: {}.", listed(rest, "and")),
         }
     };
-    let consistent = count_runs(StressAnswer::Consistent);
-    Text::plain(match (violated, inconclusive) {
+    let consistent = count_runs(StressOutcome::Consistent);
+    match (violated, inconclusive) {
         (0, 0) => match staleness(stress, |stale| stale.milliseconds).map(|ms| ms.max) {
-            None => format!("Consistent: {GUARANTEES_HELD}."),
-            Some(0) => format!("Consistent: {GUARANTEES_HELD}. No local read was stale either."),
-            Some(ms) => format!(
+            None => Text::plain(format!("Consistent: {GUARANTEES_HELD}.")),
+            Some(0) => Text::plain(format!(
+                "Consistent: {GUARANTEES_HELD}. No local read was stale either."
+            )),
+            Some(ms) => Text::plain(format!(
                 "Consistent, but replicas lag: {GUARANTEES_HELD}. Local reads were stale by up to {}.",
                 duration_text(ms)
-            ),
+            )),
         },
-        (0, inconclusive) => format!(
-            "{MARK} Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
+        (0, inconclusive) => Text::warning(format!(
+            "Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
             some_of(inconclusive, all, "stress run"),
             truncated(&distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")),
-            others(&[(consistent, StressAnswer::Consistent)])
-        ),
-        (violated, _) => format!(
-            "{MARK} Violated: in {} the cluster violated a guarantee.{}",
+            others(&[(consistent, StressOutcome::Consistent)])
+        )),
+        (violated, _) => Text::warning(format!(
+            "Violated: in {} the cluster violated a guarantee.{}",
             some_of(violated, all, "stress run"),
             others(&[
-                (consistent, StressAnswer::Consistent),
-                (inconclusive, StressAnswer::Inconclusive)
+                (consistent, StressOutcome::Consistent),
+                (inconclusive, StressOutcome::Inconclusive)
             ])
-        ),
-    })
+        )),
+    }
 }
 
 /// Returns the runs that were not consistent, with the reason for each.
 fn problem_runs(stress: &[Stress]) -> Vec<Text> {
-    let mut not_consistent: Vec<&Stress> = runs_with(stress, StressAnswer::Violated).collect();
+    let mut not_consistent: Vec<&Stress> = runs_with(stress, StressOutcome::Violated).collect();
     // The answer has the reasons of a single run.
     if stress.len() > 1 {
-        not_consistent.extend(runs_with(stress, StressAnswer::Inconclusive));
+        not_consistent.extend(runs_with(stress, StressOutcome::Inconclusive));
     }
     let mut sentences: Vec<Text> = not_consistent
         .iter()
         .take(MAX_DESCRIBED)
         .map(|stress| {
             let mut reasons = Vec::new();
-            if stress.answer() == StressAnswer::Violated {
+            if stress.outcome() == StressOutcome::Violated {
                 reasons.push(violated_rules(stress));
             }
             reasons.extend(stress.inconclusive_reasons());
             let text = truncated(&reasons.join("; "));
-            let name = stress.answer();
-            Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
+            let name = stress.outcome();
+            Text::warning(format!("{} ({name}): {text}.", stress.name))
         })
         .collect();
     let more = not_consistent.len().saturating_sub(MAX_DESCRIBED);
     if more > 0 {
-        sentences.push(Text::plain(format!(
-            "{MARK} {more} more runs: see the table."
-        )));
+        sentences.push(Text::warning(format!("{more} more runs: see the table.")));
     }
     sentences
 }
@@ -299,9 +299,9 @@ fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
     let lease = answered(Consistency::Lease);
     verdicts(stress).next()?;
     if linearizable.saturating_add(lease) == 0 {
-        return Some(Text::plain(format!(
-            "{MARK} No linearizable or lease read succeeded, so they are untested."
-        )));
+        return Some(Text::warning(
+            "No linearizable or lease read succeeded, so they are untested.",
+        ));
     }
     let lease = text_if(lease > 0, format!(" and {} lease", count(lease)));
     let reads = format!(
@@ -309,19 +309,19 @@ fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
         count(linearizable)
     );
     let stale = violation_count(stress, STALE_READ_RULE);
-    let is_violated = runs_with(stress, StressAnswer::Violated).next().is_some();
-    Some(Text::plain(match (stale, is_violated) {
-        (0, false) => {
-            format!("{reads}. Each reflected every message that was acknowledged before it began.")
-        }
-        (0, true) => {
-            format!("{MARK} {reads}. None was stale, but the cluster violated other guarantees.")
-        }
-        (stale, _) => format!(
-            "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE_READ_RULE}).",
+    let is_violated = runs_with(stress, StressOutcome::Violated).next().is_some();
+    Some(match (stale, is_violated) {
+        (0, false) => Text::plain(format!(
+            "{reads}. Each reflected every message that was acknowledged before it began."
+        )),
+        (0, true) => Text::warning(format!(
+            "{reads}. None was stale, but the cluster violated other guarantees."
+        )),
+        (stale, _) => Text::warning(format!(
+            "{reads}. {} of them lacked a message that was acknowledged before they began ({STALE_READ_RULE}).",
             count(stale)
-        ),
-    }))
+        )),
+    })
 }
 
 /// For example `350 ms` or `8.4 s`.
@@ -350,9 +350,7 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
     let reads = total(stress, |verdict| verdict.check.staleness.reads);
     if reads == 0 {
         return verdicts(stress).next().is_some().then(|| {
-            Text::plain(format!(
-                "{MARK} No local read of a room succeeded, so their staleness is unknown."
-            ))
+            Text::warning("No local read of a room succeeded, so their staleness is unknown.")
         });
     }
     let ms = staleness(stress, |stale| stale.milliseconds)?;
@@ -380,7 +378,7 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
 
 /// Returns the main results of all stress runs, with their names in `values.tex`.
 pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
-    let stress = &context.for_answers().data.stress;
+    let stress = &context.subject_only().data.stress;
     let Some(outage_ns) = verdicts(stress)
         .map(|verdict| verdict.check.longest_outage_ns)
         .max()
@@ -434,20 +432,18 @@ pub(crate) fn unknown_sends_finding(stress: &[Stress]) -> Option<Text> {
 fn digests_finding(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
     let compared = total(stress, |verdict| verdict.check.digests_compared);
-    Some(Text::plain(
-        match (compared, violation_count(stress, DIGEST_RULE)) {
-            (0, _) => format!("{MARK} The states of the replicas were never compared."),
-            (compared, 0) => format!(
-                "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests (state hashes).",
-                count(compared)
-            ),
-            (compared, mismatches) => format!(
-                "{MARK} In {} comparisons of digests, replicas with the same log entries differed {} times.",
-                count(compared),
-                count(mismatches)
-            ),
-        },
-    ))
+    Some(match (compared, violation_count(stress, DIGEST_RULE)) {
+        (0, _) => Text::warning("The states of the replicas were never compared."),
+        (compared, 0) => Text::plain(format!(
+            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests (state hashes).",
+            count(compared)
+        )),
+        (compared, mismatches) => Text::warning(format!(
+            "In {} comparisons of digests, replicas with the same log entries differed {} times.",
+            count(compared),
+            count(mismatches)
+        )),
+    })
 }
 
 /// Returns the longest time without a successful send: `4.27 s`.

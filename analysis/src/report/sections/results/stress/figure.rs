@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::results::{EventKind, EventRow, Word as _};
 
-use super::tables::marked;
+use super::tables::run_name;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
@@ -47,7 +47,7 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let mut runs: Vec<(&Stress, &Run)> = runs
         .filter(|(_, run)| run.timeline.is_some() || !run.events.is_empty())
         .collect();
-    runs.sort_by_key(|(stress, _)| stress.answer());
+    runs.sort_by_key(|(stress, _)| stress.outcome());
     runs.truncate(MAX_DRAWN);
     let drawn = runs.into_iter().map(|(stress, run)| {
         let input = plot_input(stress, run);
@@ -97,7 +97,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
         .events
         .iter()
         .filter(|event| replicas.is_empty() && event.event == EventKind::Leader);
-    let title = format!("Under faults: {}", marked(stress));
+    let title = format!("Under faults: {}", run_name(stress).shown());
     let faults = || replicas.iter().flat_map(|replica| &replica.faults);
     let used = LETTERS
         .iter()

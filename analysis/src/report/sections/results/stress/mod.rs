@@ -37,9 +37,9 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     let title = "Are all replicas consistent at any time?";
     let mut section = Section::question("stress", title);
     let mut scripted = Section::new("situations", "Scripted situations");
-    let subject_only = context.for_answers();
+    let subject_only = context.subject_only();
     if let Some((_, sentence)) = situations::verdict(subject_only) {
-        scripted.list(vec![Text::plain(sentence)]);
+        scripted.list(vec![sentence]);
     }
     scripted.table(situations::table(context));
     section.section(scripted);

@@ -7,9 +7,9 @@ use telegraft_history::{Consistency, Kind, Percentiles};
 
 use super::answer::{self, conditions};
 use crate::input::run::sum;
-use crate::input::stress::{Stress, StressAnswer};
+use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
-use crate::report::document::{Cell, Column, MARK, Table, Text};
+use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
@@ -52,11 +52,8 @@ fn empty_table(
 }
 
 /// Returns the run's name, with a mark unless the run was consistent.
-pub(super) fn marked(stress: &Stress) -> String {
-    match stress.answer() {
-        StressAnswer::Consistent => stress.name.clone(),
-        _ => format!("{MARK} {}", stress.name),
-    }
+pub(super) fn run_name(stress: &Stress) -> Cell {
+    Cell::text(&stress.name).marked_if(stress.outcome() != StressOutcome::Consistent)
 }
 
 /// A row for each run.
@@ -91,8 +88,8 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             verdict.map_or(Cell::Unknown, |verdict| Cell::Text(field(verdict)))
         };
         table.row(vec![
-            Cell::text(marked(stress)),
-            Cell::text(stress.answer().to_string()),
+            run_name(stress),
+            Cell::text(stress.outcome().to_string()),
             Cell::count(stress.violations()).only_if(verdict.is_some()),
             text(|verdict| verdict.replicas.to_string()),
             text(|verdict| verdict.seed.to_string()),
@@ -158,16 +155,12 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
             runs_without_effect,
             tally,
         } = totals;
-        let name = match runs_without_effect {
-            0 => kind.name().to_owned(),
-            _ => format!("{MARK} {kind}"),
-        };
         let runs = match runs_without_effect {
             0 => runs.to_string(),
             ineffective => format!("{runs}, in {ineffective} without an effect"),
         };
         table.row(vec![
-            Cell::text(name),
+            Cell::text(kind.name()).marked_if(runs_without_effect > 0),
             Cell::text(runs),
             Cell::count(tally.scheduled),
             Cell::count(tally.done),
@@ -183,10 +176,10 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         )));
     }
     if verdicts(context).any(|verdict| in_namespaces(verdict) && !verdict.cuts_counted) {
-        table.notes.push(Text::plain(format!(
-            "{MARK} Some runs in network namespaces could not count the packets that a partition dropped. \
-             Their partitions were set up, but not observed."
-        )));
+        table.notes.push(Text::warning(
+            "Some runs in network namespaces could not count the packets that a partition dropped. \
+             Their partitions were set up, but not observed.",
+        ));
     }
     table
 }
@@ -334,7 +327,7 @@ pub(super) fn staleness(context: &Context<'_>) -> Table {
         };
         let row = |measure: &str, percentiles: Percentiles| {
             let mut cells = vec![
-                Cell::text(marked(stress)),
+                run_name(stress),
                 Cell::text(measure),
                 Cell::count(staleness.reads),
             ];

@@ -3,11 +3,10 @@
 use telegraft_formats::results::stress::StressVerdict;
 use telegraft_history::{Excerpt, USUAL_CAUSE, Violation};
 
-use super::tables::marked;
-use crate::input::stress::{Stress, StressAnswer};
+use super::tables::run_name;
+use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
 use crate::report::document::{Block, Cell, Column, Picture, Section, Table, TableId, Text};
-use crate::report::wording::cells::warning;
 use crate::report::wording::context::Context;
 
 /// The maximum number of violations per run that are shown with their lines. The verdict file has
@@ -28,7 +27,7 @@ the history.";
 pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("violations", "Violated guarantees");
     let stress = context.data.stress.iter();
-    let violated = stress.filter(|stress| stress.answer() == StressAnswer::Violated);
+    let violated = stress.filter(|stress| stress.outcome() == StressOutcome::Violated);
     let violated: Vec<_> = violated
         .filter_map(|stress| Some((stress, stress.verdict.as_ref()?)))
         .collect();
@@ -38,7 +37,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
             let examples = verdict.wrong_examples.iter().take(MAX_SHOWN);
             let name = &stress.name;
             let wrong_response_warning =
-                |text| warning(format!("{name}: a wrong response: {text}"));
+                |text| Text::warning(format!("{name}: a wrong response: {text}"));
             let examples = examples.map(|text| wrong_response_warning(first_line(text)));
             section.warnings(examples.collect());
         }
@@ -68,7 +67,7 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
     for (stress, verdict) in violated {
         let mut row = |rule: &str, n: u64, explained: usize| {
             table.row(vec![
-                Cell::text(marked(stress)),
+                run_name(stress),
                 Cell::text(rule),
                 Cell::count(n),
                 Cell::count(explained as u64),
@@ -95,7 +94,7 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
 fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &mut Section) {
     let description = first_line(&violation.text);
     let text = format!("{}: {}: {description}", stress.name, violation.rule);
-    section.warnings(vec![warning(text)]);
+    section.warnings(vec![Text::warning(text)]);
     let lines = lines(violation);
     if !lines.is_empty() {
         section.code("text", lines);

@@ -45,7 +45,7 @@ fn curve_effects<'c>(
     };
     let with_error_runs: Vec<_> = points
         .iter()
-        .map(|group| group.counting_for(metric))
+        .map(|group| group.with_usable_invalid_runs(metric))
         .collect();
     let counted = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
     let is_interleaved = points
@@ -59,6 +59,7 @@ fn curve_effects<'c>(
         metric: metric.head(),
         label: join_filled([label(context, first, Some(setting)), unpaired], ", "),
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
+        marked_points: Vec::new(),
         points: (0..points.len())
             .map(|at| point(counted(at), setting, metric))
             .collect(),
