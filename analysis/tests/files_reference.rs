@@ -85,9 +85,9 @@ fn check_columns<T: Row>(samples: &[&str]) {
     for sample in samples {
         let text = read(&format!("{sample}/{}", T::FILE));
         let mut rows = csv::Reader::from_reader(text.as_bytes());
-        let head = rows.headers().unwrap().clone();
+        let header = rows.headers().unwrap().clone();
         for row in rows.records() {
-            for (column, value) in head.iter().zip(&row.unwrap()) {
+            for (column, value) in header.iter().zip(&row.unwrap()) {
                 let kind = types[column];
                 assert!(
                     has_type(kind, value),
@@ -143,7 +143,7 @@ fn the_page_has_the_columns_of_the_csv_files() {
 
 /// The types of each field of a JSON value, by paths such as `check.operations[].kind`. In a map,
 /// `*` stands for any key.
-fn fields(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
+fn field_types(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
     fn add(types: &mut BTreeMap<String, BTreeSet<&'static str>>, path: &str, value: &Value) {
         let kind = match value {
             Value::Null => "null",
@@ -200,15 +200,15 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
 fn the_page_has_the_fields_of_the_environment() {
     let text = read("results/conditions/environment.json");
     let environment: Environment = serde_json::from_str(&text).unwrap();
-    check_fields("## `environment.json`", &fields(&environment));
+    check_fields("## `environment.json`", &field_types(&environment));
 
-    let later = fields(&LaterEnvironment {
+    let later = field_types(&LaterEnvironment {
         environment: environment.clone(),
         runs: vec!["telegraft-3-chat-t1".to_owned()],
     });
     let added_fields: Vec<&String> = later
         .keys()
-        .filter(|name| !fields(&environment).contains_key(*name))
+        .filter(|name| !field_types(&environment).contains_key(*name))
         .collect();
     assert_eq!(added_fields, ["runs"]);
 }
@@ -228,7 +228,7 @@ fn the_page_has_the_fields_of_a_verdict() {
     let text = read("analysis/tests/data/stress/violated/verdict/telegraft-3-stress-s8.json");
     let mut verdict: StressVerdict = serde_json::from_str(&text).unwrap();
     verdict.course.insert(Situation::KilledLeader, true);
-    let mut written = fields(&verdict);
+    let mut written = field_types(&verdict);
     written.retain(|name, _| !is_map_entry(name));
     check_fields("## Verdicts", &written);
 }
@@ -259,33 +259,33 @@ fn the_page_has_the_fields_of_a_history() {
         log_index: 900,
         term: 2,
     };
-    let shown = Completion::Read {
+    let read_result = Completion::Read {
         values: vec![(41, id())],
         applied_index: 907,
     };
-    let read_inbox = Completion::Inbox {
+    let inbox_result = Completion::Inbox {
         values: vec![(12, 41, id())],
         applied_index: 907,
         cursor: 907,
     };
     writer.invoke(1_000, 3, &send).unwrap();
     writer.complete(9_000, 3, &send, &sent).unwrap();
-    let mut dropping = Writer::with_retention(Vec::new(), Some(200));
-    dropping.dropped(1, 3, &read_room, 50).unwrap();
-    for (op, completion) in [(read_room, shown), (inbox, read_inbox)] {
+    let mut retention_writer = Writer::with_retention(Vec::new(), Some(200));
+    retention_writer.dropped(1, 3, &read_room, 50).unwrap();
+    for (op, completion) in [(read_room, read_result), (inbox, inbox_result)] {
         writer.invoke(1, 3, &op).unwrap();
         writer.complete(2, 3, &op, &completion).unwrap();
     }
     writer.nemesis(3, "pause", Some(1), "the leader").unwrap();
     writer.member(4, 12, 7).unwrap();
     writer.digest(5, 1, 907, "0abc").unwrap();
-    let lines = [writer.finish().unwrap(), dropping.finish().unwrap()];
+    let lines = [writer.finish().unwrap(), retention_writer.finish().unwrap()];
     let history = String::from_utf8(lines.concat()).unwrap();
 
     let mut written: BTreeMap<String, BTreeSet<&'static str>> = BTreeMap::new();
     for line in history.lines() {
         let line: Value = serde_json::from_str(line).unwrap();
-        for (name, kinds) in fields(&line) {
+        for (name, kinds) in field_types(&line) {
             written.entry(name).or_default().extend(kinds);
         }
     }

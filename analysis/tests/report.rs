@@ -101,7 +101,7 @@ fn check(name: &str) {
     }
 }
 
-/// Compares a run in `results/` with its committed report and the pictures that this shows.
+/// Compares a run in `results/` with its committed report and the plots in that report.
 fn check_committed(name: &str) {
     let committed = committed(name);
     let dir = tempfile::tempdir().unwrap();
@@ -162,7 +162,7 @@ fn shuffle_runs(directory: &Path, seed: u64) {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn no_figure_depends_on_the_order_of_the_runs() {
+fn no_result_depends_on_the_order_of_the_runs() {
     let check = |suite: &str, seed: u64| {
         let copy = tempfile::tempdir().unwrap();
         copy_results(&committed(suite), copy.path());
@@ -265,8 +265,8 @@ fn the_report_of_an_empty_suite_names_the_missing_files() {
 #[test]
 fn a_directory_without_results_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
-    let own = dir.path().join("report.md");
-    fs::write(&own, "mine").unwrap();
+    let foreign_report = dir.path().join("report.md");
+    fs::write(&foreign_report, "mine").unwrap();
     fs::create_dir(dir.path().join("chapters")).unwrap();
     let error = report::write(dir.path()).unwrap_err().to_string();
     let start = format!(
@@ -274,7 +274,7 @@ fn a_directory_without_results_is_an_error() {
         dir.path().display()
     );
     assert!(error.starts_with(&start), "{error}");
-    assert_eq!(fs::read_to_string(&own).unwrap(), "mine");
+    assert_eq!(fs::read_to_string(&foreign_report).unwrap(), "mine");
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 2);
 }
 
@@ -337,7 +337,7 @@ fn failures_are_pooled_too() {
 
 /// A run that lost messages is invalid, whatever its verdict says.
 #[test]
-fn runs_with_a_failed_audit_never_count() {
+fn runs_with_a_failed_audit_are_invalid() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("results");
     fixtures::trials(&path, &[1_000, 2_000], 0);
@@ -429,14 +429,14 @@ fn a_report_survives_an_unreadable_runs_csv() {
         let units = "\u{feff}".encode_utf16().chain(text.encode_utf16());
         units.flat_map(u16::to_le_bytes).collect::<Vec<u8>>()
     };
-    let head = |text: &str| text.lines().next().unwrap().to_owned();
+    let header = |text: &str| text.lines().next().unwrap().to_owned();
     let saved: [(&str, Vec<u8>); 6] = {
         let text = fs::read_to_string(data("well").join("runs.csv")).unwrap();
         [
             ("semicolons", text.replace(',', ";").into_bytes()),
             (
                 "capitals",
-                text.replacen(&head(&text), &head(&text).to_uppercase(), 1)
+                text.replacen(&header(&text), &header(&text).to_uppercase(), 1)
                     .into_bytes(),
             ),
             ("a title", format!("Runs of Monday\n{text}").into_bytes()),
@@ -481,8 +481,12 @@ fn a_report_is_not_replaced_by_one_that_lost_runs() {
 
     // Another directory has no report that would lose runs.
     let elsewhere = copy.path().join("elsewhere");
-    let partly = report::write_all(&[copy.path().to_owned()], &elsewhere).unwrap();
-    assert!(partly.markdown.contains(start), "{}", partly.markdown);
+    let partial_report = report::write_all(&[copy.path().to_owned()], &elsewhere).unwrap();
+    assert!(
+        partial_report.markdown.contains(start),
+        "{}",
+        partial_report.markdown
+    );
     // Reports on other runs may replace this one, because the user asked for them.
     let others = self::copy("open");
     report::write_all(&[others.path().to_owned()], &elsewhere).unwrap();
@@ -601,7 +605,7 @@ fn an_audit_of_some_replicas_is_reported_as_partial() {
 }
 
 #[test]
-fn runs_without_a_count_are_unlimited_beside_runs_with_one() {
+fn timed_runs_show_an_unlimited_operation_count() {
     let timed = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
     let text = fs::read_to_string(timed.join("runs.csv")).unwrap();
     let (header, rows) = text.split_once('\n').unwrap();

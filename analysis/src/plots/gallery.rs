@@ -27,20 +27,20 @@ pub(super) fn noise(seed: u32) -> f64 {
 }
 
 /// Returns the quantiles of a long-tailed distribution, in ascending order. As in HdrHistogram's
-/// output, steps become smaller towards 100 %. They end when at most `smallest_rest`, as a
-/// fraction, of the operations is slower.
-fn quantiles(scale_ms: f64, tail: f64, smallest_rest: f64) -> Vec<(f64, f64)> {
+/// output, steps become smaller towards 100 %. They end when at most `min_slower_fraction`
+/// of the operations is slower.
+fn quantiles(scale_ms: f64, tail: f64, min_slower_fraction: f64) -> Vec<(f64, f64)> {
     let mut points = Vec::new();
-    let mut rest = 1.0_f64;
+    let mut slower_fraction = 1.0_f64;
     let mut index = 0;
     // A higher quantile is never faster.
     let mut slowest: f64 = 0.0;
-    while rest > smallest_rest {
-        let nines = -rest.log10();
+    while slower_fraction > min_slower_fraction {
+        let nines = -slower_fraction.log10();
         let jitter = 1.0 + 0.04 * noise(index);
         slowest = slowest.max(scale_ms * (0.35 + nines.powf(1.3) * tail) * jitter);
-        points.push((1.0 - rest, slowest));
-        rest *= 0.93;
+        points.push((1.0 - slower_fraction, slowest));
+        slower_fraction *= 0.93;
         index += 1;
     }
     points
@@ -188,7 +188,7 @@ fn marks() -> Vec<Mark> {
     ]
 }
 
-/// Returns the throughput in this second of the run, as a fraction of the usual one; 0 without a
+/// Returns the throughput in this second of the run, as a fraction of the steady one; 0 without a
 /// leader.
 fn relative_throughput(second: u32) -> f64 {
     match second {
@@ -416,7 +416,7 @@ pub(super) fn extremes() -> Vec<Plot> {
         points: quantiles(1.0 + f64::from(index) / 3.0, 0.5, 1e-2),
         beyond_timeout: false,
     };
-    let crowd = Percentiles {
+    let many_series = Percentiles {
         heading: heading("extreme-crowd", "Two panels"),
         panels: vec![(0..6).map(series).collect(), (6..9).map(series).collect()],
     };
@@ -445,7 +445,7 @@ pub(super) fn extremes() -> Vec<Plot> {
         })
         .collect();
     vec![
-        percentiles::draw(&crowd),
+        percentiles::draw(&many_series),
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&labels),
         sweep::draw(&Sweep::default()),

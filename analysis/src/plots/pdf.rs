@@ -1,8 +1,8 @@
 //! Writes drawings as PDF for papers, in light colours.
 //!
-//! Text stays text, and the file contains its fonts (`pdf/font.rs`). Colours are mixed with the
-//! paper instead of being translucent, because some publishers refuse translucent pictures. The
-//! file has no date: equal plots produce equal bytes.
+//! Text stays text, and the file contains its fonts (`pdf/font.rs`). Colours are blended with the
+//! background instead of being translucent, because some publishers refuse translucent pictures.
+//! The file has no date: equal plots produce equal bytes.
 
 pub(super) mod font;
 #[cfg(test)]
@@ -33,7 +33,7 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
     let mut pdf = Pdf::new();
     // pdfLaTeX warns of pictures with a later version than its own.
     pdf.set_version(1, 4);
-    // This comes first, because only the beginning of a file is searched for the producer.
+    // This comes first, because Telegraft looks for the producer only at the start of a file.
     pdf.document_info(INFO)
         .producer(TextStr(drawing.producer))
         .title(TextStr(title))
@@ -93,7 +93,7 @@ fn to_f32(value: f64) -> f32 {
     value as f32
 }
 
-/// Returns red, green and blue from 0 to 1, mixed with the paper.
+/// Returns red, green and blue from 0 to 1, blended with the background.
 pub(super) fn rgb(paint: Paint) -> [f32; 3] {
     let channels = |role: Role| {
         let hex = role.light().trim_start_matches('#');
@@ -195,7 +195,7 @@ impl Page {
             encoded,
             left,
             width,
-            squeeze,
+            horizontal_scale,
         } = TextLayout::new(label);
         let baseline = self.height - label.baseline;
 
@@ -216,7 +216,7 @@ impl Page {
             .set_fill_rgb(red, green, blue)
             .begin_text()
             .set_font(font.name(), to_f32(text::FONT_SIZE))
-            .set_horizontal_scaling(to_f32(squeeze * 100.0))
+            .set_horizontal_scaling(to_f32(horizontal_scale * 100.0))
             .next_line(to_f32(left), to_f32(baseline))
             .show(Str(&encoded))
             .end_text();

@@ -33,8 +33,8 @@ impl Drawing {
                 Element::Tooltip(..) => {}
             }
         }
-        let per_metre = (PIXELS_PER_CM * 100.0 * scale).round() as u32;
-        encode(&raster.pixmap, per_metre, self.producer)
+        let pixels_per_metre = (PIXELS_PER_CM * 100.0 * scale).round() as u32;
+        encode(&raster.pixmap, pixels_per_metre, self.producer)
     }
 }
 
@@ -74,12 +74,13 @@ impl Raster {
             layout.font.outline(code, &mut glyph);
             // Glyph coordinates are in thousandths of the font size, and their y axis points up.
             let unit = FONT_SIZE / 1000.0;
-            let placement = Transform::from_scale((unit * layout.squeeze) as f32, -unit as f32)
-                .post_translate(left as f32, label.baseline as f32);
+            let placement =
+                Transform::from_scale((unit * layout.horizontal_scale) as f32, -unit as f32)
+                    .post_translate(left as f32, label.baseline as f32);
             if let Some(path) = glyph.0.finish().and_then(|path| path.transform(placement)) {
                 outlines.push_path(&path);
             }
-            left += layout.font.width(&[code]) * FONT_SIZE * layout.squeeze;
+            left += layout.font.width(&[code]) * FONT_SIZE * layout.horizontal_scale;
         }
         let outlines = outlines.finish();
         if label.has_halo {

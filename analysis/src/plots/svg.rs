@@ -14,12 +14,12 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
     let Drawing { width, height, .. } = drawing;
     // A report deletes old plots that have only `SVG_CLASS`, so a second class protects the user's
     // own plots.
-    let custom = text_if(drawing.producer != REPORT_PRODUCER, " custom");
+    let custom_class = text_if(drawing.producer != REPORT_PRODUCER, " custom");
     let default_size = [width, height].map(|length| format!("{:.0}", length * 720.0 / WIDTH));
     let [shown_width, shown_height] = drawing.svg_size.as_ref().unwrap_or(&default_size);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
-         width=\"{shown_width}\" height=\"{shown_height}\" class=\"{SVG_CLASS}{custom}\" role=\"img\" \
+         width=\"{shown_width}\" height=\"{shown_height}\" class=\"{SVG_CLASS}{custom_class}\" role=\"img\" \
          aria-labelledby=\"{name}-title {name}-desc\" font-family=\"sans-serif\">\n",
     );
     let _ = write!(
@@ -36,13 +36,13 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
             Element::Shape(shape, ink) => writeln!(svg, "{}", shape_element(shape, *ink)),
             Element::Text(text) => writeln!(svg, "{}", text_element(text)),
             Element::Tooltip(one, other, text) => {
-                let area = area(*one, *other);
+                let area = rect_attributes(*one, *other);
                 let text = escape(text);
                 writeln!(tooltips, "<rect {area}><title>{text}</title></rect>")
             }
         };
     }
-    // The tooltips come last, so that no shape takes the pointer from them.
+    // The tooltips come last, so that no shape intercepts their pointer events.
     if !tooltips.is_empty() {
         svg +=
             &format!("<g class=\"tips\" fill=\"none\" pointer-events=\"all\">\n{tooltips}</g>\n");
@@ -59,7 +59,7 @@ fn px(tenths: i32) -> String {
     }
 }
 
-fn number(value: f64) -> String {
+fn format_decimal(value: f64) -> String {
     let text = format!("{value:.2}");
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
@@ -70,24 +70,24 @@ fn points(path: &[Position]) -> String {
 }
 
 /// Returns the attributes of the rectangle between two corners.
-fn area((x, y): Position, (x2, y2): Position) -> String {
+fn rect_attributes((x, y): Position, (x2, y2): Position) -> String {
     let [x, y, width, height] = [x.min(x2), y.min(y2), (x2 - x).abs(), (y2 - y).abs()].map(px);
     format!(r#"x="{x}" y="{y}" width="{width}" height="{height}""#)
 }
 
-fn opacity(attribute: &str, paint: Paint) -> String {
-    let text = format!(r#" {attribute}="{}""#, number(paint.opacity));
+fn opacity_attribute(attribute: &str, paint: Paint) -> String {
+    let text = format!(r#" {attribute}="{}""#, format_decimal(paint.opacity));
     text_if(paint.opacity < 1.0, text)
 }
 
 /// Returns the attributes of a filled or an outlined shape.
-fn attributes(ink: Ink) -> String {
+fn ink_attributes(ink: Ink) -> String {
     match ink {
         Ink::Fill(paint) => format!(
             r#"class="f-{}" fill="{}"{}"#,
             paint.role.class(),
             paint.role.light(),
-            opacity("fill-opacity", paint)
+            opacity_attribute("fill-opacity", paint)
         ),
         Ink::Stroke(paint, width) => {
             let lengths: Vec<String> = paint.dashes().iter().map(u8::to_string).collect();
@@ -97,30 +97,32 @@ fn attributes(ink: Ink) -> String {
                 r#"class="l-{}" stroke="{}" stroke-width="{}"{dash}{}"#,
                 paint.role.class(),
                 paint.role.light(),
-                number(f64::from(width) / TENTHS),
-                opacity("stroke-opacity", paint)
+                format_decimal(f64::from(width) / TENTHS),
+                opacity_attribute("stroke-opacity", paint)
             )
         }
     }
 }
 
 fn shape_element(shape: &Shape, ink: Ink) -> String {
-    let style = attributes(ink);
-    let hollow = text_if(matches!(ink, Ink::Stroke(..)), r#" fill="none""#);
+    let style = ink_attributes(ink);
+    let no_fill = text_if(matches!(ink, Ink::Stroke(..)), r#" fill="none""#);
     match shape {
-        Shape::Rect(one, other) => format!("<rect {} {style}{hollow}/>", area(*one, *other)),
+        Shape::Rect(one, other) => {
+            format!("<rect {} {style}{no_fill}/>", rect_attributes(*one, *other))
+        }
         Shape::Path(path) => format!(
-            r#"<polyline points="{}" {style}{hollow} stroke-linejoin="round"/>"#,
+            r#"<polyline points="{}" {style}{no_fill} stroke-linejoin="round"/>"#,
             points(path)
         ),
         Shape::Polygon(corners) => {
             format!(r#"<polygon points="{}" {style}/>"#, points(corners))
         }
         Shape::Circle((x, y), radius) => format!(
-            r#"<circle cx="{}" cy="{}" r="{}" {style}{hollow}/>"#,
+            r#"<circle cx="{}" cy="{}" r="{}" {style}{no_fill}/>"#,
             px(*x),
             px(*y),
-            number(f64::from(*radius) / TENTHS)
+            format_decimal(f64::from(*radius) / TENTHS)
         ),
     }
 }
@@ -137,10 +139,10 @@ fn text_element(label: &Label) -> String {
     format!(
         r#"<text x="{}" y="{}" class="f-{}{halo_class}" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
         px(label.x),
-        number(label.baseline),
+        format_decimal(label.baseline),
         label.paint.role.class(),
         label.paint.role.light(),
-        number(FONT_SIZE),
+        format_decimal(FONT_SIZE),
         escape(&label.text)
     )
 }

@@ -37,8 +37,8 @@ fn check(plot: &Plot) {
             .unwrap_or_default()
             .to_owned()
     };
-    let clean = |text: &str| text::escape(text).replace("&quot;", "\"");
-    assert!(clean(&child("desc")) == clean(&plot.alt) && !plot.alt.is_empty());
+    let escaped = |text: &str| text::escape(text).replace("&quot;", "\"");
+    assert!(escaped(&child("desc")) == escaped(&plot.alt) && !plot.alt.is_empty());
     let mut ids = BTreeSet::new();
     for id in document
         .descendants()
@@ -115,7 +115,7 @@ fn numbers(text: &str) -> Vec<f64> {
 }
 
 /// Counts the lines with the colour of a series.
-fn curves(plot: &Plot, class: &str) -> usize {
+fn count_polylines(plot: &Plot, class: &str) -> usize {
     let line = |line: &&str| line.starts_with("<polyline") && line.contains(class);
     plot.svg.lines().filter(line).count()
 }
@@ -163,7 +163,7 @@ fn every_series_has_a_line_and_a_label() {
         assert!(plot.svg.contains(&series.label));
         // One line in the legend and one in the panel.
         let class = ["r1", "r2", "r3", "null"][index];
-        let lines = curves(&plot, &format!("class=\"l-{class}\""));
+        let lines = count_polylines(&plot, &format!("class=\"l-{class}\""));
         assert!(lines >= 2, "{}: {lines}", series.label);
         assert!(plot.alt.contains(&series.label));
     }
@@ -203,9 +203,12 @@ fn lines_break_where_seconds_are_missing() {
     input.series.truncate(1);
     input.marks.clear();
     // One line is in the legend. Throughput has a gap at 40 s; p99 has gaps at 15, 40 and 48 s.
-    assert_eq!(curves(&timeline::draw(&input), "l-s1"), 1 + 2 + 4 + 2);
+    assert_eq!(
+        count_polylines(&timeline::draw(&input), "l-s1"),
+        1 + 2 + 4 + 2
+    );
     input.series[0].seconds.truncate(10);
-    assert_eq!(curves(&timeline::draw(&input), "l-s1"), 1 + 1 + 1);
+    assert_eq!(count_polylines(&timeline::draw(&input), "l-s1"), 1 + 1 + 1);
 }
 
 #[test]
@@ -243,7 +246,7 @@ fn intervals_and_trials_are_drawn_and_described() {
     assert!(without_intervals.caption.contains("too few trials"));
     // An interval has a stem and two ends.
     assert_eq!(
-        curves(&plot, "l-s") - curves(&without_intervals, "l-s"),
+        count_polylines(&plot, "l-s") - count_polylines(&without_intervals, "l-s"),
         6 * 3
     );
 }
@@ -342,7 +345,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
             }],
             ..Sweep::default()
         };
-        assert!(lines(&sweep::draw(&input)).is_empty());
+        assert!(first_hue_lines(&sweep::draw(&input)).is_empty());
         input.numbers = numbers;
         let plot = sweep::draw(&input);
         assert_eq!(
@@ -350,7 +353,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
             if is_log { 2 } else { 0 }
         );
         // The value is proportional to the setting, so the line is straight.
-        let line = &lines(&plot)[0];
+        let line = &first_hue_lines(&plot)[0];
         let [x0, y0] = line[0];
         let [x1, y1] = line[input.numbers.len() - 1];
         assert!(
@@ -362,7 +365,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
 }
 
 /// Returns the points of each line that has the first hue.
-fn lines(plot: &Plot) -> Vec<Vec<[f64; 2]>> {
+fn first_hue_lines(plot: &Plot) -> Vec<Vec<[f64; 2]>> {
     lines_of_class(plot, "l-s1")
 }
 
@@ -404,13 +407,17 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
             ..TimelinePlot::default()
         });
         let [fault_x, _] = lines_of_class(&plot, "l-ink")[0][0];
-        let lines = lines(&plot);
-        let moving = lines
+        let lines = first_hue_lines(&plot);
+        let sloped_segments = lines
             .iter()
             .flat_map(|line| line.windows(2))
             .filter(|ends| ends[0][1] != ends[1][1]);
         assert!(
-            moving.map(|ends| ends[0][0]).reduce(f64::min).unwrap() >= fault_x,
+            sloped_segments
+                .map(|ends| ends[0][0])
+                .reduce(f64::min)
+                .unwrap()
+                >= fault_x,
             "{at_s}"
         );
     }
@@ -475,7 +482,7 @@ fn a_pdf_shows_the_text_of_users() {
 }
 
 /// Any number, often an extreme one.
-fn amount() -> impl Strategy<Value = f64> {
+fn any_number() -> impl Strategy<Value = f64> {
     prop_oneof![
         4 => 0.0..50_000.0_f64,
         2 => prop::num::f64::ANY,
@@ -504,18 +511,18 @@ fn heading() -> impl Strategy<Value = Heading> {
 
 fn latency() -> impl Strategy<Value = Latency> {
     prop_oneof![
-        4 => amount().prop_map(Latency::Ms),
+        4 => any_number().prop_map(Latency::Ms),
         1 => Just(Latency::BeyondTimeout),
         1 => Just(Latency::Unknown),
     ]
 }
 
 fn quantile() -> impl Strategy<Value = f64> {
-    prop_oneof![0.0..1.0, amount()]
+    prop_oneof![0.0..1.0, any_number()]
 }
 
 fn estimate() -> impl Strategy<Value = DrawnEstimate> {
-    (amount(), option::of((amount(), amount())))
+    (any_number(), option::of((any_number(), any_number())))
         .prop_map(|(value, interval)| DrawnEstimate { value, interval })
 }
 
@@ -525,7 +532,7 @@ fn sweep_point() -> impl Strategy<Value = sweep::Point> {
         1 => Just(PointValue::BeyondTimeout),
         1 => Just(PointValue::Unknown),
     ];
-    let parts = (0..8_usize, value, vec(amount(), 0..4));
+    let parts = (0..8_usize, value, vec(any_number(), 0..4));
     parts.prop_map(|(x_index, value, trials)| sweep::Point {
         x_index,
         value,
@@ -549,12 +556,13 @@ fn quantity() -> impl Strategy<Value = Quantity> {
 }
 
 fn tenths() -> impl Strategy<Value = Vec<(f64, f64)>> {
-    vec((amount(), amount()), 0..30)
+    vec((any_number(), any_number()), 0..30)
 }
 
 fn marks() -> impl Strategy<Value = Vec<Mark>> {
     let kind = prop::sample::select(vec![MarkKind::Fault, MarkKind::Leader]);
-    let mark = (amount(), label(), kind).prop_map(|(at_s, label, kind)| Mark { at_s, label, kind });
+    let mark =
+        (any_number(), label(), kind).prop_map(|(at_s, label, kind)| Mark { at_s, label, kind });
     vec(mark, 0..80)
 }
 
@@ -568,7 +576,7 @@ proptest! {
     #[test]
     fn any_percentiles_can_be_drawn(
         heading in heading(),
-        series in vec((label(), colour(), vec((quantile(), amount()), 0..12), any::<bool>()), 0..14),
+        series in vec((label(), colour(), vec((quantile(), any_number()), 0..12), any::<bool>()), 0..14),
     ) {
         let series = series.into_iter().map(|(label, colour, points, beyond_timeout)| percentiles::Series {
             label, colour, points, beyond_timeout,
@@ -584,7 +592,7 @@ proptest! {
         heading in heading(),
         (what, axis, bars) in (label(), label(), any::<bool>()),
         x_labels in vec(label(), 0..8),
-        numbers in vec(amount(), 0..16),
+        numbers in vec(any_number(), 0..16),
         series in vec((label(), colour()), 0..12),
         quantities in vec(quantity(), 0..4),
         measured_x in option::of(vec(label(), 0..8)),
@@ -596,8 +604,8 @@ proptest! {
     #[test]
     fn any_search_can_be_drawn(
         heading in heading(),
-        (measure, limit_ms, answer_per_s) in (label(), option::of(amount()), option::of(amount())),
-        points in vec((amount(), latency(), option::of(any::<bool>())), 0..8),
+        (measure, limit_ms, answer_per_s) in (label(), option::of(any_number()), option::of(any_number())),
+        points in vec((any_number(), latency(), option::of(any::<bool>())), 0..8),
     ) {
         let point = |(offered_per_s, latency, meets)| search::Point { offered_per_s, latency, meets };
         let points = points.into_iter().map(point).collect();
@@ -607,7 +615,7 @@ proptest! {
     #[test]
     fn any_floor_can_be_drawn(
         heading in heading(),
-        series in vec((label(), colour(), vec((amount(), option::of(amount()), option::of(amount())), 0..8)), 0..12),
+        series in vec((label(), colour(), vec((any_number(), option::of(any_number()), option::of(any_number())), 0..8)), 0..12),
     ) {
         let point = |(floor_ms, p50_ms, ok_per_s)| floor::Point { floor_ms, p50_ms, ok_per_s };
         let series = series.into_iter().map(|(label, colour, points)| floor::Series {
@@ -622,7 +630,7 @@ proptest! {
     #[ignore = "slow: CI runs it"]
     fn any_timeline_can_be_drawn(
         heading in heading(),
-        series in vec((label(), colour(), vec((amount(), option::of(amount()), latency()), 0..30), tenths()), 0..12),
+        series in vec((label(), colour(), vec((any_number(), option::of(any_number()), latency()), 0..30), tenths()), 0..12),
         marks in marks(),
     ) {
         let second = |(at_s, ops_per_s, p99)| timeline::Second { at_s, ops_per_s, p50: p99, p99 };
@@ -638,7 +646,7 @@ proptest! {
     #[test]
     fn any_stages_can_be_drawn(
         heading in heading(),
-        configurations in vec((label(), prop::array::uniform4(option::of(amount()))), 0..15),
+        configurations in vec((label(), prop::array::uniform4(option::of(any_number()))), 0..15),
     ) {
         let configurations = configurations.into_iter().map(|(label, [queue_ms, commit_ms, apply_ms, log_write_ms])| StageMeans {
             label, queue_ms, commit_ms, apply_ms, log_write_ms,
@@ -650,10 +658,10 @@ proptest! {
     #[ignore = "slow: CI runs it"]
     fn any_faults_can_be_drawn(
         heading in heading(),
-        series in vec((label(), colour(), vec((amount(), amount()), 0..30), tenths()), 0..12),
-        lanes in vec((label(), vec((amount(), amount()), 0..6)), 0..20),
-        leaders_s in vec(amount(), 0..8),
-        end_s in amount(),
+        series in vec((label(), colour(), vec((any_number(), any_number()), 0..30), tenths()), 0..12),
+        lanes in vec((label(), vec((any_number(), any_number()), 0..6)), 0..20),
+        leaders_s in vec(any_number(), 0..8),
+        end_s in any_number(),
     ) {
         let series = series.into_iter().map(|(label, colour, seconds, tenths)| faults::Series { label, colour, seconds, tenths });
         let lanes = lanes.into_iter().map(|(label, bands_s)| faults::Lane { label, bands_s });
@@ -667,8 +675,8 @@ proptest! {
     #[ignore = "slow: CI runs it"]
     fn any_lag_can_be_drawn(
         heading in heading(),
-        replicas in vec((label(), colour(), vec((amount(), option::of(amount()), option::of(amount())), 0..30)), 0..12),
-        commits_per_s in option::of(amount()),
+        replicas in vec((label(), colour(), vec((any_number(), option::of(any_number()), option::of(any_number())), 0..30)), 0..12),
+        commits_per_s in option::of(any_number()),
         marks in marks(),
     ) {
         let second = |(at_s, lag_entries, stale_entries)| lag::Second { at_s, lag_entries, stale_entries };

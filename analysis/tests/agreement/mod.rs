@@ -25,7 +25,7 @@ fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Returns a text without its mark.
+/// Returns a text without its leading warning sign.
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or("").trim_start_matches("⚠ ")
 }
@@ -73,7 +73,7 @@ impl JsonReport {
         list(&self.0["tables"][table]["rows"])
     }
 
-    /// Returns a number of `system`, for the workload and operation of `row`.
+    /// Returns the value in `column` of `system`, for the workload and operation of `row`.
     fn cell(&self, table: &str, row: &Value, system: &Value, column: &str) -> Option<f64> {
         let is_same = |other: &&Value| {
             ["workload", "op"].iter().all(|key| other[key] == row[key])
@@ -141,7 +141,7 @@ impl JsonReport {
                             .collect()
                     };
                     if is_rate {
-                        pooled(&values("ok_per_s"), &values("duration_s"))
+                        pooled_rate(&values("ok_per_s"), &values("duration_s"))
                     } else {
                         geometric_mean(&values(column)) / 1e3
                     }
@@ -172,7 +172,7 @@ impl JsonReport {
                 let rate = row["typical_per_s"].as_f64().unwrap();
                 assert_near(
                     rate,
-                    pooled(&values("ok_per_s"), &values("duration_s")),
+                    pooled_rate(&values("ok_per_s"), &values("duration_s")),
                     row,
                 );
                 assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
@@ -262,13 +262,13 @@ impl JsonReport {
             let mut pairs = rows
                 .iter()
                 .flat_map(|more| rows.iter().map(move |fewer| (more, fewer)));
-            let follows = pairs.any(|(more, fewer)| {
+            let is_supported = pairs.any(|(more, fewer)| {
                 let loss = 100.0 * (1.0 - rate(more) / rate(fewer));
                 let is_comparable =
                     more["workload"] == fewer["workload"] && more["settings"] == fewer["settings"];
                 is_comparable && (loss - numbers(before).last().unwrap()).abs() <= 0.5
             });
-            assert!(follows, "{claim}: {summary}");
+            assert!(is_supported, "{claim}: {summary}");
         }
     }
 
@@ -322,16 +322,16 @@ impl JsonReport {
         let trials = self
             .rows("throughput")
             .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
-        let counted: f64 = trials
+        let valid_trials: f64 = trials
             .map(|rows| numbers(text(&rows[0]["trials"]))[0])
             .sum();
-        assert_eq!(counted + invalid, runs.len() as f64);
+        assert_eq!(valid_trials + invalid, runs.len() as f64);
     }
 }
 
 /// Returns the mean of the rates, weighted by duration. The column `ok` would give another result,
 /// because it treats the operations at the start and end of a trial differently.
-fn pooled(rates: &[f64], seconds: &[f64]) -> f64 {
+fn pooled_rate(rates: &[f64], seconds: &[f64]) -> f64 {
     let completed = rates.iter().zip(seconds).map(|(rate, time)| rate * time);
     completed.sum::<f64>() / seconds.iter().sum::<f64>()
 }

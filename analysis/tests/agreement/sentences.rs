@@ -106,14 +106,14 @@ pub(super) fn check(report: &Value, markdown: &str) {
                 let [one, other] = [number - rounding, number + rounding].map(ratio_of);
                 let claimed = one.min(other)..=one.max(other);
                 let supports = |ratio: &Ratio<'_>| {
-                    let is_allowed = match ratio.estimate.interval {
+                    let may_be_claimed = match ratio.estimate.interval {
                         Some(ends) => shows_difference(ends.low, ends.high),
                         None => sentence.contains("too few for a CI"),
                     };
                     ratio.is_rate == is_rate
                         && (is_named(ratio) || !names_workload)
                         && claimed.contains(&ratio.estimate.value)
-                        && is_allowed
+                        && may_be_claimed
                 };
                 assert!(
                     ratios.iter().any(supports),
@@ -200,17 +200,16 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
                 .map(|pair| operations_and_seconds(pair[side]))
                 .collect()
         };
-        let percentiles = |key: &str| {
+        let paired_latency = |key: &str| {
             let pairs = shared
                 .iter()
                 .filter_map(|[compared, base]| compared[key].as_f64().zip(base[key].as_f64()));
-            (false, stats::paired(&pairs.collect::<Vec<_>>()))
+            stats::paired(&pairs.collect::<Vec<_>>())
         };
-        let rate = (true, stats::paired_rate_ratio(&rates(0), &rates(1)));
         for (is_rate, found) in [
-            rate,
-            percentiles("response_p50_us"),
-            percentiles("response_p99_us"),
+            (true, stats::paired_rate_ratio(&rates(0), &rates(1))),
+            (false, paired_latency("response_p50_us")),
+            (false, paired_latency("response_p99_us")),
         ] {
             ratios.extend(found.map(|paired| Ratio {
                 workload: text(&shared[0][0]["workload"]),

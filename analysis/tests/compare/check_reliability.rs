@@ -13,7 +13,7 @@ use crate::regressions::{compared, steady};
 use crate::{directory, row, terminal_text};
 
 /// Checks at a limit of 5 %. Returns the judgement, and the sentence, which must agree with it.
-fn judged(mut comparison: Comparison) -> (Judgement, String) {
+fn check_regressions(mut comparison: Comparison) -> (Judgement, String) {
     let judgement = comparison.find_regressions(0.05).judgement();
     let beginning = match judgement {
         Judgement::Passed => "The trials show no regression of more than 5 % against ",
@@ -26,7 +26,7 @@ fn judged(mut comparison: Comparison) -> (Judgement, String) {
 }
 
 fn assert_judged(before: &[Fixture], after: &[Fixture], expected: Judgement, text: &str) {
-    let (judgement, sentence) = judged(compared(before, after));
+    let (judgement, sentence) = check_regressions(compared(before, after));
     assert_eq!(judgement, expected, "{sentence}");
     assert!(sentence.contains(text), "{text}: {sentence}");
 }
@@ -50,17 +50,17 @@ fn null() -> Fixture {
 
 #[test]
 fn a_loss_that_is_significant_alone_may_be_chance_among_many_rows() {
-    let uneven = Fixture {
-        change: |row| row.ok_per_s *= 1.0 + 0.022 * (f64::from(row.trial) - 3.0),
+    let noisy = Fixture {
+        edit_row: |row| row.ok_per_s *= 1.0 + 0.022 * (f64::from(row.trial) - 3.0),
         ..steady()
     };
     let lower = Fixture {
         ok_per_s: 4_600.0,
-        ..uneven
+        ..noisy
     };
     let finding = "after has 8 % lower throughput than before";
     assert_judged(
-        std::slice::from_ref(&uneven),
+        std::slice::from_ref(&noisy),
         std::slice::from_ref(&lower),
         Judgement::Regressed,
         finding,
@@ -70,7 +70,7 @@ fn a_loss_that_is_significant_alone_may_be_chance_among_many_rows() {
         replicas,
         ..steady()
     });
-    let [before, after] = [uneven, lower].map(|first| [&[first], &others[..]].concat());
+    let [before, after] = [noisy, lower].map(|first| [&[first], &others[..]].concat());
     let caveat = "The CIs do not rule out 16 % lower throughput, ";
     assert_judged(&before, &after, Judgement::Passed, "% higher p50");
     assert_judged(&before, &after, Judgement::Passed, caveat);
@@ -83,27 +83,28 @@ fn a_loss_that_is_significant_alone_may_be_chance_among_many_rows() {
 }
 
 #[test]
-fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
-    let uneven = |ok_per_s| Fixture {
+fn a_large_but_inconclusive_loss_does_not_pass() {
+    let noisy = |ok_per_s| Fixture {
         trials: 3,
         ok_per_s,
-        change: |row| row.ok_per_s *= [0.7, 1.0, 1.3][row.trial as usize - 1],
+        edit_row: |row| row.ok_per_s *= [0.7, 1.0, 1.3][row.trial as usize - 1],
         ..steady()
     };
-    let gross = "send: the throughput is 0.700 times the baseline's, but this is inconclusive";
+    let inconclusive_loss =
+        "send: the throughput is 0.700 times the baseline's, but this is inconclusive";
     assert_judged(
-        &[uneven(5_000.0)],
-        &[uneven(3_500.0)],
+        &[noisy(5_000.0)],
+        &[noisy(3_500.0)],
         Judgement::Incomplete,
-        gross,
+        inconclusive_loss,
     );
     assert_judged(
-        &[uneven(5_000.0)],
-        &[uneven(4_000.0)],
+        &[noisy(5_000.0)],
+        &[noisy(4_000.0)],
         Judgement::Passed,
         "The CIs do not rule out",
     );
-    let mut lenient = compared(&[uneven(5_000.0)], &[uneven(3_500.0)]);
+    let mut lenient = compared(&[noisy(5_000.0)], &[noisy(3_500.0)]);
     assert_eq!(lenient.find_regressions(0.4).judgement(), Judgement::Passed);
 }
 
@@ -112,7 +113,7 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
     let dir = tempfile::tempdir().unwrap();
     let sparse = Fixture {
         mailbox: "fifo",
-        change: |row| {
+        edit_row: |row| {
             if row.trial > 2 {
                 row.verdict = RunVerdict::ScheduleMissed.into();
             }
@@ -130,7 +131,7 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
 fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
     let dir = tempfile::tempdir().unwrap();
     let slow = Fixture {
-        change: |row| row.response_mean_us = Some(row.duration_s * 1e6 / 20.0),
+        edit_row: |row| row.response_mean_us = Some(row.duration_s * 1e6 / 20.0),
         p99_us: 2_000_000.0,
         ..steady()
     };
@@ -223,17 +224,17 @@ fn the_system_that_ran_first_is_the_baseline() {
     let null = at_speed(&null(), 0.1);
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
     assert!(terminal_text(&forwards).contains("A is the baseline, system old."));
-    let (_, sentence) = judged(forwards);
+    let (_, sentence) = check_regressions(forwards);
     let expected = "new ×3 has 50 % lower throughput than old ×3";
     assert!(sentence.contains(expected), "{sentence}");
 
-    let (judgement, sentence) = judged(by_system("backwards", &[new, old, null]));
+    let (judgement, sentence) = check_regressions(by_system("backwards", &[new, old, null]));
     assert_eq!(judgement, Judgement::Passed, "{sentence}");
     assert!(sentence.contains("against system new."), "{sentence}");
 }
 
 #[test]
-fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
+fn an_unpaired_workload_keeps_the_baseline_and_makes_the_check_incomplete() {
     let dir = tempfile::tempdir().unwrap();
     let fixture = |workload, system| Fixture {
         workload,
@@ -253,16 +254,19 @@ fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
     .unwrap();
     let comparison = compare::by(&suite, Setting::System, NOISE).unwrap();
     assert!(terminal_text(&comparison).contains("A is the baseline, system old."));
-    let (judgement, sentence) = judged(comparison);
+    let (judgement, sentence) = check_regressions(comparison);
     assert_eq!(judgement, Judgement::Incomplete, "{sentence}");
 }
 
 #[test]
 fn trials_of_different_baselines_do_not_pass() {
     let dir = tempfile::tempdir().unwrap();
-    let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+{}", row.trial % 2));
+    let edit_row = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+{}", row.trial % 2));
     let fixtures = [
-        Fixture { change, ..steady() },
+        Fixture {
+            edit_row,
+            ..steady()
+        },
         Fixture {
             mailbox: "fifo",
             ..steady()
@@ -270,7 +274,7 @@ fn trials_of_different_baselines_do_not_pass() {
     ];
     let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    assert_eq!(judged(comparison).0, Judgement::Incomplete);
+    assert_eq!(check_regressions(comparison).0, Judgement::Incomplete);
 }
 
 #[test]
@@ -289,16 +293,20 @@ fn a_suite_that_was_interrupted_does_not_pass() {
         (20, Judgement::Incomplete),
     ] {
         fs::write(suite[0].join("suite.toml"), format!("trials = {planned}\n")).unwrap();
-        let (judgement, sentence) = judged(compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
+        let (judgement, sentence) =
+            check_regressions(compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
         assert_eq!(judgement, expected, "{sentence}");
     }
 }
 
 #[test]
 fn deliveries_are_judged() {
-    let delivering = |slowdown, arrived| {
+    let delivering = |slowdown, delivery_ratio| {
         [Fixture {
-            seen: Some(Deliveries { slowdown, arrived }),
+            deliveries: Some(Deliveries {
+                slowdown,
+                delivery_ratio,
+            }),
             ..steady()
         }]
     };
@@ -321,21 +329,21 @@ fn deliveries_are_judged() {
 
 #[test]
 fn invalid_runs_never_help_a_check_pass() {
-    let ten_trials = |change: fn(&mut RunRow)| {
+    let ten_trials = |edit_row: fn(&mut RunRow)| {
         [Fixture {
             trials: 10,
-            change,
+            edit_row,
             ..steady()
         }]
     };
-    let fine = ten_trials(|_| {});
+    let all_valid = ten_trials(|_| {});
     let one_saturated = ten_trials(|row| {
         if row.trial == 2 {
             row.verdict = RunVerdict::GeneratorSaturated.into();
             row.ok_per_s *= 0.7;
         }
     });
-    assert_judged(&fine, &one_saturated, Judgement::Passed, "");
+    assert_judged(&all_valid, &one_saturated, Judgement::Passed, "");
 
     let slow_ones_saturated = ten_trials(|row| {
         if row.trial > 3 {
@@ -343,8 +351,13 @@ fn invalid_runs_never_help_a_check_pass() {
             row.ok_per_s *= 0.5;
         }
     });
-    let with_all = "including invalid runs, write-heavy: telegraft ×3, send ops/s: 35 %";
-    assert_judged(&fine, &slow_ones_saturated, Judgement::Incomplete, with_all);
+    let including_invalid = "including invalid runs, write-heavy: telegraft ×3, send ops/s: 35 %";
+    assert_judged(
+        &all_valid,
+        &slow_ones_saturated,
+        Judgement::Incomplete,
+        including_invalid,
+    );
 
     let errors = ten_trials(|row| {
         if row.trial == 2 {
@@ -357,8 +370,13 @@ fn invalid_runs_never_help_a_check_pass() {
         }
     });
     for failed in [errors, audit] {
-        assert_judged(&fine, &failed, Judgement::Incomplete, "heavy-t2 failed: ");
-        assert_judged(&failed, &fine, Judgement::Passed, "");
+        assert_judged(
+            &all_valid,
+            &failed,
+            Judgement::Incomplete,
+            "heavy-t2 failed: ",
+        );
+        assert_judged(&failed, &all_valid, Judgement::Passed, "");
     }
 }
 
@@ -366,7 +384,7 @@ fn invalid_runs_never_help_a_check_pass() {
 fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
     let freezing = Fixture {
         trials: 10,
-        change: |row| {
+        edit_row: |row| {
             if row.trial % 2 == 0 {
                 row.attempts = 0;
                 row.ok = 0;
@@ -379,14 +397,14 @@ fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
     let comparison = compared(&[steady()], &[freezing]);
     let row = row(&comparison, "write-heavy", "ok_per_s");
     assert!((row["ratio"]["value"].as_f64().unwrap() - 0.5).abs() < 0.01);
-    let (judgement, sentence) = judged(comparison);
+    let (judgement, sentence) = check_regressions(comparison);
     assert_eq!(judgement, Judgement::Regressed);
     let stalls = "after stalls in 5 of 10 trials in write-heavy (before: 0 of 5)";
     assert!(sentence.contains(stalls), "{sentence}");
 }
 
 /// Compares [`steady`] with `after`, whose directory `damage` has changed.
-fn damaged(after: Fixture, damage: impl Fn(&PathBuf)) -> Comparison {
+fn compare_with_damaged(after: Fixture, damage: impl Fn(&PathBuf)) -> Comparison {
     let dir = tempfile::tempdir().unwrap();
     let before = directory(&dir, "before", &BEFORE, &[steady()]);
     let after = directory(&dir, "after", &AFTER, &[after]);
@@ -397,14 +415,14 @@ fn damaged(after: Fixture, damage: impl Fn(&PathBuf)) -> Comparison {
 #[test]
 fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
     let slow_at_first = Fixture {
-        change: |row| {
+        edit_row: |row| {
             if row.trial == 1 {
                 row.response_p99_us = telegraft_formats::results::LatencyUs::Known(640_000);
             }
         },
         ..steady()
     };
-    let comparison = damaged(slow_at_first, |path| {
+    let comparison = compare_with_damaged(slow_at_first, |path| {
         let log = "latency/telegraft-3-lanes-write-heavy-t1.total.hlog";
         fs::remove_file(path.join(log)).unwrap();
     });
@@ -412,17 +430,17 @@ fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
     let row = row(&comparison, "write-heavy", "response_p99_us");
     assert!((row["ratio"]["value"].as_f64().unwrap() - 2.0).abs() < 0.02);
     assert!(terminal_text(&comparison).contains("geometric means"));
-    assert!(!terminal_text(&damaged(steady(), |_| {})).contains("geometric"));
+    assert!(!terminal_text(&compare_with_damaged(steady(), |_| {})).contains("geometric"));
 }
 
 #[test]
 fn an_unreadable_row_of_the_new_side_does_not_pass() {
-    let comparison = damaged(steady(), |path| {
+    let comparison = compare_with_damaged(steady(), |path| {
         let text = fs::read_to_string(path.join("runs.csv")).unwrap();
         let text = text.replacen(",closed,64,", ",closed,many,", 1);
         fs::write(path.join("runs.csv"), text).unwrap();
     });
-    let (judgement, sentence) = judged(comparison);
+    let (judgement, sentence) = check_regressions(comparison);
     assert_eq!(judgement, Judgement::Incomplete);
     assert!(sentence.contains("runs.csv"), "{sentence}");
 }
@@ -440,7 +458,7 @@ fn a_comparison_can_move_between_threads() {
 }
 
 /// Multiplies the p99 in the trials up to `LAST`.
-fn stall<const LAST: u32>(row: &mut RunRow) {
+fn inflate_p99<const LAST: u32>(row: &mut RunRow) {
     if row.trial <= LAST
         && let LatencyUs::Known(us) = row.response_p99_us
     {
@@ -457,7 +475,7 @@ fn a_stall_in_the_baseline_hides_no_regression() {
     ] {
         let before = Fixture {
             trials,
-            change: stall::<1>,
+            edit_row: inflate_p99::<1>,
             p99_us: 12_000.0,
             ..steady()
         };
@@ -474,7 +492,7 @@ fn a_stall_in_the_baseline_hides_no_regression() {
 fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
     let before = Fixture {
         trials: 6,
-        timed_out: Some(1),
+        timed_out_trial: Some(1),
         p99_us: 12_000.0,
         ..steady()
     };
@@ -488,27 +506,27 @@ fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
 
 #[test]
 fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
-    let twenty_trials = |change| {
+    let twenty_trials = |edit_row| {
         [Fixture {
             trials: 20,
-            change,
+            edit_row,
             ..steady()
         }]
     };
-    let calm = twenty_trials(|_| {});
-    let once = twenty_trials(pause::<1>);
-    let often = twenty_trials(pause::<5>);
-    assert_judged(&calm, &once, Judgement::Passed, "");
+    let no_stalls = twenty_trials(|_| {});
+    let once = twenty_trials(add_stall::<1>);
+    let often = twenty_trials(add_stall::<5>);
+    assert_judged(&no_stalls, &once, Judgement::Passed, "");
     assert_judged(&often, &often, Judgement::Passed, "");
-    assert_judged(&often, &calm, Judgement::Passed, "");
+    assert_judged(&often, &no_stalls, Judgement::Passed, "");
     assert_judged(
-        &calm,
+        &no_stalls,
         &often,
         Judgement::Regressed,
         "after stalls in 5 of 20 trials",
     );
 
-    let mut comparison = compared(&calm, &often);
+    let mut comparison = compared(&no_stalls, &often);
     assert!(
         comparison
             .sentence()
@@ -531,11 +549,11 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
 }
 
 #[test]
-fn a_small_change_of_the_usual_longest_wait_is_no_stall() {
-    let waiting = |change| {
+fn a_small_rise_of_the_max_latency_in_all_trials_is_no_stall() {
+    let waiting = |edit_row| {
         [Fixture {
             trials: 10,
-            change,
+            edit_row,
             ..steady()
         }]
     };
@@ -546,14 +564,14 @@ fn a_small_change_of_the_usual_longest_wait_is_no_stall() {
 }
 
 #[test]
-fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
+fn a_slow_trial_below_the_stall_threshold_hides_no_regression() {
     let fast = Fixture {
         p50_us: 2_000.0,
         p99_us: 4_000.0,
         ..steady()
     };
     let before = Fixture {
-        change: |row| {
+        edit_row: |row| {
             if row.trial == 1 {
                 row.response_p99_us = LatencyUs::Known(85_000);
             }
@@ -573,7 +591,7 @@ fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
 }
 
 /// Lets a few operations wait for 0.9 s in the trials up to `LAST`.
-fn pause<const LAST: u32>(row: &mut RunRow) {
+fn add_stall<const LAST: u32>(row: &mut RunRow) {
     if row.trial <= LAST {
         row.response_max_us = LatencyUs::Known(900_000);
     }
@@ -581,7 +599,7 @@ fn pause<const LAST: u32>(row: &mut RunRow) {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
+fn a_suite_that_missed_its_precision_passes_only_at_the_round_limit() {
     let dir = tempfile::tempdir().unwrap();
     for (trials, expected, text) in [
         (
@@ -594,7 +612,7 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
         let lanes = Fixture { trials, ..steady() };
         let fifo = Fixture {
             mailbox: "fifo",
-            change: |row| row.ok_per_s *= if row.trial % 2 == 0 { 0.8 } else { 1.2 },
+            edit_row: |row| row.ok_per_s *= if row.trial % 2 == 0 { 0.8 } else { 1.2 },
             ..lanes
         };
         let suite = directory(&dir, &trials.to_string(), &BEFORE, &[lanes, fifo]);
@@ -609,14 +627,14 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
             "{}",
             terminal_text(&comparison)
         );
-        assert_eq!(judged(comparison).0, expected);
+        assert_eq!(check_regressions(comparison).0, expected);
     }
 }
 
 #[test]
 fn a_side_without_a_valid_run_names_the_reason() {
     let late = [Fixture {
-        change: |row| row.verdict = RunVerdict::ScheduleMissed.into(),
+        edit_row: |row| row.verdict = RunVerdict::ScheduleMissed.into(),
         ..steady()
     }];
     let expected =
@@ -633,8 +651,16 @@ fn a_side_without_a_valid_run_names_the_reason() {
 #[test]
 fn a_build_that_is_compared_with_itself_gets_a_warning() {
     let dir = tempfile::tempdir().unwrap();
-    let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+1{SAME_BUILD}"));
-    let suite = directory(&dir, "suite", &BEFORE, &[Fixture { change, ..steady() }]);
+    let edit_row = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+1{SAME_BUILD}"));
+    let suite = directory(
+        &dir,
+        "suite",
+        &BEFORE,
+        &[Fixture {
+            edit_row,
+            ..steady()
+        }],
+    );
     let text = terminal_text(&compare::by(&suite, Setting::Build, NOISE).unwrap());
     assert!(text.contains("the builds cannot differ"), "{text}");
 }

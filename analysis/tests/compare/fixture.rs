@@ -32,17 +32,17 @@ pub(crate) struct Fixture {
     /// How many times as much p99 varies between trials as the throughput does.
     pub(crate) p99_variation: f64,
     /// The trial with so many failures that the p99 of all trials is beyond the timeout.
-    pub(crate) timed_out: Option<u32>,
+    pub(crate) timed_out_trial: Option<u32>,
     /// The trial that is invalid, because the generator was saturated.
-    pub(crate) invalid: Option<u32>,
+    pub(crate) invalid_trial: Option<u32>,
     /// The deliveries, if they were measured.
-    pub(crate) seen: Option<Deliveries>,
+    pub(crate) deliveries: Option<Deliveries>,
     /// Ends the configuration's name.
     pub(crate) suffix: &'static str,
     /// The column `round_trips`, if it has sites.
     pub(crate) round_trips: Option<&'static str>,
     /// Changes the row of each trial.
-    pub(crate) change: fn(&mut RunRow),
+    pub(crate) edit_row: fn(&mut RunRow),
 }
 
 /// Made-up deliveries, one for each send.
@@ -51,7 +51,7 @@ pub(crate) struct Deliveries {
     /// How many times as long a delivery takes as a send.
     pub(crate) slowdown: f64,
     /// The share that arrives.
-    pub(crate) arrived: f64,
+    pub(crate) delivery_ratio: f64,
 }
 
 /// Sends to three replicas in a closed loop.
@@ -66,12 +66,12 @@ pub(crate) const SENDS: Fixture = Fixture {
     p50_us: 9_000.0,
     p99_us: 20_000.0,
     p99_variation: 20.0,
-    timed_out: None,
-    invalid: None,
-    seen: None,
+    timed_out_trial: None,
+    invalid_trial: None,
+    deliveries: None,
     suffix: "",
     round_trips: None,
-    change: |_| {},
+    edit_row: |_| {},
 };
 
 /// The machine, build and time of a directory's measurements.
@@ -84,9 +84,9 @@ pub(crate) struct Origin {
     pub(crate) revision: &'static str,
     pub(crate) fdatasync_p50_us: f64,
     /// Seconds from 2026-03-01T12:00:00Z to the first trial.
-    pub(crate) from_s: u64,
+    pub(crate) first_trial_s: u64,
     /// Seconds between the starts of trials.
-    pub(crate) every_s: u64,
+    pub(crate) trial_period_s: u64,
 }
 
 pub(crate) const BEFORE: Origin = Origin {
@@ -95,15 +95,15 @@ pub(crate) const BEFORE: Origin = Origin {
     cpu: "Example CPU @ 2.00GHz",
     revision: "0123456789ab",
     fdatasync_p50_us: 130.0,
-    from_s: 0,
-    every_s: 60,
+    first_trial_s: 0,
+    trial_period_s: 60,
 };
 
 /// Another build, measured a day later.
 pub(crate) const AFTER: Origin = Origin {
     nonce: "77c1",
     revision: "ba9876543210",
-    from_s: 86_400,
+    first_trial_s: 86_400,
     ..BEFORE
 };
 
@@ -134,16 +134,17 @@ pub(crate) fn write(path: &Path, origin: &Origin, configurations: &[Fixture]) {
 }
 
 impl Origin {
-    fn at(&self, trial: u32) -> SystemTime {
+    fn trial_start(&self, trial: u32) -> SystemTime {
         // 2026-03-01T12:00:00Z.
-        let seconds = 1_772_366_400 + self.from_s + self.every_s * u64::from(trial - 1);
+        let seconds =
+            1_772_366_400 + self.first_trial_s + self.trial_period_s * u64::from(trial - 1);
         UNIX_EPOCH + Duration::from_secs(seconds)
     }
 
     fn environment(&self) -> Environment {
         Environment {
             schema_version: SCHEMA_VERSION,
-            started_at: utc::rfc3339(self.at(1)),
+            started_at: utc::rfc3339(self.trial_start(1)),
             host: self.host.to_owned(),
             boot_id: None,
             cpu: self.cpu.to_owned(),
@@ -170,7 +171,7 @@ impl Origin {
 impl Deliveries {
     fn row(self, send: &RunRow) -> RunRow {
         let slower = |latency| LatencyUs::Known((to_micros(latency) * self.slowdown) as u64);
-        let ok = (send.ok as f64 * self.arrived) as u64;
+        let ok = (send.ok as f64 * self.delivery_ratio) as u64;
         RunRow {
             op: "seen".into(),
             ok,
@@ -221,12 +222,12 @@ fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
 impl Fixture {
     fn write(&self, dir: &ResultDir, trial: u32, origin: &Origin) {
         let mut row = self.row(trial, origin);
-        (self.change)(&mut row);
+        (self.edit_row)(&mut row);
         row.config_hash += self.round_trips.unwrap_or_default();
-        let seen = self.seen.map(|seen| seen.row(&row));
-        let rows: Vec<RunRow> = [row].into_iter().chain(seen).collect();
+        let deliveries = self.deliveries.map(|deliveries| deliveries.row(&row));
+        let rows: Vec<RunRow> = [row].into_iter().chain(deliveries).collect();
         let mut writer = dir
-            .create_total_hlog(&rows[0].run_id, origin.at(trial))
+            .create_total_hlog(&rows[0].run_id, origin.trial_start(trial))
             .unwrap();
         let length = Duration::from_secs(DURATION_S.into());
         for row in &rows {
@@ -239,11 +240,11 @@ impl Fixture {
                 .unwrap();
         }
         writer.finish().unwrap();
-        let mut added = Added::default();
+        let mut added_settings = Added::default();
         if let Some(table) = self.round_trips {
-            added.set(Setting::RoundTrips, table.to_owned());
+            added_settings.set(Setting::RoundTrips, table.to_owned());
         }
-        let line = |row| RunLine::new(with_ascending_percentiles(row), added.clone());
+        let line = |row| RunLine::new(with_ascending_percentiles(row), added_settings.clone());
         let lines: Vec<RunLine> = rows.into_iter().map(line).collect();
         dir.append_lines(&lines).unwrap();
     }
@@ -261,11 +262,11 @@ impl Fixture {
         let p50 = latency(self.p50_us / factor);
         let mut p99 = latency(self.p99_us * p99_factor);
         let mut unknown = 0;
-        if self.timed_out == Some(trial) {
+        if self.timed_out_trial == Some(trial) {
             p99 = LatencyUs::BeyondTimeout;
             unknown = ok / 10;
         }
-        let verdict = if self.invalid == Some(trial) {
+        let verdict = if self.invalid_trial == Some(trial) {
             RunVerdict::GeneratorSaturated
         } else {
             RunVerdict::Valid
@@ -295,7 +296,7 @@ impl Fixture {
             target_rate_per_s: (self.arrival == "open").then_some(self.ok_per_s),
             trial,
             seed: u64::from(trial),
-            started_at: utc::rfc3339(origin.at(trial)),
+            started_at: utc::rfc3339(origin.trial_start(trial)),
             warmup_s: 1.0,
             duration_s: f64::from(DURATION_S),
             op: "send".into(),

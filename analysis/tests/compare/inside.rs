@@ -14,7 +14,7 @@ fn compares_settings_within_a_suite() {
         ok_per_s: 4_500.0,
         ..SENDS
     };
-    let five = Fixture {
+    let five_replicas = Fixture {
         replicas: 5,
         ok_per_s: 4_000.0,
         ..SENDS
@@ -30,7 +30,12 @@ fn compares_settings_within_a_suite() {
         ok_per_s: 12_000.0,
         ..SENDS
     };
-    let suite = directory(&dir, "suite", &BEFORE, &[SENDS, fifo, five, one, null]);
+    let suite = directory(
+        &dir,
+        "suite",
+        &BEFORE,
+        &[SENDS, fifo, five_replicas, one, null],
+    );
     let by = |setting| compare::by(&suite, setting, NOISE).unwrap().terminal();
     check_golden("by-mailbox.txt", &by(Setting::Mailbox));
     check_golden("by-replicas.txt", &by(Setting::Replicas));
@@ -68,7 +73,7 @@ fn values_in_different_directories_may_drift() {
     let dir = tempfile::tempdir().unwrap();
     let lanes = directory(&dir, "lanes", &BEFORE, &[SENDS]);
     let later = Origin {
-        from_s: 3_600,
+        first_trial_s: 3_600,
         nonce: "77c1",
         ..BEFORE
     };
@@ -96,7 +101,7 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
     let fifo = Fixture {
         mailbox: "fifo",
         trials: 1,
-        invalid: Some(1),
+        invalid_trial: Some(1),
         ..SENDS
     };
     let suite = directory(&dir, "suite", &BEFORE, &[SENDS, fifo]);
@@ -109,8 +114,8 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
 #[test]
 fn compares_the_halves_of_a_configuration() {
     let dir = tempfile::tempdir().unwrap();
-    let six = Fixture { trials: 6, ..SENDS };
-    let few = Fixture {
+    let six_trials = Fixture { trials: 6, ..SENDS };
+    let too_few_trials = Fixture {
         workload: "chat",
         ..SENDS
     };
@@ -119,7 +124,12 @@ fn compares_the_halves_of_a_configuration() {
         trials: 1,
         ..SENDS
     };
-    let suite = directory(&dir, "suite", &BEFORE, &[six, few, one.clone()]);
+    let suite = directory(
+        &dir,
+        "suite",
+        &BEFORE,
+        &[six_trials, too_few_trials, one.clone()],
+    );
     let comparison = compare::halves(&suite, NOISE).unwrap();
     check_golden("halves.txt", &comparison.terminal());
     assert_eq!(verdict(&comparison, "chat", "ok_per_s"), "too-few-trials");

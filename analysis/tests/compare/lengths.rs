@@ -10,7 +10,7 @@ use crate::{directory, terminal_text, verdict};
 const SHORT: Fixture = Fixture {
     trials: 18,
     suffix: "-short",
-    change: |row| {
+    edit_row: |row| {
         row.warmup_s = 0.15;
         row.duration_s = 0.4;
         row.ok = (row.ok_per_s * row.duration_s).round() as u64;
@@ -68,7 +68,7 @@ fn a_trend_continues_across_a_change_of_length() {
     let dir = tempfile::tempdir().unwrap();
     let last = Origin {
         nonce: "90de",
-        from_s: 200_000,
+        first_trial_s: 200_000,
         ..AFTER
     };
     let sides = [
@@ -107,7 +107,7 @@ fn nothing_but_the_length_may_differ() {
         ..SHORT
     };
     let other_file = Fixture {
-        change: |row| row.config_hash += "-edited",
+        edit_row: |row| row.config_hash += "-edited",
         ..SENDS
     };
     let new = directory(&dir, "new", &AFTER, &[other_mailbox, other_file]);

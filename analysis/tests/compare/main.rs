@@ -62,11 +62,17 @@ fn before_and_after(dir: &TempDir) -> [Vec<PathBuf>; 2] {
         trials: 2,
         ..SENDS
     };
-    let five = Fixture {
+    let five_replicas = Fixture {
         replicas: 5,
         ..SENDS
     };
-    let before = [SENDS, five, reads.clone(), open.clone(), killed.clone()];
+    let before = [
+        SENDS,
+        five_replicas,
+        reads.clone(),
+        open.clone(),
+        killed.clone(),
+    ];
     let faster = Fixture {
         ok_per_s: 5_250.0,
         p50_us: 9_000.0 / 1.05,
@@ -80,12 +86,12 @@ fn before_and_after(dir: &TempDir) -> [Vec<PathBuf>; 2] {
         },
         Fixture {
             p99_us: 20_150.0,
-            invalid: Some(2),
+            invalid_trial: Some(2),
             ..reads
         },
         Fixture {
             p50_us: 9_900.0,
-            timed_out: Some(3),
+            timed_out_trial: Some(3),
             ..open
         },
         Fixture {
@@ -137,7 +143,7 @@ fn compares_two_sides() {
         assert!(line.chars().count() <= 80, "too wide: {line}");
     }
 
-    let back = compare::sides(&after, &before, NOISE).unwrap();
+    let reversed = compare::sides(&after, &before, NOISE).unwrap();
     for (metric, forward, backward) in [
         ("ok_per_s", "faster", "slower"),
         ("response_p50_us", "faster", "slower"),
@@ -148,7 +154,7 @@ fn compares_two_sides() {
         ),
     ] {
         assert_eq!(verdict(&comparison, "write-heavy", metric), forward);
-        assert_eq!(verdict(&back, "write-heavy", metric), backward);
+        assert_eq!(verdict(&reversed, "write-heavy", metric), backward);
     }
 }
 
@@ -170,7 +176,7 @@ fn changes_within_the_noise_threshold_do_not_matter() {
 fn failures_of_one_side_are_not_called_no_difference() {
     let dir = tempfile::tempdir().unwrap();
     let failing = Fixture {
-        timed_out: Some(3),
+        timed_out_trial: Some(3),
         ..SENDS
     };
     let before = directory(&dir, "before", &BEFORE, &[SENDS]);
@@ -188,7 +194,7 @@ fn a_faster_median_does_not_hide_failures() {
     let dir = tempfile::tempdir().unwrap();
     let failing = Fixture {
         p50_us: SENDS.p50_us / 2.0,
-        timed_out: Some(3),
+        timed_out_trial: Some(3),
         ..SENDS
     };
     let before = directory(&dir, "before", &BEFORE, &[SENDS]);
@@ -223,7 +229,7 @@ fn one_step_of_the_clock_is_noise() {
 }
 
 #[test]
-fn the_correction_covers_the_whole_table() {
+fn the_bonferroni_correction_covers_the_whole_table() {
     let dir = tempfile::tempdir().unwrap();
     let [before, after] = before_and_after(&dir);
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
@@ -286,7 +292,7 @@ fn different_host_names_do_not_mean_different_machines() {
     let other = Origin {
         host: "3f1c5ab7d0e2",
         nonce: "77c1",
-        from_s: 30,
+        first_trial_s: 30,
         ..BEFORE
     };
     let other = directory(&dir, "other", &other, &[SENDS]);
@@ -337,7 +343,7 @@ fn interleaved_directories_have_no_drift() {
     let a = directory(&dir, "a", &BEFORE, &[SENDS]);
     let interleaved = Origin {
         nonce: "77c1",
-        from_s: 30,
+        first_trial_s: 30,
         ..BEFORE
     };
     let b = directory(&dir, "b", &interleaved, &[SENDS]);

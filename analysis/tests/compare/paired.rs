@@ -46,7 +46,7 @@ fn swept(suffix: &'static str, ok_per_s: f64) -> Fixture {
     Fixture {
         suffix,
         ok_per_s,
-        change: apply_suffix,
+        edit_row: apply_suffix,
         ..SENDS
     }
 }
@@ -130,7 +130,7 @@ fn rates_sizes_and_conditions_are_compared() {
 fn pairs_cancel_the_drift_of_the_machine() {
     let dir = tempfile::tempdir().unwrap();
     let lanes = Fixture {
-        change: |row| row.ok_per_s *= f64::from(row.trial),
+        edit_row: |row| row.ok_per_s *= f64::from(row.trial),
         ..SENDS
     };
     let fifo = Fixture {
@@ -142,10 +142,8 @@ fn pairs_cancel_the_drift_of_the_machine() {
     let suite = directory(&dir, "suite", &BEFORE, &[lanes, fifo]);
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
     let row = row(&comparison, "write-heavy", "ok_per_s");
-    assert_eq!(
-        (&row["paired"], &row["verdict"]),
-        (&true.into(), &"slower".into())
-    );
+    assert_eq!(row["paired"], true);
+    assert_eq!(row["verdict"], "slower");
     let text = terminal_text(&comparison);
     assert!(
         text.contains("(5 trials of 10 s, then 4 trials of 10 s)"),
@@ -160,7 +158,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
 #[test]
 fn a_part_without_changes_is_compared_with_its_original() {
     let dir = tempfile::tempdir().unwrap();
-    let again = Fixture {
+    let repeated = Fixture {
         suffix: "-again",
         ..SENDS
     };
@@ -168,7 +166,7 @@ fn a_part_without_changes_is_compared_with_its_original() {
         mailbox: "fifo",
         ..SENDS
     };
-    let suite = directory(&dir, "suite", &BEFORE, &[again, SENDS, fifo]);
+    let suite = directory(&dir, "suite", &BEFORE, &[repeated, SENDS, fifo]);
     let by_part = compare::by(&suite, Setting::Part, NOISE).unwrap();
     assert_eq!(verdict(&by_part, "write-heavy", "ok_per_s"), "within-noise");
     assert!(labels(&by_part)[0].contains("heavy → telegraft-3-lanes-write-heavy-again"));
@@ -179,16 +177,16 @@ fn a_part_without_changes_is_compared_with_its_original() {
 #[test]
 fn disturbed_trials_count_and_get_one_warning() {
     let dir = tempfile::tempdir().unwrap();
-    let calm = Fixture {
+    let undisturbed = Fixture {
         mailbox: "fifo",
         ..SENDS
     };
     let disturbed = Fixture {
-        change: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
+        edit_row: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
         ..SENDS
     };
     let later = directory(&dir, "later", &AFTER, std::slice::from_ref(&disturbed));
-    let suite = directory(&dir, "suite", &BEFORE, &[disturbed, calm]);
+    let suite = directory(&dir, "suite", &BEFORE, &[disturbed, undisturbed]);
     let both: &[&str] = &["in 1 run of A,", "in 1 run of B,"];
     for (comparison, expected) in [
         (

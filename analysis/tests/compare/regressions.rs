@@ -83,31 +83,31 @@ fn every_configuration_of_the_baseline_must_be_judged() {
         ..steady()
     };
     let both = [steady(), chat.clone()];
-    let few = Fixture {
+    let too_few_trials = Fixture {
         trials: 2,
         ..chat.clone()
     };
-    let timed_out = Fixture {
-        timed_out: Some(1),
+    let timed_out_trial = Fixture {
+        timed_out_trial: Some(1),
         ..chat.clone()
     };
-    let invalid = Fixture {
+    let invalid_trial = Fixture {
         trials: 1,
-        invalid: Some(1),
+        invalid_trial: Some(1),
         ..chat.clone()
     };
     for (after, expected) in [
         (vec![steady()], "chat: telegraft ×3: not in B"),
         (
-            vec![steady(), few],
+            vec![steady(), too_few_trials],
             "chat: telegraft ×3: 5 valid trials in A and 2 in B; each needs 3",
         ),
         (
-            vec![steady(), timed_out],
+            vec![steady(), timed_out_trial],
             "chat: telegraft ×3, send p99 ms: >timeout in 1 of 5 trials of B",
         ),
         (
-            vec![steady(), invalid],
+            vec![steady(), invalid_trial],
             "chat: telegraft ×3: no valid trials in B",
         ),
     ] {
@@ -139,13 +139,14 @@ fn every_configuration_of_the_baseline_must_be_judged() {
 #[test]
 fn a_row_without_a_value_on_the_first_side_cannot_regress() {
     let killed = Fixture {
-        timed_out: Some(2),
+        timed_out_trial: Some(2),
         ..steady()
     };
     let both = std::slice::from_ref(&killed);
     let mut comparison = compared(both, both);
     let regressions = comparison.find_regressions(0.05);
-    assert_eq!((regressions.judged, regressions.without_baseline), (2, 1));
+    assert_eq!(regressions.judged, 2);
+    assert_eq!(regressions.without_baseline, 1);
     assert_eq!(regressions.judgement(), Judgement::Passed);
 }
 
@@ -157,11 +158,11 @@ fn settings_are_checked_without_their_unpaired_configurations() {
         ok_per_s: 4_000.0,
         ..steady()
     };
-    let five = Fixture {
+    let five_replicas = Fixture {
         replicas: 5,
         ..steady()
     };
-    let suite = directory(&dir, "suite", &BEFORE, &[steady(), fifo, five]);
+    let suite = directory(&dir, "suite", &BEFORE, &[steady(), fifo, five_replicas]);
     let mut comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
     let regressions = comparison.find_regressions(0.05);
     assert_eq!(regressions.judgement(), Judgement::Regressed);

@@ -48,7 +48,7 @@ fn the_sentence_names_the_largest_difference() {
         p50_us: chat.p50_us * factor,
         ..chat.clone()
     };
-    let three = [writes.clone(), reads.clone(), steady("mixed")];
+    let three_workloads = [writes.clone(), reads.clone(), steady("mixed")];
     for (before, after, expected) in [
         (
             vec![writes.clone(), reads.clone()],
@@ -83,18 +83,18 @@ fn the_sentence_names_the_largest_difference() {
             "after has 2× higher p50 send latency than before in chat.",
         ),
         (
-            three.to_vec(),
+            three_workloads.to_vec(),
             vec![
-                scaled_throughput(&three[0], 1.3),
-                three[1].clone(),
-                three[2].clone(),
+                scaled_throughput(&three_workloads[0], 1.3),
+                three_workloads[1].clone(),
+                three_workloads[2].clone(),
             ],
             "after has 30 % higher throughput than before in write-heavy; no significant difference in \
              2 other workloads (throughput −1.1 to +1.1 %).",
         ),
         (
-            three.to_vec(),
-            three.to_vec(),
+            three_workloads.to_vec(),
+            three_workloads.to_vec(),
             "No significant difference between before and after (throughput −1.1 to +1.1 %).",
         ),
     ] {
@@ -168,7 +168,7 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
 #[test]
 fn an_uncertain_row_is_named_and_does_not_widen_the_range_of_the_others() {
     let uneven = Fixture {
-        change: |row| {
+        edit_row: |row| {
             let factor = u64::from(row.trial).pow(2);
             row.ok *= factor;
             row.attempts *= factor;
@@ -194,7 +194,7 @@ fn settings_and_halves_have_a_sentence_too() {
         ok_per_s: 4_500.0,
         ..steady("write-heavy")
     };
-    let five = Fixture {
+    let five_replicas = Fixture {
         replicas: 5,
         ok_per_s: 2_500.0,
         ..steady("write-heavy")
@@ -205,7 +205,7 @@ fn settings_and_halves_have_a_sentence_too() {
         ok_per_s: 12_000.0,
         ..steady("write-heavy")
     };
-    let fixtures = [steady("write-heavy"), fifo, five, null];
+    let fixtures = [steady("write-heavy"), fifo, five_replicas, null];
     let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     for (setting, expected) in [
         (
@@ -234,8 +234,8 @@ fn settings_and_halves_have_a_sentence_too() {
     let expected =
         "These results have too few trials for a significance test: run with --trials 6 or more.";
     assert_eq!(halves, expected);
-    let six = Fixture { trials: 6, ..SENDS };
-    let suite = directory(&dir, "six", &BEFORE, &[six]);
+    let six_trials = Fixture { trials: 6, ..SENDS };
+    let suite = directory(&dir, "six", &BEFORE, &[six_trials]);
     let halves = compare::halves(&suite, NOISE).unwrap().sentence();
     let expected = "A/A test: as expected, odd and even trials show no significant difference in 3 rows \
                     (throughput −1.5 to +0.3 %).";

@@ -17,7 +17,7 @@ const NONCES: [&str; 4] = ["day-0", "day-1", "day-2", "day-3"];
 fn day(dir: &TempDir, nth: u64, name: &str, configurations: &[Fixture]) -> Vec<PathBuf> {
     let origin = Origin {
         nonce: NONCES[usize::try_from(nth).unwrap()],
-        from_s: nth * 86_400,
+        first_trial_s: nth * 86_400,
         ..BEFORE
     };
     directory(dir, name, &origin, configurations)
@@ -73,18 +73,14 @@ fn shows_the_trend_in_order_of_time() {
     }
 
     let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
-    assert_eq!(
-        (&json["compared"], &json["b"]),
-        (&"trend".into(), &"thursday".into())
-    );
+    assert_eq!(json["compared"], "trend");
+    assert_eq!(json["b"], "thursday");
     let trend = &json["trend"];
     assert_eq!(trend["sides"][2]["name"], "wednesday");
     assert_eq!(trend["sides"][2]["started_at"], "2026-03-03T12:00:00Z");
     let row = &trend["rows"][0];
-    assert_eq!(
-        (&row["metric"], &row["first_step"]),
-        (&"ok_per_s".into(), &"C".into())
-    );
+    assert_eq!(row["metric"], "ok_per_s");
+    assert_eq!(row["first_step"], "C");
     assert_eq!(row["steps"][0]["at"], "C");
     assert_eq!(row["values"].as_array().unwrap().len(), 4);
 }
@@ -127,8 +123,9 @@ fn a_trend_is_checked_for_regressions_from_its_first_to_its_last_directory() {
     // `new` is not in the first directory.
     assert!(regressions.not_judged.is_empty(), "{regressions:?}");
     // The last directory lacks `write-heavy`, which the first one has.
-    let gone = day(&dir, 3, "friday", &[chat(9_000.0)]);
-    let mut comparison = compare::trend(&[days[2].clone(), days[1].clone(), gone], NOISE).unwrap();
+    let friday = day(&dir, 3, "friday", &[chat(9_000.0)]);
+    let mut comparison =
+        compare::trend(&[days[2].clone(), days[1].clone(), friday], NOISE).unwrap();
     let regressions = comparison.find_regressions(0.05);
     assert_eq!(regressions.judgement(), Judgement::Incomplete);
     assert_eq!(
@@ -168,7 +165,7 @@ fn many_directories_fit_the_terminal() {
     let days: Vec<Vec<PathBuf>> = (0..12)
         .map(|nth: u32| {
             let origin = Origin {
-                from_s: u64::from(nth) * 86_400,
+                first_trial_s: u64::from(nth) * 86_400,
                 ..BEFORE
             };
             directory(&dir, &format!("day-{nth}"), &origin, &[sends(25_000.0)])

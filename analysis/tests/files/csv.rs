@@ -410,11 +410,13 @@ fn without_rows(text: &str, ops: &[&str]) -> String {
 /// A run that was interrupted while its rows were written must not pass for a complete one.
 #[test]
 #[ignore = "slow: CI runs it"]
-fn runs_with_missing_rows_do_not_count() {
-    let remove_rows = |dir: &Path, lost: &[&str]| {
-        edit(&dir.join("runs.csv"), |text| without_rows(&text, lost));
+fn runs_with_missing_rows_are_invalid() {
+    let remove_rows = |dir: &Path, missing_ops: &[&str]| {
+        edit(&dir.join("runs.csv"), |text| {
+            without_rows(&text, missing_ops)
+        });
     };
-    for (lost, reason) in [
+    for (missing_ops, reason) in [
         (
             &["read", "all"][..],
             "its rows \"read\", \"all\" are missing",
@@ -423,7 +425,7 @@ fn runs_with_missing_rows_do_not_count() {
         (&["send"][..], "its row \"send\" is missing"),
     ] {
         let copy = copy("well");
-        remove_rows(copy.path(), lost);
+        remove_rows(copy.path(), missing_ops);
         let report = report(copy.path());
         let expected = format!("runs.csv: {RUN}: {reason}: the run is invalid");
         assert!(

@@ -37,8 +37,8 @@ fn missing_histograms_and_directories_are_reported() {
 #[test]
 fn a_corrupt_histogram_does_not_affect_the_others() {
     let copy = copy("well");
-    let whole = fs::read_to_string(hlog_path(copy.path())).unwrap();
-    let lines: Vec<&str> = whole.lines().collect();
+    let intact = fs::read_to_string(hlog_path(copy.path())).unwrap();
+    let lines: Vec<&str> = intact.lines().collect();
     let send = lines
         .iter()
         .position(|line| line.starts_with("Tag=send"))
@@ -68,7 +68,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
         );
         assert_eq!(problems.len(), 2, "the reads are whole: {problems:?}");
     }
-    let torn = &whole[..whole.len() - 9];
+    let torn = &intact[..intact.len() - 9];
     fs::write(hlog_path(copy.path()), torn).unwrap();
     assert_eq!(
         problems(copy.path())[0],
@@ -81,7 +81,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
 
 /// Histograms of other tools may have another precision, and still give percentiles.
 #[test]
-fn histograms_of_another_precision_count() {
+fn histograms_of_another_precision_are_used() {
     let copy = copy("well");
     let runs = fs::read_to_string(copy.path().join("runs.csv")).unwrap();
     let successes = |op: &str| -> u64 {

@@ -29,10 +29,10 @@ fn set_column(dir: &Path, column: &str, text: &str, is_chosen: impl Fn(usize) ->
     }
 }
 
-fn write_situations(dir: &Path, standing: &str, interrupted: bool) {
+fn write_situations(dir: &Path, outcome: &str, interrupted: bool) {
     let file = json!({"schema_version": 1, "system": "mine", "interrupted": interrupted, "situations": [
         {"name": "killed-leader", "standing": "passed"},
-        {"name": "figure-8", "standing": standing, "reason": null},
+        {"name": "figure-8", "standing": outcome, "reason": null},
     ]});
     fs::create_dir_all(dir).unwrap();
     fs::write(dir.join("situations.json"), file.to_string()).unwrap();
@@ -41,17 +41,17 @@ fn write_situations(dir: &Path, standing: &str, interrupted: bool) {
 #[test]
 fn situations_get_a_report_and_the_worst_one_decides() {
     let dir = tempfile::tempdir().unwrap();
-    for (standing, interrupted, expected) in [
+    for (outcome, interrupted, expected) in [
         ("passed", false, Some(true)),
         ("passed", true, None),
         ("failed", false, None),
         ("a later word", false, None),
         ("violated", true, Some(false)),
     ] {
-        write_situations(dir.path(), standing, interrupted);
+        write_situations(dir.path(), outcome, interrupted);
         let found = summary(&[dir.path()]);
-        assert_eq!(found.consistent, expected, "{standing}");
-        // The summary says what situations cannot test, and finds no fault with their file.
+        assert_eq!(found.consistent, expected, "{outcome}");
+        // The summary says what situations cannot test, and reports no problem in their file.
         let remarks = remarks(&found);
         assert!(remarks.starts_with("Gaps: "), "{remarks}");
         assert_eq!(remarks.lines().count(), 1, "{remarks}");
@@ -148,7 +148,7 @@ fn a_users_table_does_not_replace_the_report_of_results() {
 }
 
 #[test]
-fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
+fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason() {
     let first = copy("well");
     let second = copy("well");
     edit(&second.path().join("runs.csv"), |text| {

@@ -50,7 +50,7 @@ fn set_outage(row: &mut RunRow, step: u64) {
     row.failover_ms = Some((step * 50 + u64::from(row.trial)) as f64);
 }
 
-fn kill_leader(results: &ResultDir, run_id: String) {
+fn add_kill_event(results: &ResultDir, run_id: String) {
     let event = EventRow {
         schema_version: SCHEMA_VERSION,
         run_id,
@@ -62,7 +62,7 @@ fn kill_leader(results: &ResultDir, run_id: String) {
     results.append_events(&[event]).unwrap();
 }
 
-fn elect(results: &ResultDir, run_id: String) {
+fn add_elections(results: &ResultDir, run_id: String) {
     let elections = [200.0, 300.0].map(|ms| ElectionRow {
         schema_version: SCHEMA_VERSION,
         run_id: run_id.clone(),
@@ -89,10 +89,10 @@ fn a_sweep_of_rates_keeps_its_keys() {
 
 #[test]
 fn a_sweep_with_faults_keeps_its_keys() {
-    check("sweep-faults", set_outage, kill_leader);
+    check("sweep-faults", set_outage, add_kill_event);
 }
 
 #[test]
 fn a_sweep_of_elections_keeps_its_keys() {
-    check("sweep-elections", set_rtt, elect);
+    check("sweep-elections", set_rtt, add_elections);
 }

@@ -99,13 +99,13 @@ fn only_a_reliable_bound_of_a_single_client_explains_the_latency() {
         (1, Some(1_000_000), 90.0, false),
         (16, None, 90.0, false),
     ] {
-        let far: Variant = Box::new(move |row| {
+        let with_rtt: Variant = Box::new(move |row| {
             load(3, clients, 930, median_ms)(row);
             row.rtt_us = Some(80_000);
             row.client_rtt_us = Some(0);
             row.bandwidth_bytes_per_s = bandwidth;
         });
-        let generated = paper_of(1, &[far]);
+        let generated = paper_of(1, &[with_rtt]);
         let text = generated("conclusions");
         assert_eq!(
             text.contains("network or disk matters"),

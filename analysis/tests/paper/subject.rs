@@ -49,8 +49,8 @@ pub(super) fn program_results(
     path
 }
 
-fn add_situation(path: &Path, system: &str, standing: &str) {
-    let situations = [json!({"name": "old-leader", "standing": standing})];
+fn add_situation(path: &Path, system: &str, outcome: &str) {
+    let situations = [json!({"name": "old-leader", "standing": outcome})];
     let file = json!({"schema_version": 1, "system": system, "interrupted": false, "situations": situations});
     fs::write(path.join("situations.json"), file.to_string()).unwrap();
 }
@@ -91,12 +91,12 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
 }
 
 #[test]
-fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
+fn results_of_other_systems_change_no_value_or_verdict_of_the_subject() {
     let dir = tempfile::tempdir().unwrap();
     let mine = program_results(dir.path(), "own", "mine", &[(1, 930), (3, 465)]);
     let yours = program_results(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
     add_situation(&yours, "yours", "passed");
-    // Only Telegraft has a stress run, a fail-over, reads and a ceiling.
+    // Only Telegraft has a stress run, a failover, reads and a ceiling.
     let telegraft = data("well");
     let stressed = data("stress/five");
     let answers = |paths: &[PathBuf]| {
@@ -154,8 +154,8 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
     let new = program_results(dir.path(), "v3", "mine", &[(3, 1_860)]);
     let old = program_results(dir.path(), "v2", "mine", &[(3, 930)]);
     let oldest = program_results(dir.path(), "v1", "mine", &[(1, 930), (3, 465)]);
-    for (path, standing) in [(&new, "passed"), (&old, "passed"), (&oldest, "violated")] {
-        add_situation(path, "mine", standing);
+    for (path, outcome) in [(&new, "passed"), (&old, "passed"), (&oldest, "violated")] {
+        add_situation(path, "mine", outcome);
     }
     let paths = [new, old, oldest];
     assert_same_paper(&paths[..1], &paths[..2]);
@@ -163,7 +163,7 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
     let files = paper(&paths);
     for (name, expected) in [
         ("abstract.tex", "throughput is 5,500 ops/s"),
-        // Both sizes are those of the oldest version.
+        // Both cluster sizes come from the oldest version.
         ("abstract.tex", "to 3 replicas lowers throughput by 50"),
         ("abstract.tex", "old-leader (mine, in v1)"),
         ("consistency-table.tex", "tab:situations"),
@@ -258,19 +258,19 @@ fn the_paper_explains_a_delayed_ack_once() {
     let results = program_results(root.path(), "mine", "mine", &[(1, 930), (3, 465)]);
     let runs = results.join("runs.csv");
     let text = fs::read_to_string(&runs).unwrap();
-    let (head, rows) = text.split_once('\n').unwrap();
-    let at = head
+    let (header, rows) = text.split_once('\n').unwrap();
+    let column_index = header
         .split(',')
         .position(|column| column == "delayed_ack")
         .unwrap();
     let delayed_rows = rows.lines().map(|row| {
         let mut cells: Vec<_> = row.split(',').collect();
-        cells[at] = "1";
+        cells[column_index] = "1";
         cells.join(",") + "\n"
     });
     fs::write(
         &runs,
-        format!("{head}\n{}", delayed_rows.collect::<String>()),
+        format!("{header}\n{}", delayed_rows.collect::<String>()),
     )
     .unwrap();
     let paper = paper(&[results]);

@@ -6,7 +6,7 @@ use super::{load, paper};
 use crate::fixtures::{Variant, sweep};
 
 /// A closed loop of the suite `exam`. `sends` has the number of sends in each trial.
-fn uneven(replicas: usize, clients: usize, sends: [u64; 3]) -> Variant {
+fn load_by_trial(replicas: usize, clients: usize, sends: [u64; 3]) -> Variant {
     Box::new(move |row| {
         row.suite = "exam".to_owned();
         load(replicas, clients, sends[row.trial as usize - 1], 1.0)(row);
@@ -17,12 +17,12 @@ fn uneven(replicas: usize, clients: usize, sends: [u64; 3]) -> Variant {
 fn an_inconclusive_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loads() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [
-        uneven(1, 64, [930; 3]),
-        uneven(3, 64, [93, 837, 465]),
-        uneven(1, 4, [930; 3]),
-        uneven(3, 4, [465; 3]),
-        uneven(1, 8, [930; 3]),
-        uneven(3, 8, [1_860, 837, 465]),
+        load_by_trial(1, 64, [930; 3]),
+        load_by_trial(3, 64, [93, 837, 465]),
+        load_by_trial(1, 4, [930; 3]),
+        load_by_trial(3, 4, [465; 3]),
+        load_by_trial(1, 8, [930; 3]),
+        load_by_trial(3, 8, [1_860, 837, 465]),
     ];
     sweep(dir.path(), 3, &variants);
     let other_loads = "Across 3 loads, 3 replicas were slower than 1 in 8 of 9 paired trials. The change is significant for 1 of these loads: ";

@@ -28,13 +28,13 @@ fn well_with(file: &str, columns: &str, rows: &[&str]) -> TempDir {
         .into_iter()
         .chain(columns.split(','))
         .collect();
-    let mut others: Vec<&str> = old.lines().next().unwrap().split(',').collect();
-    others.retain(|name| !header.contains(name));
-    let empty = ",".repeat(others.len());
-    header.extend(others);
+    let mut other_columns: Vec<&str> = old.lines().next().unwrap().split(',').collect();
+    other_columns.retain(|name| !header.contains(name));
+    let empty_cells = ",".repeat(other_columns.len());
+    header.extend(other_columns);
     let lines: Vec<String> = rows
         .iter()
-        .map(|row| format!("1,{CRASH_RUN},{row}{empty}\n"))
+        .map(|row| format!("1,{CRASH_RUN},{row}{empty_cells}\n"))
         .collect();
     fs::write(path, header.join(",") + "\n" + &lines.concat()).unwrap();
     dir
@@ -190,10 +190,10 @@ fn catch_up_lasts_from_a_replicas_start_until_it_is_ready() {
         "6.0,start,3",
     ];
     // The run ends after 10 s, before replica 3 is ready.
-    for (count, ms, is_bound) in [(4, 750.0, false), (5, 4_000.0, true)] {
+    for (count, ms, is_lower_bound) in [(4, 750.0, false), (5, 4_000.0, true)] {
         let dir = well_with("events.csv", "at_s,event,replica", &events[..count]);
         let row = &table(&query(dir.path()), "", "", "catch-up")[0];
         assert_near(&row["catch_up_ms"], ms);
-        assert_eq!(has_flag(row, "lower bound"), is_bound);
+        assert_eq!(has_flag(row, "lower bound"), is_lower_bound);
     }
 }

@@ -11,8 +11,8 @@ use crate::fixtures::{self, RUN, ShardFixture, times_us, write_shard};
 /// The whole load from one generator.
 const UNSHARDED: ShardFixture = ShardFixture {
     shard: "",
-    part: 0,
-    parts: 1,
+    shard_index: 0,
+    shard_count: 1,
     failed: 0,
     verdict: "valid",
     audit: "ok",
@@ -23,10 +23,10 @@ const SHARD_NAMES: [&str; 4] = ["1/4", "2/4", "3/4", "4/4"];
 
 /// Returns the shards of a run by four generators.
 fn four_shards() -> [ShardFixture; 4] {
-    std::array::from_fn(|part| ShardFixture {
-        shard: SHARD_NAMES[part],
-        part,
-        parts: 4,
+    std::array::from_fn(|shard_index| ShardFixture {
+        shard: SHARD_NAMES[shard_index],
+        shard_index,
+        shard_count: 4,
         ..UNSHARDED
     })
 }

@@ -161,25 +161,25 @@ fn a_comparison_of_systems_begins_with_their_picture() {
 
 /// Returns the summary of ten trials each of one and three replicas. `change` applies to the first
 /// trial with three replicas.
-fn with_first_trial(change: fn(&mut RunRow)) -> report::Summary {
-    let three = variant(move |row| {
+fn summary_with_first_trial(change: fn(&mut RunRow)) -> report::Summary {
+    let three_replicas = variant(move |row| {
         row.ok = 744;
         if row.trial == 1 {
             change(row);
         }
     });
-    let (_dir, draft) = reported(10, &[variant(|row| row.replicas = 1), three]);
+    let (_dir, draft) = reported(10, &[variant(|row| row.replicas = 1), three_replicas]);
     draft.summary().clone()
 }
 
-fn trials(summary: &report::Summary) -> Vec<usize> {
+fn trial_counts(summary: &report::Summary) -> Vec<usize> {
     summary.rows.iter().map(|row| row.trials).collect()
 }
 
 #[test]
-fn a_disturbed_trial_counts_and_gets_one_note() {
-    let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
-    assert_eq!(trials(&summary), [10, 10]);
+fn a_disturbed_trial_is_valid_and_gets_one_note() {
+    let summary = summary_with_first_trial(|row| row.machine_stolen = Some(0.33));
+    assert_eq!(trial_counts(&summary), [10, 10]);
     let expected = "Noise: 1 of 20 runs had CPU steal; results agree with undisturbed runs.";
     assert!(summary.warnings.is_empty(), "{summary:?}");
     assert!(summary.notes.iter().any(|note| note.starts_with(expected)));
@@ -195,11 +195,11 @@ fn a_disturbed_trial_counts_and_gets_one_note() {
 /// Earlier versions marked such a trial as invalid.
 #[test]
 fn a_trial_that_stalled_throughout_is_valid_with_zero_throughput() {
-    let summary = with_first_trial(|row| {
+    let summary = summary_with_first_trial(|row| {
         row.ok = 0;
         row.verdict = "invalid:nothing-due".into();
     });
-    assert_eq!(trials(&summary), [10, 10]);
+    assert_eq!(trial_counts(&summary), [10, 10]);
     assert_eq!(
         summary.warnings,
         [
@@ -223,7 +223,7 @@ fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
             }
         });
         let (_dir, draft) = reported(3, &[drifting]);
-        assert_eq!(trials(draft.summary()), [3]);
+        assert_eq!(trial_counts(draft.summary()), [3]);
         let warnings = draft.summary().warnings.concat();
         let expected = format!("{unsteady} of 3 runs did not reach a steady state");
         assert_eq!(warnings.contains(&expected), is_named, "{warnings}");
@@ -235,9 +235,10 @@ fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
 }
 
 #[test]
-fn an_invalid_trial_costs_no_other_row_a_trial() {
-    let summary = with_first_trial(|row| row.verdict = "invalid:generator-saturated".into());
-    assert_eq!(trials(&summary), [10, 9]);
+fn an_invalid_trial_is_excluded_only_from_its_own_row() {
+    let summary =
+        summary_with_first_trial(|row| row.verdict = "invalid:generator-saturated".into());
+    assert_eq!(trial_counts(&summary), [10, 9]);
     let notes = summary.notes.join(" ");
     assert!(
         notes.contains("Omitted: 1 of 20 runs (invalid)."),
@@ -269,12 +270,12 @@ fn a_ratio_of_rows_with_different_trials_states_its_operands() {
 
 #[test]
 fn speed_and_latency_describe_the_users_program() {
-    let own = variant(|row| {
+    let user_program = variant(|row| {
         row.system = "mine".into();
         row.ok = 93;
         row.promises = Some(Promises::of(&[Promise::Stores, Promise::Numbers]));
     });
-    let (_dir, draft) = reported(3, &[variant(|_| {}), own]);
+    let (_dir, draft) = reported(3, &[variant(|_| {}), user_program]);
     for question in [Question::Speed, Question::Latency] {
         let mut answers = draft.summary().answers.iter();
         let text = &answers

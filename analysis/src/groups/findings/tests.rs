@@ -36,19 +36,19 @@ struct Experiment {
     trials: u32,
 }
 
-fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
+fn random_experiment(seed: u64, truth: Truth, noise: f64) -> Experiment {
     let mut random = Random(seed);
-    let swept = 1 + random.below(3);
+    let swept_settings = 1 + random.below(3);
     let trials = [1, 2, 3, 4, 5][random.below(5)];
     let is_open = random.below(2) == 0;
-    let counts = [0, 1, 2].map(|nth| {
-        if nth < swept {
-            2 + random.below(5 - swept)
+    let level_counts = [0, 1, 2].map(|nth| {
+        if nth < swept_settings {
+            2 + random.below(5 - swept_settings)
         } else {
             1
         }
     });
-    let factors = counts.map(|_| {
+    let factors = level_counts.map(|_| {
         let has_effect = truth != Truth::NoEffect && random.below(3) > 0;
         [(); 5].map(|()| random.log_normal(if has_effect { 0.7 } else { 0.0 }))
     });
@@ -57,14 +57,14 @@ fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
     let template = run("", &[1_000; 200], 0).rows.remove(0);
     let mut cells = Vec::new();
     let mut runs = Vec::new();
-    for cell in 0..counts.iter().product() {
+    for cell in 0..level_counts.iter().product() {
         let levels = [
-            cell % counts[0],
-            cell / counts[0] % counts[1],
-            cell / counts[0] / counts[1],
+            cell % level_counts[0],
+            cell / level_counts[0] % level_counts[1],
+            cell / level_counts[0] / level_counts[1],
         ];
         let mut value = 10_000.0 * (0..3).map(|nth| factors[nth][levels[nth]]).product::<f64>();
-        if truth == Truth::Interacting && !levels[..swept].contains(&0) {
+        if truth == Truth::Interacting && !levels[..swept_settings].contains(&0) {
             value *= interaction;
         }
         cells.push((levels, value));
@@ -153,7 +153,7 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
     let mut interactions = 0;
     let mut dependent = 0;
     for seed in 0..300 {
-        let experiment = draw(seed, Truth::Interacting, 0.01);
+        let experiment = random_experiment(seed, Truth::Interacting, 0.01);
         let context = Context::new(&experiment.data);
         let groups = &context.groups;
         let is_tested = experiment.trials >= 3;
@@ -205,11 +205,11 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
 }
 
 /// Returns the share of the tested settings with an effect that `is_claimed`.
-fn false_alarms(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
+fn false_positive_rate(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
     let mut settings = 0;
     let mut claims = 0;
     for seed in 0..600 {
-        let experiment = draw(seed, truth, 0.1);
+        let experiment = random_experiment(seed, truth, 0.1);
         if experiment.trials >= 3 {
             let context = Context::new(&experiment.data);
             for effects in SETTINGS.map(|setting| context.effects(setting)) {
@@ -224,7 +224,7 @@ fn false_alarms(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
 
 #[test]
 fn about_one_in_20_settings_without_an_effect_is_significant() {
-    let share = false_alarms(Truth::NoEffect, |effect| {
+    let share = false_positive_rate(Truth::NoEffect, |effect| {
         effect.largest.difference.is_significant() || effect.smallest.difference.is_significant()
     });
     assert!(share < 0.06, "{share}");
@@ -232,7 +232,7 @@ fn about_one_in_20_settings_without_an_effect_is_significant() {
 
 #[test]
 fn independent_effects_are_seldom_called_dependent() {
-    let share = false_alarms(Truth::Independent, |effect| effect.is_dependent);
+    let share = false_positive_rate(Truth::Independent, |effect| effect.is_dependent);
     assert!(share < 0.06, "{share}");
 }
 
@@ -241,7 +241,7 @@ fn the_table_seldom_calls_a_setting_without_an_effect_significant() {
     let mut settings = 0;
     let mut claims = 0;
     for seed in 0..600 {
-        let experiment = draw(seed, Truth::NoEffect, 0.1);
+        let experiment = random_experiment(seed, Truth::NoEffect, 0.1);
         if experiment.trials >= 3 {
             let table = wording::effects::table(&comparisons(&Context::new(&experiment.data)));
             for rows in table.rows.chunk_by(|one, next| one[0] == next[0]) {

@@ -48,8 +48,8 @@ pub(crate) struct TextLayout {
     pub(crate) encoded: Vec<u8>,
     pub(crate) left: f64,
     pub(crate) width: f64,
-    /// The horizontal scale, at most 1.
-    pub(crate) squeeze: f64,
+    /// At most 1: text is condensed, but never stretched.
+    pub(crate) horizontal_scale: f64,
 }
 
 impl TextLayout {
@@ -59,9 +59,9 @@ impl TextLayout {
         let natural_width = font.width(&encoded) * text::FONT_SIZE;
         // The plot reserved the width of the original text. Substitutes for missing characters may
         // be wider.
-        let squeeze = (text::width(&label.text) / natural_width).min(1.0);
+        let horizontal_scale = (text::width(&label.text) / natural_width).min(1.0);
         let x = f64::from(label.x) / TENTHS;
-        let width = natural_width * squeeze;
+        let width = natural_width * horizontal_scale;
         let left = match label.anchor {
             Anchor::Start => x,
             Anchor::Middle => x - width / 2.0,
@@ -72,7 +72,7 @@ impl TextLayout {
             encoded,
             left,
             width,
-            squeeze,
+            horizontal_scale,
         }
     }
 }
@@ -128,7 +128,7 @@ impl Font {
 
     /// Writes the font into a document, as these three objects.
     pub(super) fn embed(self, pdf: &mut Pdf, [font, descriptor, file]: [Ref; 3]) {
-        let stem = match self {
+        let stem_width = match self {
             Font::Regular => 84.0,
             Font::Bold => 140.0,
         };
@@ -147,7 +147,7 @@ impl Font {
             .ascent(718.0)
             .descent(-207.0)
             .cap_height(718.0)
-            .stem_v(stem)
+            .stem_v(stem_width)
             .font_file3(file);
         pdf.stream(file, self.file())
             .pair(Name(b"Subtype"), Name(b"Type1C"));
@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn each_glyph_name_has_the_width_of_its_code() {
         /// Unused codes, and the glyphs that are wider in these fonts than in Helvetica.
-        const OTHER_WIDTH: [&str; 5] = [
+        const SKIPPED_GLYPHS: [&str; 5] = [
             "space",
             "Euro",
             "guilsinglright",
@@ -243,7 +243,7 @@ mod tests {
         for font in [Font::Regular, Font::Bold] {
             let table = cff::Table::parse(font.file()).unwrap();
             let named = (0x80..=0xff).zip(GLYPHS_FROM_0X80.split(' '));
-            for (code, name) in named.filter(|(_, name)| !OTHER_WIDTH.contains(name)) {
+            for (code, name) in named.filter(|(_, name)| !SKIPPED_GLYPHS.contains(name)) {
                 let glyph = table.glyph_index_by_name(name).expect(name);
                 let width = f64::from(table.glyph_width(glyph).unwrap()) / 1000.0;
                 assert!(

@@ -13,7 +13,7 @@ pub(in crate::plots) fn texts(pdf: &[u8]) -> Vec<String> {
     let end = String::from_utf8_lossy(&pdf[pdf.len() - 40..]);
     let (_, end) = end.split_once("startxref\n").expect("the file has an end");
     let xref_offset = end.strip_suffix("\n%%EOF").expect("the file has an end");
-    let xref_offset: usize = xref_offset.parse().expect("the table has a place");
+    let xref_offset: usize = xref_offset.parse().expect("the xref offset is a number");
     assert!(pdf[xref_offset..].starts_with(b"xref\n"));
     let count = |key: &[u8]| {
         pdf.windows(key.len())
@@ -28,11 +28,13 @@ pub(in crate::plots) fn texts(pdf: &[u8]) -> Vec<String> {
     // Each operation has its own line, and strings have no line breaks.
     let lines = pdf.split(|byte| *byte == b'\n');
     let strings = lines.filter_map(|line| line.strip_suffix(b" Tj"));
-    strings.map(|string| decode(&bytes(string))).collect()
+    strings
+        .map(|string| decode(&parse_string(string)))
+        .collect()
 }
 
 /// Returns the bytes of a string in parentheses or in hexadecimal digits.
-fn bytes(string: &[u8]) -> Vec<u8> {
+fn parse_string(string: &[u8]) -> Vec<u8> {
     if let Some(hex) = string.strip_prefix(b"<") {
         let hex = std::str::from_utf8(hex.strip_suffix(b">").unwrap()).unwrap();
         let pairs = (0..hex.len()).step_by(2);

@@ -33,7 +33,7 @@ fn figure(name: &str) -> Block {
 }
 
 /// A table with `rows` runs and every kind of cell.
-fn runs(name: &'static str, rows: u32) -> Table {
+fn runs_table(name: &'static str, rows: u32) -> Table {
     let columns = [
         Column::text("run", "run"),
         Column::text("verdict", "verdict"),
@@ -52,11 +52,11 @@ fn runs(name: &'static str, rows: u32) -> Table {
          replica holds with what was acknowledged.",
     );
     let mut table = Table::new(name, caption, &columns);
-    for at in 0..rows {
-        let value = f64::from((at * 7919) % 1000) * 3.7 + 0.4;
+    for index in 0..rows {
+        let value = f64::from((index * 7919) % 1000) * 3.7 + 0.4;
         let [ops, low, high] = [value, value * 0.97, value * 1.04].map(Number::sig3);
-        let run = format!("telegraft-{}-write-heavy-t{at}", 1 + at % 5);
-        let is_invalid = at % 11 == 5;
+        let run = format!("telegraft-{}-write-heavy-t{index}", 1 + index % 5);
+        let is_invalid = index % 11 == 5;
         table.row(vec![
             Cell::text(if is_invalid {
                 format!("⚠ {run}")
@@ -68,29 +68,29 @@ fn runs(name: &'static str, rows: u32) -> Table {
             } else {
                 "valid"
             }),
-            match at % 13 {
+            match index % 13 {
                 5 => Cell::text(format!("2 acknowledged messages are lost {HOSTILE}")),
                 6 => Cell::Unknown,
                 _ => Cell::text("ok"),
             },
             Cell::Number(ops),
             Cell::Interval(low, high),
-            Cell::number((at % 7 != 3).then_some(value / 1000.0)),
-            if at % 9 == 4 {
+            Cell::number((index % 7 != 3).then_some(value / 1000.0)),
+            if index % 9 == 4 {
                 Cell::BeyondTimeout
             } else {
                 Cell::number(Some(value / 90.0))
             },
-            if at % 3 == 1 {
+            if index % 3 == 1 {
                 Cell::BeyondTimeout
             } else {
                 Cell::number(Some(value / 7.0))
             },
-            match at % 17 {
+            match index % 17 {
                 3 => Cell::text("⚠ 4,500"),
-                _ => Cell::count(u64::from(at) * 1973),
+                _ => Cell::count(u64::from(index) * 1973),
             },
-            Cell::count(u64::from(at % 2)),
+            Cell::count(u64::from(index % 2)),
         ]);
     }
     table.notes = vec![
@@ -102,7 +102,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
     table
 }
 
-fn conditions() -> Table {
+fn conditions_table() -> Table {
     let columns = [
         Column::text("condition", "condition"),
         Column::text("value", "value"),
@@ -179,7 +179,7 @@ pub(super) fn gallery() -> Document {
     let mut design = Section::new("design", "Design of the experiments");
     add_paragraph(&mut design);
     let mut conditions_section = Section::new("conditions", "Conditions");
-    conditions_section.table(conditions());
+    conditions_section.table(conditions_table());
     design.section(conditions_section);
 
     let mut results = Section::new("results", "Results");
@@ -217,7 +217,7 @@ pub(super) fn gallery() -> Document {
             "a-very-long-name-without-a-space-".repeat(9)
         )),
     ]);
-    validity.table(runs("runs", 60));
+    validity.table(runs_table("runs", 60));
 
     let mut reproduce = Section::new("reproduce", "How to reproduce");
     reproduce.paragraph(Text::parse("In this directory:"));

@@ -15,7 +15,7 @@ use gallery::{HOSTILE, gallery, small};
 use telegraft_test_support::assert_golden;
 
 /// Elements without an end tag.
-const VOID: [&str; 2] = ["meta", "img"];
+const VOID_ELEMENTS: [&str; 2] = ["meta", "img"];
 
 /// The start tag of an element.
 struct Tag {
@@ -27,7 +27,7 @@ struct Tag {
 /// Returns the start tags of a page in order. Panics if the elements are not properly nested, or an
 /// attribute is not written as `key="value"`.
 fn tags(page: &str) -> Vec<Tag> {
-    let mut found = Vec::new();
+    let mut start_tags = Vec::new();
     let mut open: Vec<String> = Vec::new();
     let mut rest = page.strip_prefix("<!DOCTYPE html>").unwrap();
     while let Some(at) = rest.find('<') {
@@ -53,11 +53,11 @@ fn tags(page: &str) -> Vec<Tag> {
             assert!(after.is_empty() || after.starts_with(' '), "{tag}");
             list = after.trim_start();
         }
-        found.push(Tag {
+        start_tags.push(Tag {
             name: name.to_owned(),
             attributes,
         });
-        if !is_self_closing && !VOID.contains(&name) {
+        if !is_self_closing && !VOID_ELEMENTS.contains(&name) {
             open.push(name.to_owned());
         }
         // These elements contain no markup.
@@ -66,7 +66,7 @@ fn tags(page: &str) -> Vec<Tag> {
         }
     }
     assert_eq!(open, Vec::<String>::new());
-    found
+    start_tags
 }
 
 fn attribute_values<'a>(tags: &'a [Tag], key: &'a str) -> impl Iterator<Item = &'a str> {
@@ -88,12 +88,12 @@ fn pages_are_well_formed() {
     let count = |name: &str| tags.iter().filter(|tag| tag.name == name).count();
     assert_eq!(count("h1"), 1);
     assert_eq!(count("tr"), 60 + 5 + 3 + 3);
-    assert_eq!(
-        (count("caption"), count("figcaption"), count("svg")),
-        (3, 2, 2)
-    );
+    assert_eq!(count("caption"), 3);
+    assert_eq!(count("figcaption"), 2);
+    assert_eq!(count("svg"), 2);
     // The page and two plots have a style sheet each.
-    assert_eq!((count("script"), count("style")), (1, 3));
+    assert_eq!(count("style"), 3);
+    assert_eq!(count("script"), 1);
 
     let ids: Vec<&str> = attribute_values(&tags, "id").collect();
     let unique: HashSet<&str> = ids.iter().copied().collect();

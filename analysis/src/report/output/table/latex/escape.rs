@@ -31,13 +31,13 @@ const ACCENTS: [(&str, &str, &str); 8] = [
 pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
     let span = |span: &Span| match span {
         Span::Plain(text) => escape(&with_tied_units(text)),
-        Span::Code(text) => format!("\\texttt{{{}}}", code(text)),
+        Span::Code(text) => format!("\\texttt{{{}}}", escape_code(text)),
         Span::Emphasis(text) => format!("\\emph{{{}}}", escape(text)),
     };
     spans.iter().map(span).collect()
 }
 
-/// Joins each time to its unit with a space that does not break.
+/// Joins each duration to its unit with a non-breaking space.
 fn with_tied_units(text: &str) -> String {
     let mut words = text.split(' ');
     let mut joined = words.next().unwrap_or_default().to_owned();
@@ -56,14 +56,14 @@ pub(in crate::report) fn escape(text: &str) -> String {
 }
 
 /// Escapes text for a typewriter font, in which hyphens do not allow a line break.
-fn code(text: &str) -> String {
+fn escape_code(text: &str) -> String {
     escape_with_breaks(text, true)
 }
 
 fn escape_with_breaks(text: &str, is_code: bool) -> String {
     let text = one_line(text);
     let mut latex = String::new();
-    let mut unbroken = 0;
+    let mut chars_since_break = 0;
     let mut previous = None;
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
@@ -86,10 +86,10 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
             }
             _ => push_escaped(&mut latex, c),
         }
-        unbroken = match c {
+        chars_since_break = match c {
             ' ' | '\u{a0}' | '–' | '—' => 0,
             '-' if !is_code => 0,
-            _ => unbroken + 1,
+            _ => chars_since_break + 1,
         };
         let is_in_number = matches!(c, '.' | ',') && chars.peek().is_some_and(char::is_ascii_digit);
         let is_separator =
@@ -100,9 +100,9 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
         } else {
             MAX_UNBROKEN
         };
-        if is_inside_word && unbroken >= break_after {
+        if is_inside_word && chars_since_break >= break_after {
             latex.push_str("\\allowbreak{}");
-            unbroken = 0;
+            chars_since_break = 0;
         }
     }
     latex
@@ -208,7 +208,7 @@ mod tests {
     use crate::report::document::Text;
 
     #[test]
-    fn no_line_ends_within_a_time() {
+    fn a_duration_stays_on_the_line_of_its_unit() {
         let spans = [Span::Plain(
             "(66.0 ms against 1,130 ms), 2 sends".to_owned(),
         )];
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn characters_without_glyph_become_their_number() {
+    fn characters_without_a_glyph_become_their_code_point() {
         assert_eq!(
             escape("3–5 ×3 µs ⚠ x"),
             "3--5 $\\times$3 $\\mu$s $\\dagger$ x"

@@ -72,7 +72,7 @@ fn authors_can_replace_caption_and_explanation() {
 }
 
 #[test]
-fn a_wide_table_of_one_row_is_transposed_and_not_turned() {
+fn a_wide_table_of_one_row_is_transposed_and_not_rotated() {
     let text = table(&["write-heavy"; 11], 1).latex();
     assert!(text.contains("\\begin{table}[htbp]"), "{text}");
     assert_eq!(count(&text, "c & write-heavy"), 11, "{text}");

@@ -1,9 +1,9 @@
-//! Estimates the width of text, exactly enough to choose the layout of a table.
+//! Estimates the width of text, accurately enough to choose the layout of a table.
 
 /// Widths of the ASCII characters from the space on, in tenths of a point, rounded. They are those
 /// of Computer Modern Roman at 10 pt (the metrics of the font cmr10), or of the font in which the
 /// character is set instead.
-const ASCII: [u16; 95] = [
+const ASCII_WIDTHS: [u16; 95] = [
     33, 28, 50, 83, 50, 83, 78, 28, 39, 39, 50, 78, 28, 33, 28, 50, // space to /
     50, 50, 50, 50, 50, 50, 50, 50, 50, 50, 28, 28, 78, 78, 78, 47, // 0 to ?
     78, 75, 71, 72, 76, 68, 65, 78, 75, 36, 51, 78, 62, 92, 75, 78, // @ to O
@@ -18,9 +18,9 @@ pub(super) fn width(text: &str) -> f64 {
 }
 
 fn char_width(c: char) -> f64 {
-    let at = u32::from(c).checked_sub(u32::from(' '));
-    let known = at.and_then(|at| ASCII.get(usize::try_from(at).ok()?));
-    match (known, c) {
+    let index = u32::from(c).checked_sub(u32::from(' '));
+    let ascii_width = index.and_then(|index| ASCII_WIDTHS.get(usize::try_from(index).ok()?));
+    match (ascii_width, c) {
         (Some(tenths), _) => f64::from(*tenths) / 10.0,
         (None, '\u{2009}') => 1.7,
         (None, '⚠') => 4.4,
