@@ -136,7 +136,7 @@ struct SuiteArgs {
     /// Names of workloads, or TOML files.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     workload: Option<Vec<String>>,
-    /// Inject a fault, as at=2s,action=kill,to=leader
+    /// Inject a fault, as at=2s,action=kill,to=leader.
     ///
     /// Repeat the option for more faults. They replace the workload's own.
     /// at      the time after the warm-up
