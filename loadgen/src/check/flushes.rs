@@ -71,14 +71,18 @@ impl Disk {
         let counts_flushes = disk
             .flushes()
             .is_some_and(|now| now >= before + TEST_FSYNCS);
-        Ok(counts_flushes.then_some(disk))
+        if counts_flushes {
+            Ok(Some(disk))
+        } else {
+            Ok(None)
+        }
     }
 
     fn flushes(&self) -> Option<u64> {
         parse_flushes(&fs::read_to_string(&self.stat).ok()?)
     }
 
-    /// Counts the flushes in the window. A stop ends it early.
+    /// Counts the flushes in the window. A stop ends the window early.
     pub(crate) async fn flushes_in(&self, window: Window, stop: &Stop) -> Option<u64> {
         stop.unless_stopped(sleep_until(window.from)).await;
         let before = self.flushes()?;
@@ -141,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_flushes_of_other_programs_do_not_count_as_syncs() {
+    fn the_flushes_of_other_programs_do_not_count_as_fsyncs() {
         let constant_rounds = |busy, idle| caused_by_writes([Round { busy, idle }; ROUNDS]);
         assert_eq!(constant_rounds(3.0, 0.5), Some(2.5));
         assert_eq!(constant_rounds(0.0, 0.125), Some(0.0));
@@ -149,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn bursts_of_another_program_during_the_writes_do_not_count_as_syncs() {
+    fn bursts_of_another_program_during_the_writes_do_not_count_as_fsyncs() {
         let found =
             |busy: [f64; ROUNDS]| caused_by_writes(busy.map(|busy| Round { busy, idle: 0.0 }));
         assert_eq!(found([0.0, 40.0, 3.0, 0.0, 9.0]), Some(0.0));

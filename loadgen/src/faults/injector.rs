@@ -92,7 +92,7 @@ impl<'a> Injector<'a> {
         }
     }
 
-    /// Passes each event to `observer`. It gets a `Start` event before the new process can respond.
+    /// Passes each event to `observer`. `Start` is passed before the new process can respond.
     pub(crate) fn with_observer(
         mut self,
         observer: impl Fn(EventKind, NodeId, &str) + Send + Sync + 'a,
@@ -195,7 +195,8 @@ impl<'a> Injector<'a> {
 
     /// Resumes a replica, if it is still paused.
     pub(crate) async fn resume(&mut self, id: NodeId) -> Result<(), FaultError> {
-        if self.paused.remove(&id) {
+        let was_paused = self.paused.remove(&id);
+        if was_paused {
             self.cluster
                 .resume(id)
                 .await
@@ -214,7 +215,8 @@ impl<'a> Injector<'a> {
 
     /// Frees a replica's disk, if it is still full.
     pub(crate) fn free_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
-        if self.full_disks.remove(&id) {
+        let was_full = self.full_disks.remove(&id);
+        if was_full {
             let freed = self.cluster.set_disk_full(id, false);
             freed.map_err(replica_error("free the disk of", id))?;
             self.record(EventKind::Free, id, "");

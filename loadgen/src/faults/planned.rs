@@ -114,8 +114,10 @@ pub(crate) async fn inject(
         (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
     let mut edges: BTreeSet<(Instant, FaultEdge)> = begins.collect();
     while let Some((moment, edge)) = edges.pop_first() {
-        // A fault that would end after the window ends with it.
-        running = running && sleep_unless_stopped(moment.min(window.to), stop).await;
+        // A fault that would end after the window ends with the window.
+        if running {
+            running = sleep_unless_stopped(moment.min(window.to), stop).await;
+        }
         if !running {
             break;
         }
@@ -178,8 +180,8 @@ pub(crate) async fn inject(
         },
     };
     // The clients' last operations are still in flight, so a killed replica stays down for now.
-    for (index, (action, _)) in injection.active.clone() {
-        if action != FaultAction::Kill {
+    for (index, fault) in injection.active.clone() {
+        if fault.action != FaultAction::Kill {
             injection.end(index).await?;
         }
     }
@@ -205,14 +207,20 @@ pub(crate) async fn inject(
 struct Injection<'a> {
     driver: &'static dyn Driver,
     injector: Injector<'a>,
-    /// The faults that have not ended, by their indexes, each with the replica that it has hit.
-    active: BTreeMap<usize, (FaultAction, NodeId)>,
+    /// The faults that have not ended, by their indexes.
+    active: BTreeMap<usize, ActiveFault>,
     /// The replicas that others have replaced, and new ones that do not vote yet.
     non_voters: BTreeSet<NodeId>,
     /// Each task waits until a new replica votes, or until a restarted one is ready.
     readiness_tasks: JoinSet<ReplicaEvent>,
     /// Each task waits for a new leader, and returns the time since its fault.
     elections: JoinSet<Duration>,
+}
+
+#[derive(Clone, Copy)]
+struct ActiveFault {
+    action: FaultAction,
+    replica: NodeId,
 }
 
 struct ReplicaEvent {
@@ -284,7 +292,13 @@ impl Injection<'_> {
     ) -> Result<NodeId, FaultError> {
         let role = &fault.to.to_string();
         let began = Instant::now();
-        self.active.insert(index, (fault.action, id));
+        self.active.insert(
+            index,
+            ActiveFault {
+                action: fault.action,
+                replica: id,
+            },
+        );
         match fault.action {
             FaultAction::Kill => {
                 self.injector.record(EventKind::Kill, id, role);
@@ -322,11 +336,14 @@ impl Injection<'_> {
 
     /// Ends a fault: restarts or resumes the replica, or heals its links.
     async fn end(&mut self, index: usize) -> Result<(), FaultError> {
-        match self.active.remove(&index) {
-            Some((FaultAction::Kill, id)) => self.start(id).await,
-            Some((FaultAction::Pause, id)) => self.injector.resume(id).await,
-            Some((FaultAction::Partition, id)) => {
-                self.injector.record(EventKind::Mend, id, "");
+        let Some(ActiveFault { action, replica }) = self.active.remove(&index) else {
+            return Ok(());
+        };
+        match action {
+            FaultAction::Kill => self.start(replica).await,
+            FaultAction::Pause => self.injector.resume(replica).await,
+            FaultAction::Partition => {
+                self.injector.record(EventKind::Mend, replica, "");
                 self.set_cuts()
             }
             _ => Ok(()),
@@ -337,8 +354,8 @@ impl Injection<'_> {
     fn partitioned_replicas(&self) -> impl Iterator<Item = NodeId> {
         self.active
             .values()
-            .filter(|(action, _)| *action == FaultAction::Partition)
-            .map(|(_, id)| *id)
+            .filter(|fault| fault.action == FaultAction::Partition)
+            .map(|fault| fault.replica)
     }
 
     /// Silently drops all traffic of the partitioned replicas, and heals the other links.

@@ -200,7 +200,7 @@ impl Schedule {
         faults
     }
 
-    /// Multiplies all its times.
+    /// Multiplies the duration, and each fault's start and length.
     pub(crate) fn stretch(&mut self, factor: u32) {
         self.duration *= factor;
         for fault in &mut self.faults {
@@ -385,15 +385,15 @@ impl ScheduleBuilder {
             },
             (FaultKind::Loss, Variant::Links(on)) => Action::Loss {
                 on,
-                share: draw_share(draws, 5, 30),
+                share: draw_probability(draws, 5, 30),
             },
             (FaultKind::Duplicate, Variant::Links(on)) => Action::Duplicate {
                 on,
-                share: draw_share(draws, 10, 50),
+                share: draw_probability(draws, 10, 50),
             },
             (FaultKind::Reorder, Variant::Links(on)) => Action::Reorder {
                 on,
-                share: draw_share(draws, 10, 50),
+                share: draw_probability(draws, 10, 50),
             },
             _ => unreachable!("{kind} has no variant {variant:?}"),
         }
@@ -419,7 +419,7 @@ impl ScheduleBuilder {
 }
 
 /// Draws a probability in whole per cent, because that is what is printed.
-fn draw_share(draws: &mut Draws, min_percent: u64, max_percent: u64) -> f64 {
+fn draw_probability(draws: &mut Draws, min_percent: u64, max_percent: u64) -> f64 {
     (min_percent + draws.below(max_percent - min_percent + 1)) as f64 / 100.0
 }
 

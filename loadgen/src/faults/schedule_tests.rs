@@ -105,7 +105,7 @@ fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
 }
 
 #[test]
-fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
+fn the_required_kinds_fit_after_the_longest_start_delay() {
     let first = [FaultKind::Restart, FaultKind::Delay, FaultKind::DiskFull];
     let left = min_duration(&first);
     for seed in 0..100 {
@@ -151,11 +151,15 @@ fn each_kind_begins_with_its_hardest_variant() {
             first(FaultKind::Pause),
             Some(Action::Pause(ReplicaSelector::Leader))
         );
-        let deaf = Action::Partition {
+        let inbound_cut = Action::Partition {
             shape: PartitionShape::LeaderCannotReceive,
             style: CutStyle::Silent,
         };
-        assert_eq!(first(FaultKind::Partition), Some(deaf), "seed {seed}");
+        assert_eq!(
+            first(FaultKind::Partition),
+            Some(inbound_cut),
+            "seed {seed}"
+        );
     }
 }
 

@@ -306,7 +306,8 @@ mod tests {
                 (3, vec![2, 2, 3, 3, 3])
             );
             assert_eq!(sizes(PartitionShape::Ring), (3, vec![3; 5]));
-            assert_eq!(sizes(PartitionShape::Bridge).1, [3, 3, 3, 3, 5]);
+            let (_, bridge_sizes) = sizes(PartitionShape::Bridge);
+            assert_eq!(bridge_sizes, [3, 3, 3, 3, 5]);
             for replicas in [3, 5] {
                 let mut picker = new_picker(replicas, Some(2), seed);
                 picker.is_first_of_kind = true;
@@ -314,12 +315,12 @@ mod tests {
                 assert!(cuts.iter().any(|(from, _)| *from == 2), "{cuts:?}");
             }
             assert_eq!(sizes(PartitionShape::OneLink), (4, vec![4, 4, 5, 5, 5]));
-            let unheard = picker.cuts(PartitionShape::LeaderCannotSend);
-            assert!((1..=5).all(|to| to == 2 || !reaches(&unheard, 2, to)));
-            assert!((1..=5).all(|from| reaches(&unheard, from, 2) || from == 2));
-            let deaf = picker.cuts(PartitionShape::LeaderCannotReceive);
-            assert!((1..=5).all(|from| from == 2 || !reaches(&deaf, from, 2)));
-            assert!((1..=5).all(|to| reaches(&deaf, 2, to)));
+            let outbound_cuts = picker.cuts(PartitionShape::LeaderCannotSend);
+            assert!((1..=5).all(|to| to == 2 || !reaches(&outbound_cuts, 2, to)));
+            assert!((1..=5).all(|from| reaches(&outbound_cuts, from, 2) || from == 2));
+            let inbound_cuts = picker.cuts(PartitionShape::LeaderCannotReceive);
+            assert!((1..=5).all(|from| from == 2 || !reaches(&inbound_cuts, from, 2)));
+            assert!((1..=5).all(|to| reaches(&inbound_cuts, 2, to)));
         }
     }
 

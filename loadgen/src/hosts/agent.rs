@@ -158,7 +158,9 @@ impl Agent {
             Request::Install(name, batch) => {
                 // Under this lock, no file is written after the clean-up.
                 let slot = lock(&self.host_replicas);
-                slot.as_ref().ok_or("the agent has stopped")?;
+                if slot.is_none() {
+                    return Err("the agent has stopped".to_owned());
+                }
                 self.config()?.hosts.write_files(&name, &batch).map(json)
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
@@ -178,7 +180,7 @@ impl Agent {
             }
             Request::Measure(from, to) => self.measure(from, to).map(json),
             Request::TearDown { cleanly, keep_data } => {
-                // The lock is held until the replicas are gone, so that cleaning up waits for that.
+                // The lock is held until the replicas are gone, so that `clean_up` waits too.
                 let mut slot = lock(&self.host_replicas);
                 if let Some(host_replicas) = slot.as_mut().and_then(Option::take) {
                     host_replicas.tear_down(cleanly, keep_data, &self.runtime)?;

@@ -87,10 +87,8 @@ impl Calls {
     /// running while the machine sleeps.
     fn end_if_suspended(&mut self) {
         let now_s = clock_gettime(ClockId::Boottime).tv_sec;
-        let gap_s = self
-            .last_running_s
-            .replace(now_s)
-            .map_or(0, |then| now_s.abs_diff(then));
+        let gap_s = self.last_running_s.map_or(0, |then| now_s.abs_diff(then));
+        self.last_running_s = Some(now_s);
         if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
             self.end_reason.get_or_insert(EndReason::Broken(format!(
                 "this command was suspended for {gap_s} s, as by Ctrl-Z or sleep, which is too long for the hosts' timeout"

@@ -73,6 +73,13 @@ struct RemoteCluster {
     is_torn_down: bool,
 }
 
+/// The signal that ends the replicas.
+#[derive(Clone, Copy, PartialEq)]
+enum StopSignal {
+    Terminate,
+    Kill,
+}
+
 /// One moment on both the local clock and an agent's clock, to convert times between them.
 #[derive(Clone, Copy)]
 struct AgentClock {
@@ -200,14 +207,15 @@ impl RemoteCluster {
         ended
     }
 
-    fn tear_down(&mut self, cleanly: bool) -> Result<(), LocalError> {
-        if std::mem::replace(&mut self.is_torn_down, true) {
+    fn tear_down(&mut self, signal: StopSignal) -> Result<(), LocalError> {
+        if self.is_torn_down {
             return Ok(());
         }
+        self.is_torn_down = true;
         let keep_data = |host| self.keeps_data && self.placement.contains(&host);
         self.hosts
             .ask_all::<()>(&self.replica_hosts, |host| Request::TearDown {
-                cleanly,
+                cleanly: signal == StopSignal::Terminate,
                 keep_data: keep_data(host),
             })?;
         Ok(())
@@ -235,7 +243,7 @@ fn control_all<T: Clone + Sync>(
 impl Drop for RemoteCluster {
     fn drop(&mut self) {
         // An agent that cannot be reached ends its replicas by itself.
-        drop(self.tear_down(false));
+        drop(self.tear_down(StopSignal::Kill));
     }
 }
 
@@ -374,10 +382,10 @@ impl Launcher for RemoteCluster {
     }
 
     fn stop(mut self: Box<Self>) -> Launching<'static> {
-        Box::pin(blocking(move || self.tear_down(true)))
+        Box::pin(blocking(move || self.tear_down(StopSignal::Terminate)))
     }
 
     fn kill_all(mut self: Box<Self>) -> Launching<'static> {
-        Box::pin(blocking(move || self.tear_down(false)))
+        Box::pin(blocking(move || self.tear_down(StopSignal::Kill)))
     }
 }

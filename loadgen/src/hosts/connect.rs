@@ -297,7 +297,7 @@ impl Login {
         let deadline = Instant::now() + timeout;
         while matches!(child.try_wait(), Ok(None)) {
             if Instant::now() >= deadline {
-                // Both fail only if the process is gone.
+                // Both calls fail only if the process is gone.
                 let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
                 let _ = child.wait();
             }
@@ -430,10 +430,13 @@ fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
     }
     let installed = words.get(4).and_then(|text| parse_version(text.as_bytes()));
     match (installed, needed) {
-        (Some(installed @ [major, minor]), Some(needed)) if installed < needed => Err(format!(
-            "it has glibc {major}.{minor}, but this binary needs {}.{}. {advice}",
-            needed[0], needed[1]
-        )),
+        (Some(installed @ [major, minor]), Some(needed @ [needed_major, needed_minor]))
+            if installed < needed =>
+        {
+            Err(format!(
+                "it has glibc {major}.{minor}, but this binary needs {needed_major}.{needed_minor}. {advice}"
+            ))
+        }
         _ => Ok(()),
     }
 }

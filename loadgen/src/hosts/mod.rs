@@ -9,7 +9,7 @@
 //! | `protocol.rs`, `channel.rs` | the requests, and how they travel with heartbeats |
 //! | `connect.rs`, `connect.sh` | logs in, copies this program, and starts it as the agent |
 //! | `survey.rs`, `echo.rs` | checks the hosts before the first run, and measures their network |
-//! | `overview.rs` | tells the user what that check has found |
+//! | `overview.rs` | tells the user the measured addresses and RTTs |
 //! | `cluster.rs` | the launcher of a cluster on the hosts |
 //! | `transfer.rs` | files to and from the generator's host |
 //! | `programs/`, `meter.rs` | a user's own program on the hosts; the progress of a copy |

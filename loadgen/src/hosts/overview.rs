@@ -56,13 +56,10 @@ pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[PlannedClu
         settings,
     } in clusters
     {
-        if let Some(timeouts) = settings.election_timeout_of(system) {
-            warnings.extend(timeout_warning(
-                testbed,
-                replicas,
-                *timeouts.start(),
-                &systems,
-            ));
+        if let Some(timeouts) = settings.election_timeout_of(system)
+            && let Some(warning) = timeout_warning(testbed, replicas, *timeouts.start(), &systems)
+        {
+            warnings.insert(warning);
         }
     }
     for warning in warnings {

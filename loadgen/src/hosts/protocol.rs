@@ -43,7 +43,7 @@ pub(crate) enum Request {
     /// links.
     Control(Step),
     /// Finds the replica that has dialed a proxy from a source address. Behind NAT, both are public
-    /// addresses. The response may have its id.
+    /// addresses. The response is the replica's id, if one is found.
     FindDialer {
         source: SocketAddr,
         proxy: SocketAddr,
@@ -127,7 +127,7 @@ pub(super) struct Reserved {
     pub(super) replicas: Vec<Replica>,
     /// The agent's clock.
     pub(super) now: Duration,
-    /// The directory that would get the replicas' data if that is kept.
+    /// The directory to which kept replica data is moved.
     pub(super) kept_dir: String,
 }
 

@@ -21,7 +21,11 @@ pub(crate) struct Survey {
 }
 
 /// An address at which a host will listen.
-type Port = (HostIndex, SocketAddr);
+#[derive(Clone, Copy)]
+struct Port {
+    host: HostIndex,
+    address: SocketAddr,
+}
 
 impl Hosts {
     /// Prepares the agents for clusters of at most `replicas` replicas, and measures the hosts.
@@ -62,8 +66,14 @@ impl Hosts {
         let mut peer_ports: Vec<Port> = Vec::new();
         for (&host, addresses) in replica_hosts.iter().zip(listening) {
             for [for_clients, for_peers] in addresses {
-                client_ports.push((host, for_clients));
-                peer_ports.push((host, for_peers));
+                client_ports.push(Port {
+                    host,
+                    address: for_clients,
+                });
+                peer_ports.push(Port {
+                    host,
+                    address: for_peers,
+                });
             }
         }
         // Followers forward requests to the leader's port for clients.
@@ -75,7 +85,7 @@ impl Hosts {
             let needed: Vec<Port> = all_ports
                 .iter()
                 .copied()
-                .filter(|(to, _)| to != host || replicas_per_host > 1)
+                .filter(|port| port.host != *host || replicas_per_host > 1)
                 .collect();
             round_trips.push(self.round_trips(Some(*host), &needed));
         }
@@ -121,14 +131,14 @@ impl Hosts {
         from: Option<HostIndex>,
         ports: &[Port],
     ) -> Result<BTreeMap<String, f64>, HostError> {
-        let addresses: Vec<SocketAddr> = ports.iter().map(|(_, address)| *address).collect();
+        let addresses: Vec<SocketAddr> = ports.iter().map(|port| port.address).collect();
         let results = match from {
             Some(host) => self.ask(host, Request::MeasureRoundTrips(addresses))?,
             None => measure_round_trips(&addresses),
         };
         let mut round_trips = BTreeMap::new();
         let mut blocked = Vec::new();
-        for ((host, address), result) in ports.iter().zip(results) {
+        for (Port { host, address }, result) in ports.iter().zip(results) {
             let name = &self.roster.names[*host];
             match result {
                 Ok(rtt_us) => {

@@ -122,18 +122,18 @@ impl Mix {
     }
 
     /// If the step continues from its user's reading position, redraws the user until one belongs
-    /// to `share`. The step keeps its user if no draw succeeds, as in a room without such a member.
-    pub(super) fn redraw_reader(&self, share: Share, step: Step, draws: &mut Draws) -> Step {
+    /// to `shard`. The step keeps its user if no draw succeeds, as in a room without such a member.
+    pub(super) fn redraw_reader(&self, shard: Share, step: Step, draws: &mut Draws) -> Step {
         let uses_position = step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest);
-        if !uses_position || share.has(step.user.into()) {
+        if !uses_position || shard.has(step.user.into()) {
             return step;
         }
-        for _ in 0..REDRAWS_PER_MACHINE * share.of {
+        for _ in 0..REDRAWS_PER_MACHINE * shard.of {
             let user = match step.kind {
                 Kind::Read => self.draw_member(step.room, draws),
                 _ => self.draw_user(draws),
             };
-            if share.has(user.into()) {
+            if shard.has(user.into()) {
                 return Step { user, ..step };
             }
         }

@@ -4,7 +4,7 @@
 //! the cluster do not change it. [`draw`] derives every random number from the seed, a stream and
 //! an index, so the n-th operation is the same no matter which thread asks for it, or when.
 //!
-//! An open workload has one [`Timeline`]. Each thread and each machine takes its share of it. A
+//! An open workload has one [`Timeline`]. Each thread and each machine takes one shard of it. A
 //! closed workload has a [`ClientPlan`] for each client. A slower run executes a shorter prefix of
 //! each plan.
 

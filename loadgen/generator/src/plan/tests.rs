@@ -1,4 +1,4 @@
-//! Tests of whole plans: populations, mixes, timelines and their shares.
+//! Tests of whole plans: populations, mixes, timelines and their shards.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -379,7 +379,7 @@ fn a_timeline_is_in_order_of_time_and_a_copy_has_the_same_operations() {
 }
 
 #[test]
-fn shares_of_machines_and_threads_are_disjoint_and_complete() {
+fn shards_of_machines_and_threads_are_disjoint_and_complete() {
     let whole: Vec<Step> = mixed_timeline().collect();
     for of in [1, 2, 3, 7] {
         let mut machines = Vec::new();
@@ -389,10 +389,10 @@ fn shares_of_machines_and_threads_are_disjoint_and_complete() {
             assert!(machine_steps.iter().all(|step| step.user % of == nth));
             let mut threads: Vec<(usize, Step)> = Vec::new();
             for thread in 0..3 {
-                let part = machine.of_thread(Share { nth: thread, of: 3 });
-                assert_eq!(part.due_ns(), part.clone().next().map(|step| step.due_ns));
+                let shard = machine.of_thread(Share { nth: thread, of: 3 });
+                assert_eq!(shard.due_ns(), shard.clone().next().map(|step| step.due_ns));
                 let positions = (thread as usize..).step_by(3);
-                threads.extend(positions.zip(part));
+                threads.extend(positions.zip(shard));
             }
             threads.sort_by_key(|(position, _)| *position);
             let threads: Vec<Step> = threads.into_iter().map(|(_, step)| step).collect();

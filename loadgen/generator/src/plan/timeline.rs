@@ -107,14 +107,21 @@ impl Drawn {
     }
 }
 
+/// A user's first poll. The derived order is by time, and then by user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct FirstPoll {
+    due_ns: u64,
+    user: u32,
+}
+
 /// The periodic inbox reads of all online users. All users have the same interval, and each has a
 /// random offset.
 #[derive(Clone, Debug)]
 struct Polls {
     interval_ns: u64,
     limit: u32,
-    /// The time of each user's first poll in nanoseconds, with the user, in order of time.
-    first_polls: Arc<[(u64, u32)]>,
+    /// Each user's first poll, in order of time.
+    first_polls: Arc<[FirstPoll]>,
     /// The index in `first_polls` of the next poll.
     position: usize,
     /// The number of polls that each user has done before this round.
@@ -128,8 +135,11 @@ impl Polls {
         let interval_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
         let first_poll_ns =
             |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(interval_ns);
-        let mut first_polls: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
-            .map(|user| (first_poll_ns(user), user))
+        let mut first_polls: Vec<FirstPoll> = (0..u32::try_from(online).expect("bounded"))
+            .map(|user| FirstPoll {
+                due_ns: first_poll_ns(user),
+                user,
+            })
             .collect();
         first_polls.sort_unstable();
         if first_polls.is_empty() {
@@ -145,12 +155,11 @@ impl Polls {
     }
 
     fn due_ns(&self) -> u64 {
-        let (offset_ns, _) = self.first_polls[self.position];
-        offset_ns + self.round * self.interval_ns
+        self.first_polls[self.position].due_ns + self.round * self.interval_ns
     }
 
     fn next(&mut self) -> Step {
-        let (_, user) = self.first_polls[self.position];
+        let user = self.first_polls[self.position].user;
         let step = Step {
             due_ns: self.due_ns(),
             kind: Kind::Inbox,
@@ -168,18 +177,18 @@ impl Polls {
     }
 }
 
-/// The operations of a run in order of time, or a share of them.
+/// The operations of a run in order of time, or a shard of them.
 ///
-/// Each thread has its own copy, which computes all operations and returns those of its share. The
+/// Each thread has its own copy, which computes all operations and returns those of its shard. The
 /// threads therefore need no shared queue.
 #[derive(Clone, Debug)]
 pub struct Timeline {
     source: StepSource,
     /// The index of the next step in a recording.
     trace_position: usize,
-    /// The machine's share of the users.
+    /// The machine's shard of the users.
     machine: Share,
-    /// The thread's share of the machine's operations.
+    /// The thread's shard of the machine's operations.
     thread: Share,
     /// The assignment of operations to threads repeats after this many operations.
     connections: u64,
@@ -221,10 +230,10 @@ impl Timeline {
         self
     }
 
-    /// Returns the operations of one machine's share of the users.
+    /// Returns the operations of one machine's shard of the users.
     ///
     /// # Panics
-    /// When the timeline is a machine's share already.
+    /// When the timeline is a machine's shard already.
     pub fn of_machine(mut self, machine: Share) -> Self {
         assert_eq!(
             self.machine,

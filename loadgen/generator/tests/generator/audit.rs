@@ -268,12 +268,20 @@ struct UserSystem {
     commit_reads: usize,
 }
 
+/// The reads that a user's system supports.
+#[derive(Clone, Copy, PartialEq)]
+enum Reads {
+    LeaderOnly,
+    Local,
+}
+
 /// `interfere` may replace the response to a request for a page.
 async fn audit_user_system(
-    has_local_reads: bool,
+    reads: Reads,
     mut interfere: impl FnMut(&mut UserSystem) -> Option<Reply> + Send + 'static,
     prepare: impl FnOnce(&mut UserSystem),
 ) -> Verdict {
+    let has_local_reads = reads == Reads::Local;
     let mut system = UserSystem {
         replicas: [1, 2].map(|id| Replica {
             has_local_reads,
@@ -339,17 +347,18 @@ fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut UserSystem) -
         }
         system.leader = 1;
         system.term = 2;
-        Some(status.map_or(Reply::Reset, |status| {
-            Reply::Response(status, String::new())
-        }))
+        match status {
+            Some(status) => Some(Reply::Response(status, String::new())),
+            None => Some(Reply::Reset),
+        }
     }
 }
 
 #[tokio::test]
 async fn an_election_at_any_page_changes_no_verdict() {
-    for (is_local, replicas) in [(false, 1), (true, 2)] {
+    for (reads, replicas) in [(Reads::LeaderOnly, 1), (Reads::Local, 2)] {
         for (nth, status) in (1..).zip([Some(503), Some(500), None, Some(502), Some(504)]) {
-            let verdict = audit_user_system(is_local, election_at(nth, status), |_| {}).await;
+            let verdict = audit_user_system(reads, election_at(nth, status), |_| {}).await;
             assert_eq!(verdict, Verdict::Ok { replicas }, "page {nth}");
             let lose_last_message = |system: &mut UserSystem| {
                 for replica in &mut system.replicas {
@@ -357,7 +366,7 @@ async fn an_election_at_any_page_changes_no_verdict() {
                 }
             };
             let verdict =
-                audit_user_system(is_local, election_at(nth, status), lose_last_message).await;
+                audit_user_system(reads, election_at(nth, status), lose_last_message).await;
             assert!(
                 matches!(verdict, Verdict::Violated(_)),
                 "page {nth}: {verdict:?}"
@@ -370,9 +379,9 @@ async fn an_election_at_any_page_changes_no_verdict() {
 async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
     let lose_last_message = |system: &mut UserSystem| system.replicas[0].messages.truncate(2_299);
     // The old leader serves the whole first room. Local reads stay at their replica in any case.
-    for (is_local, nth) in [(false, 5), (true, 1), (true, 2)] {
+    for (reads, nth) in [(Reads::LeaderOnly, 5), (Reads::Local, 1), (Reads::Local, 2)] {
         let verdict =
-            audit_user_system(is_local, election_at(nth, Some(503)), lose_last_message).await;
+            audit_user_system(reads, election_at(nth, Some(503)), lose_last_message).await;
         assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
     }
 }
@@ -380,9 +389,9 @@ async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
 #[tokio::test]
 async fn a_read_that_fails_permanently_keeps_the_earlier_findings() {
     let duplicate = |system: &mut UserSystem| system.replicas[0].messages[1] = 0;
-    let verdict = audit_user_system(false, election_at(2, Some(400)), duplicate).await;
+    let verdict = audit_user_system(Reads::LeaderOnly, election_at(2, Some(400)), duplicate).await;
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
-    let verdict = audit_user_system(false, election_at(2, Some(400)), |_| {}).await;
+    let verdict = audit_user_system(Reads::LeaderOnly, election_at(2, Some(400)), |_| {}).await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
 }
 
@@ -401,13 +410,18 @@ async fn retries_are_bounded() {
             None
         }
     };
-    let verdict = audit_user_system(false, refuse, |_| {}).await;
+    let verdict = audit_user_system(Reads::LeaderOnly, refuse, |_| {}).await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
 }
 
 #[tokio::test]
 async fn the_audit_makes_a_leader_commit_inherited_entries() {
-    let verdict = audit_user_system(true, |_| None, |system| system.has_uncommitted = true).await;
+    let verdict = audit_user_system(
+        Reads::Local,
+        |_| None,
+        |system| system.has_uncommitted = true,
+    )
+    .await;
     assert_eq!(verdict, Verdict::Ok { replicas: 2 });
 }
 
@@ -417,6 +431,6 @@ async fn a_log_that_ends_before_an_acknowledged_write_is_a_violation() {
         system.replicas[0].messages.pop();
         system.replicas[0].index -= 1;
     };
-    let verdict = audit_user_system(false, |_| None, truncate).await;
+    let verdict = audit_user_system(Reads::LeaderOnly, |_| None, truncate).await;
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
 }

@@ -86,8 +86,7 @@ fn finding(client: &Client) -> &str {
 #[tokio::test]
 async fn a_client_must_see_what_another_client_has_seen() {
     let read = step(Kind::Read, 0, 0);
-    // One client's message was acknowledged. The other client does not find it in the room or in an
-    // inbox.
+    // One client's message was acknowledged. A second client's page or inbox lacks the message.
     let replies = vec![acknowledgement(3), page(1..=2), page(1..=3)];
     let (_server, mut one, mut other) = two_clients(&fully_checked_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);

@@ -80,6 +80,13 @@ fn replay_scenario(file: &Path, speed: f64) -> Scenario {
     Scenario::new(workload, SEED, trace).unwrap()
 }
 
+/// A slow server delays each response by [`SLOW_DELAY`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Server {
+    Fast,
+    Slow,
+}
+
 /// A temporary directory for recordings.
 struct Recordings(TempDir);
 
@@ -98,12 +105,12 @@ impl Recordings {
         &self,
         name: &str,
         scenario: &Scenario,
-        slow: bool,
+        server: Server,
         configure: impl FnOnce(&mut TestLoad<'_>),
     ) -> PathBuf {
         let mut url = start_null().await;
         let clients = set_up_clients(scenario, &url).await;
-        let clients = if slow {
+        let clients = if server == Server::Slow {
             url = start_delay_proxy(&url, SLOW_DELAY).await;
             clients
                 .iter()
@@ -173,15 +180,19 @@ async fn an_open_load_follows_its_plan_on_any_number_of_threads_and_any_server()
     }
     for threads in [1, 2, 3] {
         let name = format!("{threads}.csv");
-        let record = recordings.record(&name, &scenario, false, |load| load.threads = threads);
+        let record = recordings.record(&name, &scenario, Server::Fast, |load| {
+            load.threads = threads;
+        });
         assert_same_file(&plan, &record.await);
     }
-    let record = recordings.record("slow.csv", &scenario, true, |load| load.threads = 3);
+    let record = recordings.record("slow.csv", &scenario, Server::Slow, |load| load.threads = 3);
     assert_same_file(&plan, &record.await);
 
     let other = recordings.write_plan("other.csv", &scenario, SEED + 1);
     assert_ne!(fs::read(&plan).unwrap(), fs::read(&other).unwrap());
-    let record = recordings.record("another.csv", &scenario, false, |load| load.seed = SEED + 1);
+    let record = recordings.record("another.csv", &scenario, Server::Fast, |load| {
+        load.seed = SEED + 1;
+    });
     assert_same_file(&other, &record.await);
 }
 
@@ -196,17 +207,17 @@ async fn sequences_and_recent_rooms_are_the_same_on_any_number_of_threads() {
         let scenario = scenario(workload);
         let plan = recordings.write_plan(&format!("plan-{nth}.csv"), &scenario, SEED);
         let name = format!("{nth}.csv");
-        let record = recordings.record(&name, &scenario, false, |load| load.threads = 3);
+        let record = recordings.record(&name, &scenario, Server::Fast, |load| load.threads = 3);
         assert_same_file(&plan, &record.await);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
+async fn the_shards_of_four_machines_add_up_to_the_whole_load() {
     let recordings = Recordings::new();
     let scenario = scenario(open_workload());
     let mut whole = lines(&recordings.write_plan("plan.csv", &scenario, SEED));
-    let mut parts = Vec::new();
+    let mut merged = Vec::new();
     for nth in 0..4 {
         let share = Share { nth, of: 4 };
         let configure = |load: &mut TestLoad<'_>| {
@@ -214,7 +225,9 @@ async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
             load.threads = 2;
         };
         let name = format!("{nth}.csv");
-        let path = recordings.record(&name, &scenario, false, configure).await;
+        let path = recordings
+            .record(&name, &scenario, Server::Fast, configure)
+            .await;
         let shard_lines = lines(&path);
         assert!(
             shard_lines.len() > 30,
@@ -222,26 +235,28 @@ async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
             shard_lines.len(),
             whole.len()
         );
-        parts.extend(shard_lines.into_iter().skip(1));
+        merged.extend(shard_lines.into_iter().skip(1));
     }
     whole.remove(0);
     whole.sort();
-    parts.sort();
-    assert_eq!(parts, whole);
+    merged.sort();
+    assert_eq!(merged, whole);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_recording_of_a_replay_equals_the_original() {
     let recordings = Recordings::new();
     let scenario = scenario(open_workload());
-    let first = recordings.record("first.csv", &scenario, false, |load| load.threads = 2);
+    let first = recordings.record("first.csv", &scenario, Server::Fast, |load| {
+        load.threads = 2;
+    });
     let first = first.await;
     let again = replay_scenario(&first, 1.0);
-    let record = recordings.record("again.csv", &again, false, |load| load.threads = 3);
+    let record = recordings.record("again.csv", &again, Server::Fast, |load| load.threads = 3);
     assert_same_file(&first, &record.await);
 
     let fast = replay_scenario(&first, 2.0);
-    let record = recordings.record("fast.csv", &fast, true, |load| load.threads = 2);
+    let record = recordings.record("fast.csv", &fast, Server::Slow, |load| load.threads = 2);
     let fast = Trace::read(&record.await).unwrap();
     let first = Trace::read(&first).unwrap();
     let halved = first.steps.iter().map(|step| Step {
@@ -306,12 +321,13 @@ async fn steps_with_the_same_time_are_recorded_in_the_same_order_by_any_number_o
     let again = replay_scenario(&plan, 1.0);
     for (threads, scenario) in [(1, &scenario), (3, &scenario), (2, &again)] {
         let name = format!("{threads}.csv");
-        let record = recordings.record(&name, scenario, false, |load| load.threads = threads);
+        let record =
+            recordings.record(&name, scenario, Server::Fast, |load| load.threads = threads);
         assert_same_file(&plan, &record.await);
     }
 }
 
-/// Whether every client did the first part of its plan in the recording of a closed loop.
+/// Whether every client executed a prefix of its plan in the recording of a closed loop.
 ///
 /// A recording does not say which client did a step, so each step must be the next one in the plan
 /// of some client. `candidates` has the positions in all plans, for every possible assignment of
@@ -357,7 +373,7 @@ fn follows_plans(path: &Path, scenario: &Scenario, seed: u64) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_closed_loop_does_the_first_part_of_its_clients_plans() {
+async fn a_closed_loop_executes_a_prefix_of_each_clients_plan() {
     let recordings = Recordings::new();
     let mut drawn = open_workload();
     drawn.polling = None;
@@ -370,13 +386,13 @@ async fn a_closed_loop_does_the_first_part_of_its_clients_plans() {
     for (nth, workload) in [drawn, sequential].into_iter().enumerate() {
         let scenario = scenario(workload);
         let mut counts = Vec::new();
-        for (threads, slow) in [(1, false), (3, false), (3, true)] {
-            let name = format!("{nth}-{threads}-{slow}.csv");
+        for (threads, server) in [(1, Server::Fast), (3, Server::Fast), (3, Server::Slow)] {
+            let name = format!("{nth}-{threads}-{server:?}.csv");
             let configure = |load: &mut TestLoad<'_>| {
                 load.threads = threads;
                 load.duration = Duration::from_millis(250);
             };
-            let path = recordings.record(&name, &scenario, slow, configure).await;
+            let path = recordings.record(&name, &scenario, server, configure).await;
             assert!(follows_plans(&path, &scenario, SEED), "{name}");
             assert!(!follows_plans(&path, &scenario, SEED + 1), "{name}");
             counts.push(lines(&path).len());

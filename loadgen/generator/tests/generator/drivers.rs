@@ -221,7 +221,7 @@ impl Session for InMemorySystem {
 }
 
 /// Returns a system, and its only client, which has sent four messages to each of three rooms.
-async fn prefilled(bug: Bug, fresh: bool) -> (&'static InMemorySystem, Client) {
+async fn prefilled(bug: Bug, checks: Checks) -> (&'static InMemorySystem, Client) {
     let state = Arc::default();
     let driver = Box::leak(Box::new(InMemorySystem { bug, state }));
     let params = SetUpParams {
@@ -237,12 +237,12 @@ async fn prefilled(bug: Bug, fresh: bool) -> (&'static InMemorySystem, Client) {
         all_users: true,
         deadline: Instant::now(),
     };
-    let clients = set_up(driver, params, &[], Checks::Ascending { fresh }).await;
+    let clients = set_up(driver, params, &[], checks).await;
     (driver, clients.unwrap().remove(0))
 }
 
 async fn audit_with(bug: Bug) -> Verdict {
-    let (driver, client) = prefilled(bug, true).await;
+    let (driver, client) = prefilled(bug, Checks::Ascending { fresh: true }).await;
     assert_eq!(client.ledger.acknowledged.len(), 12);
     let expected = Expected {
         nonce: NONCE.to_owned(),
@@ -260,7 +260,7 @@ async fn a_driver_that_keeps_every_message_passes_the_audit() {
 }
 
 #[tokio::test]
-async fn a_driver_that_loses_doubles_or_alters_one_message_fails_the_audit() {
+async fn a_driver_that_loses_duplicates_or_alters_one_message_fails_the_audit() {
     for (bug, finding) in [
         (
             Bug::Loses,
@@ -290,7 +290,7 @@ async fn a_stale_read_is_wrong_only_if_the_system_guarantees_fresh_reads() {
         (Bug::StaleReads, false, Ending::Ok),
         (Bug::StaleReads, true, Ending::Failed),
     ] {
-        let (_, mut client) = prefilled(bug, fresh).await;
+        let (_, mut client) = prefilled(bug, Checks::Ascending { fresh }).await;
         assert_eq!(client.perform(&read).await, outcome, "{bug:?}, {fresh}");
         assert_eq!(client.findings.is_empty(), outcome == Ending::Ok);
     }

@@ -173,7 +173,8 @@ mod tests {
         ] {
             assert_near(chi_square_p_value(statistic, degrees), p, 1e-3);
         }
-        // With an even number of degrees it is a finite sum (<https://dlmf.nist.gov/8.4.E10>).
+        // With an even number of degrees, the p-value is a finite sum
+        // (<https://dlmf.nist.gov/8.4.E10>).
         for half_degrees in [1, 2, 5, 40, 300] {
             for x in [0.1, 1.0, 4.9, 5.1, 41.0, 299.0, 340.0] {
                 let mut term = f64::exp(-x);
@@ -190,7 +191,7 @@ mod tests {
                 );
             }
         }
-        // With many degrees it is almost normal (Wilson and Hilferty, 1931).
+        // With many degrees, the distribution is almost normal (Wilson and Hilferty, 1931).
         for z in [-2.0, 0.0, 1.0, 3.0] {
             let degrees = 100_000;
             let variance = 2.0 / (9.0 * f64::from(degrees));

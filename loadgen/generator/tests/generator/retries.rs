@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use telegraft_formats::workload::{Kind, Step, Targets};
+use telegraft_formats::workload::{Kind, ReadPage, Step, Targets};
 use telegraft_generator::driver::{Limits, Trouble};
 use telegraft_generator::engine::client::{Client, Ending};
 
@@ -205,7 +205,7 @@ async fn clients_follow_the_leader_that_a_follower_names() {
 }
 
 #[tokio::test]
-async fn clients_leave_a_replica_that_does_not_answer() {
+async fn clients_leave_a_replica_that_does_not_respond() {
     let gone = ScriptedServer::start(|_| Reply::Reset).await;
     let other = scripted([sent(1), sent(2)]).await;
     let mut client = client(&[&gone.url, &other.url], &workload(1), |_| {});
@@ -260,7 +260,11 @@ fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
 
 /// Does operations that all succeed except the last one, whose response contradicts the earlier
 /// ones. Returns the finding and the paths of all requests.
-async fn run_until_violation(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<String>) {
+async fn run_until_violation(
+    read_page: ReadPage,
+    steps: Vec<(Step, Reply)>,
+) -> (String, Vec<String>) {
+    let latest = read_page == ReadPage::Latest;
     let (steps, replies): (Vec<Step>, Vec<Reply>) = steps.into_iter().unzip();
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
@@ -294,7 +298,7 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
     let read_inbox = |reply| (step(Kind::Inbox, 0), reply);
 
     let (text, paths) = run_until_violation(
-        false,
+        ReadPage::SinceLastSeen,
         vec![
             read(0, page(1..=10)),
             read(0, page(11..=12)),
@@ -312,7 +316,7 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
     assert_eq!(paths[4], "/v1/rooms/11/messages?limit=10&after=12");
 
     let (text, _) = run_until_violation(
-        true,
+        ReadPage::Latest,
         vec![
             read(0, page(6..=15)),
             read(1, page(1..=3)),
@@ -324,34 +328,46 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
         text.contains("ends with seq 14, but a client had already seen seq 15"),
         "{text}"
     );
-    let (text, _) = run_until_violation(true, vec![send(sent(3)), read(0, page(1..=2))]).await;
+    let (text, _) =
+        run_until_violation(ReadPage::Latest, vec![send(sent(3)), read(0, page(1..=2))]).await;
     assert!(
         text.contains("ends with seq 2, but a client had already seen seq 3"),
         "{text}"
     );
-    let (text, _) = run_until_violation(true, vec![read(0, page([4, 5, 7]))]).await;
+    let (text, _) = run_until_violation(ReadPage::Latest, vec![read(0, page([4, 5, 7]))]).await;
     assert!(text.contains("has a gap"), "{text}");
-    let (text, _) = run_until_violation(true, vec![read(0, page(1..=11))]).await;
+    let (text, _) = run_until_violation(ReadPage::Latest, vec![read(0, page(1..=11))]).await;
     assert!(text.contains("more than 10 messages"), "{text}");
-    let (text, _) = run_until_violation(true, vec![read(0, page(2..=3))]).await;
+    let (text, _) = run_until_violation(ReadPage::Latest, vec![read(0, page(2..=3))]).await;
     assert!(text.contains("begins with seq Some(2)"), "{text}");
-    let (text, _) =
-        run_until_violation(false, vec![read(0, page(1..=2)), read(0, page(4..=5))]).await;
+    let (text, _) = run_until_violation(
+        ReadPage::SinceLastSeen,
+        vec![read(0, page(1..=2)), read(0, page(4..=5))],
+    )
+    .await;
     assert!(
         text.contains("after Some(2) begins with seq Some(4)"),
         "{text}"
     );
-    let (text, _) = run_until_violation(false, vec![read(0, page(1..=9)), send(sent(9))]).await;
+    let (text, _) = run_until_violation(
+        ReadPage::SinceLastSeen,
+        vec![read(0, page(1..=9)), send(sent(9))],
+    )
+    .await;
     assert!(
         text.contains("got seq 9, but a client had already seen seq 9"),
         "{text}"
     );
     let elsewhere = r#"{"room_id":12,"seq":1,"index":41,"term":1}"#.to_owned();
-    let (text, _) = run_until_violation(false, vec![send(Reply::Response(201, elsewhere))]).await;
+    let (text, _) = run_until_violation(
+        ReadPage::SinceLastSeen,
+        vec![send(Reply::Response(201, elsewhere))],
+    )
+    .await;
     assert!(text.contains("room 11 was put into room 12"), "{text}");
 
     let (text, paths) = run_until_violation(
-        false,
+        ReadPage::SinceLastSeen,
         vec![
             read_inbox(inbox(&[(11, 1), (12, 1), (11, 2)], "7")),
             read_inbox(inbox(&[], "9")),
@@ -371,10 +387,14 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
             "/v1/users/101/inbox?limit=10&after=9",
         ]
     );
-    let (text, _) = run_until_violation(false, vec![read_inbox(inbox(&[(13, 1)], "7"))]).await;
+    let (text, _) = run_until_violation(
+        ReadPage::SinceLastSeen,
+        vec![read_inbox(inbox(&[(13, 1)], "7"))],
+    )
+    .await;
     assert!(text.contains("has a message of room 13"), "{text}");
     let (text, _) = run_until_violation(
-        false,
+        ReadPage::SinceLastSeen,
         vec![send(sent(2)), read_inbox(inbox(&[(11, 1)], "7"))],
     )
     .await;

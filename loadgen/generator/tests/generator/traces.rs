@@ -504,7 +504,10 @@ fn named(steps: &[Step], users: &[String], rooms: &[String]) -> Vec<NamedStep> {
         due_us: step.due_ns / 1_000,
         user: users[step.user as usize].clone(),
         kind: step.kind,
-        room: (step.room != NO_ROOM).then(|| rooms[step.room as usize].clone()),
+        room: match step.room {
+            NO_ROOM => None,
+            room => Some(rooms[room as usize].clone()),
+        },
         size: step.size,
         latest: step.latest,
     };
@@ -624,8 +627,8 @@ fn replay_duration_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
         ..Overrides::default()
     };
     let workload = load_workload("chat", &overrides).unwrap();
-    let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unzip();
-    Scenario::with_replay(workload, 1, replay)
+    let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unwrap();
+    Scenario::with_replay(workload, 1, Some(replay))
         .unwrap()
         .length()
         .unwrap()

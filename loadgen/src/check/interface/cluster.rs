@@ -34,6 +34,12 @@ const STATUS_PAUSE: Duration = Duration::from_secs(1);
 const STATUS_EXAMPLE: &str =
     r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
 
+#[derive(Clone, Copy)]
+struct TermRange {
+    first: u64,
+    highest: u64,
+}
+
 pub(super) struct Cluster<'a> {
     launcher: &'a Local,
     connections: Connections,
@@ -43,7 +49,7 @@ pub(super) struct Cluster<'a> {
     term: u64,
     /// The first and the highest term that were seen since the start, or since a replica last
     /// stopped responding.
-    term_range: Option<(u64, u64)>,
+    term_range: Option<TermRange>,
 }
 
 /// Returns the first replica that has ended.
@@ -164,7 +170,10 @@ impl<'a> Cluster<'a> {
             if let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
                 let leader = usize::try_from(id - 1).expect("replicas are few");
                 let exchange = self.ask_once(leader, &room.read_request("limit=1")).await;
-                stall_detector.last_read_term = (exchange.status() == Some(200)).then_some(term);
+                stall_detector.last_read_term = match exchange.status() {
+                    Some(200) => Some(term),
+                    _ => None,
+                };
             }
             sleep(POLL).await;
         }
@@ -209,8 +218,8 @@ impl<'a> Cluster<'a> {
             }
             if Instant::now() >= deadline {
                 let limit = START_LIMIT.as_secs();
-                let term_rise = self.term_rise().map(|(first, last)| {
-                    format!(". The term rose from {first} to {last}, so no candidate gets a majority of the votes in time")
+                let term_rise = self.term_rise().map(|TermRange { first, highest }| {
+                    format!(". The term rose from {first} to {highest}, so no candidate gets a majority of the votes in time")
                 });
                 return Err(exchanges[0].mismatch(format_args!(
                     "the role \"leader\" at one replica, but none has it after {limit} s{}",
@@ -222,18 +231,21 @@ impl<'a> Cluster<'a> {
     }
 
     fn record_term(&mut self, term: u64) {
-        let (_, highest) = self.term_range.get_or_insert((term, term));
-        *highest = term.max(*highest);
+        let range = self.term_range.get_or_insert(TermRange {
+            first: term,
+            highest: term,
+        });
+        range.highest = range.highest.max(term);
     }
 
     /// Returns the first and the highest term, if they show repeated elections.
-    fn term_rise(&self) -> Option<(u64, u64)> {
+    fn term_rise(&self) -> Option<TermRange> {
         self.term_range
-            .filter(|(first, last)| last - first >= REPEATED_ELECTION_TERMS)
+            .filter(|range| range.highest - range.first >= REPEATED_ELECTION_TERMS)
     }
 
-    /// Returns a replica's status. It may take until `deadline` to listen, and may answer 503 until
-    /// then.
+    /// Returns a replica's status. Until `deadline`, the replica may refuse connections or respond
+    /// with 503.
     async fn status(
         &mut self,
         replica: ReplicaIndex,
@@ -262,9 +274,12 @@ impl<'a> Cluster<'a> {
                     continue;
                 }
                 return Err(match self.term_rise() {
-                    Some((first, last)) => Mistake {
+                    Some(range) => Mistake {
                         replica: replica as u64 + 1,
-                        defect: Defect::RisingTerms { first, last },
+                        defect: Defect::RisingTerms {
+                            first: range.first,
+                            last: range.highest,
+                        },
                     },
                     None => exchange.mismatch(format_args!(
                         "200 {STATUS_EXAMPLE}, in one of {STATUS_TRIES} attempts"

@@ -6,7 +6,7 @@
 //! | `exchange.rs` | a request with its response, and what is expected of it |
 //! | `cluster.rs` | waiting for the replicas, and asking the leader |
 //! | `routes.rs` | the three routes that every program has |
-//! | `optional.rs` | the optional parts |
+//! | `optional.rs` | the optional API features |
 //! | `stall.rs` | whether a cluster has stalled, and what its status showed. `stress` uses it too |
 
 mod cluster;
@@ -104,7 +104,10 @@ impl InterfaceError {
         let InterfaceError::Replica { mistake, kept, .. } = self else {
             return None;
         };
-        matches!(mistake.defect, Defect::NoLeaderAlone).then_some(kept)
+        match mistake.defect {
+            Defect::NoLeaderAlone => Some(kept),
+            _ => None,
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Checks the parts that a system file lists in `has`.
+//! Checks the optional API features that a system file declares with its key `has`.
 
 use hyper::Method;
 use serde_json::json;
@@ -107,7 +107,8 @@ async fn check_sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<()
     )
 }
 
-/// Reads the inbox in two pages. It begins with the one message of the other room.
+/// Reads the inbox in two pages. The first page must have the check's first message, which is the
+/// only one that was not sent to `room`.
 async fn check_inbox(cluster: &mut Cluster<'_>, room: &Room) -> Result<(), Mistake> {
     let path = format!("/v1/users/{}/inbox", room.author);
     let request = Request::get(format!("{path}?limit=1"));

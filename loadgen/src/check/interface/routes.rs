@@ -35,7 +35,7 @@ impl Room {
         format!("message {seq} in room {}", self.id)
     }
 
-    /// Returns the request that sends its next message.
+    /// Returns the request that sends the room's next message.
     pub(super) fn send_request(&self) -> Request {
         let body = json!({"author": self.author, "body": self.text(self.count + 1)});
         let path = format!("/v1/rooms/{}/messages", self.id);

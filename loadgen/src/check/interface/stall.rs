@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_lasting_state_names_a_cause_only_if_it_fits_one() {
+    async fn a_stall_is_diagnosed_only_if_the_statuses_match_a_known_cause() {
         for (replicas, cause) in [
             (&[(2, 9, 9)][..], Some(HANGS)),
             (&[(2, 12, 2), (2, 12, 2)], Some(WRONG_LAST_INDEX)),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_wait_lasts_while_a_follower_advances_or_may_be_stepping_back() {
+    async fn follower_progress_and_backtracking_extend_the_timeout() {
         assert_eq!(seconds_until_stalled(|_| (2, 99, 100)).await, 5);
         assert_eq!(
             seconds_until_stalled(|second| (2, second.min(10), 100)).await,

@@ -41,8 +41,8 @@ pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
         ]),
         FaultKind::Partition => {
             let mut shapes = vec![
-                // The hardest: the followers receive all open writes, and the leader does not learn
-                // that.
+                // The hardest: the followers receive all pending writes, but the leader gets no
+                // acknowledgement.
                 PartitionShape::LeaderCannotReceive,
                 PartitionShape::LeaderAlone,
                 PartitionShape::LeaderCannotSend,

@@ -123,7 +123,11 @@ pub(super) fn batches(
                 entries.next();
             }
         }
-        Ok((!batch.items.is_empty()).then_some(batch))
+        if batch.items.is_empty() {
+            Ok(None)
+        } else {
+            Ok(Some(batch))
+        }
     };
     std::iter::from_fn(move || next_batch().transpose())
 }
@@ -168,7 +172,8 @@ mod tests {
         let grows = from.path().join("table.csv");
         fs::write(&grows, "head\n").unwrap();
         let selection = select(from.path(), "./chat", "'.'").unwrap();
-        fs::write(grows, files[3].1).unwrap();
+        let (_, grown_content, _) = files[3];
+        fs::write(grows, grown_content).unwrap();
         let sent: Result<Vec<Batch>, _> = batches(from.path(), &selection).collect();
         for batch in sent.unwrap().iter().rev() {
             let line = serde_json::to_string(batch).unwrap();

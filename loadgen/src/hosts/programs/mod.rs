@@ -23,7 +23,7 @@ use telegraft_formats::suite::{HostList, SuiteError};
 use telegraft_formats::systems::{OPTIONAL_PARTS, Promises, System, SystemFile};
 use telegraft_formats::workload::counted;
 
-use super::channel::QUEUE_CAPACITY;
+use super::channel::{Pending, QUEUE_CAPACITY};
 use super::meter::CopyProgress;
 use super::protocol::Request;
 use super::survey::collect_responses;
@@ -56,6 +56,13 @@ pub(crate) struct ProgramDescription {
     command: Vec<String>,
     peer: String,
     promises: Promises,
+}
+
+/// A batch that the host has not acknowledged yet.
+struct BatchInFlight {
+    pending: Pending,
+    bytes: u64,
+    sent_at: Instant,
 }
 
 impl Upload {
@@ -142,9 +149,9 @@ impl ProgramDescription {
         let directory = join_inside(parent, Path::new(&self.name))?;
         fs::create_dir_all(&directory)
             .map_err(|error| format!("cannot create {}: {error}", directory.display()))?;
-        let parts = OPTIONAL_PARTS.into_iter().map(|(_, promise)| promise);
+        let features = OPTIONAL_PARTS.into_iter().map(|(_, promise)| promise);
         Ok(System::File(Box::leak(Box::new(SystemFile {
-            has: parts
+            has: features
                 .filter(|promise| self.promises.has(*promise))
                 .collect(),
             name: self.name,
@@ -222,14 +229,18 @@ impl Hosts {
                 let batch = batch.map_err(|why| self.failed(host, why))?;
                 let bytes = batch.bytes.len() as u64;
                 let pending = channel.send(Request::Install(upload.file.name.clone(), batch));
-                in_flight.push_back((pending.map_err(host_error)?, bytes, Instant::now()));
+                in_flight.push_back(BatchInFlight {
+                    pending: pending.map_err(host_error)?,
+                    bytes,
+                    sent_at: Instant::now(),
+                });
             }
-            let Some((pending, bytes, sent_at)) = in_flight.pop_front() else {
+            let Some(oldest) = in_flight.pop_front() else {
                 return Ok(());
             };
-            channel.wait(&pending).map_err(host_error)?;
-            progress.advance(bytes);
-            let is_slow = sent_at.elapsed() > TARGET_DELAY;
+            channel.wait(&oldest.pending).map_err(host_error)?;
+            progress.advance(oldest.bytes);
+            let is_slow = oldest.sent_at.elapsed() > TARGET_DELAY;
             window = if is_slow { window - 1 } else { window + 1 };
             // The window stays below the channel's queue, so that no request blocks on a dead link.
             window = window.clamp(1, QUEUE_CAPACITY - 1);
@@ -252,6 +263,10 @@ impl Hosts {
         let systems = names.iter().map(|name| self.system(name));
         let systems: Vec<System> = systems.collect::<Result<_, _>>()?;
         let has_user_program = systems.iter().any(|system| system.file().is_some());
-        Ok(has_user_program.then_some(systems))
+        if has_user_program {
+            Ok(Some(systems))
+        } else {
+            Ok(None)
+        }
     }
 }

@@ -124,7 +124,8 @@ impl Selection {
             }
             Ok((path, _)) if path.as_os_str().is_empty() => Omission::WholeDirectory,
             Ok((path, metadata)) => {
-                if let Some((directory, extension)) = path.parent().zip(path.extension())
+                if let Some(directory) = path.parent()
+                    && let Some(extension) = path.extension()
                     && metadata.is_file()
                     && is_script(&root.join(&path), extension)
                 {
@@ -212,8 +213,10 @@ impl Selection {
     }
 
     pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
-        let files = self.entries.iter();
-        files.filter_map(|(path, entry)| matches!(entry, Entry::File { .. }).then_some(path))
+        self.entries
+            .iter()
+            .filter(|(_, entry)| matches!(entry, Entry::File { .. }))
+            .map(|(path, _)| path)
     }
 
     /// Returns the path of each file, safe to print.

@@ -19,10 +19,12 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::validate_runs(job, &plan.runs)?;
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
-    // This comes first, because a suite without its hosts or programs must not leave an empty
-    // result directory.
+    // Prepare the machines first, so that a missing host or program leaves no empty result
+    // directory.
     let (machines, mut installed) = programs::prepare(job, &mut plan, stop).await?;
-    installed.extend(baseline);
+    if let Some(baseline) = baseline {
+        installed.push(baseline);
+    }
 
     let mut context = JobContext::create(
         machines,
@@ -74,7 +76,7 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
 }
 
 fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
-    // A user's program has no TLS. The plan refuses it, and says why.
+    // A user's program has no TLS. `Plan::new` reports that as an error.
     if job.needs_tls() && suite.systems.iter().all(|system| system.file().is_none()) {
         suite.use_tls_by_default();
     }

@@ -64,8 +64,7 @@ pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobErr
     Ok(())
 }
 
-/// Refuses what the job's hosts cannot run. It needs no login, so `--explain` gives the same
-/// answer.
+/// Refuses what the job's hosts cannot run. The check needs no login, so `--explain` runs it too.
 pub(super) fn check_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     if job.hosts.is_some() && job.baseline.is_some() {
         let why = "--baseline-bin cannot be used with --hosts: only this build is copied to them";

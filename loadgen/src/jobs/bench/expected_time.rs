@@ -10,7 +10,7 @@ use super::{reuse, stress};
 
 /// The durations of the steps other than the load, in seconds.
 struct Overhead {
-    /// The start of a cluster, with its first election and its sync check.
+    /// The start of a cluster, with its first election and its fsync check.
     cluster_start_s: f64,
     /// The set-up and the audit of a load.
     set_up_and_audit_s: f64,
@@ -85,7 +85,7 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
     Some(Duration::from_secs_f64(seconds))
 }
 
-/// Says how long the plan takes. With a precision, that is a range.
+/// Says how long the plan takes. With `--precision`, the estimate is a range.
 pub(super) fn describe(plan: &Plan) -> Option<String> {
     let format_time = |time: Duration| match time.as_secs() as usize {
         seconds @ ..90 => counted(seconds.max(1), "second"),

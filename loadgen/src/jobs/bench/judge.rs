@@ -58,7 +58,8 @@ pub(super) fn whole_suite(
         configuration.runs.push(&run.id);
     }
     let configurations: Vec<_> = configurations.into_values().collect();
-    totals.goals = goals::judge(results, &configurations, true, &mut totals.notes)?;
+    let is_suite = true;
+    totals.goals = goals::judge(results, &configurations, is_suite, &mut totals.notes)?;
     Ok(())
 }
 

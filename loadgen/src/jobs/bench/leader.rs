@@ -19,7 +19,8 @@ const POLL: Duration = Duration::from_millis(20);
 
 /// Returns the replica that says that it leads.
 pub(super) async fn find(system: System, urls: &[String]) -> Option<NodeId> {
-    Some(driver::of(system).leader(urls).await? as NodeId + 1)
+    let index = driver::of(system).leader(urls).await?;
+    Some(index as NodeId + 1)
 }
 
 /// Transfers the leadership until replica `id` leads. `slowness` is the factor by which the
@@ -46,7 +47,7 @@ pub(super) async fn move_to(
     let moving = async {
         loop {
             if find(system, urls).await != Some(id) {
-                // The next poll shows whether it worked.
+                // The next poll shows whether the transfer succeeded.
                 let _ = timeout(
                     ATTEMPT_LIMIT,
                     driver::of(system).move_leader(urls, target_index),

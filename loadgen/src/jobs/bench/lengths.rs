@@ -20,7 +20,8 @@ pub(super) fn fit_to_recordings(plan: &mut Plan, overrides: &Overrides) -> Resul
     let original_duration = suite.duration;
     let mut seen_workloads = BTreeSet::new();
     for run in runs.iter() {
-        if !seen_workloads.insert(&run.settings.workload.name) {
+        let is_new_workload = seen_workloads.insert(&run.settings.workload.name);
+        if !is_new_workload {
             continue;
         }
         if run.replay.is_none() {

@@ -19,6 +19,7 @@ use crate::jobs::{JobContext, JobError};
 /// runs and a slow machine within half an hour.
 const EXAM_TIME: Duration = Duration::from_secs(25 * 60);
 /// The minimum preheat after a pilot run. A JVM's throughput may plateau for 10 s and then rise.
+/// A preheat loads a shared cluster once, before its first run. Each run still has its own warm-up.
 const MIN_PREHEAT: Duration = Duration::from_secs(20);
 /// The maximum number of trials in an exam with reused clusters.
 const MAX_TRIALS: u32 = 10;
@@ -83,8 +84,14 @@ pub(in crate::jobs) struct PilotList {
     installed: Vec<Installed>,
 }
 
-/// The name of each configuration, and how it reaches a steady state.
-type PilotResults = Vec<(String, Settling)>;
+/// How a configuration reaches a steady state.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::jobs) struct PilotResult {
+    name: String,
+    settling: Settling,
+}
+
+type PilotResults = Vec<PilotResult>;
 
 impl PilotList {
     async fn execute_locally(
@@ -124,7 +131,10 @@ impl PilotList {
                 if self.may_preheat && settling.rises_slowly() {
                     preheated_systems.push(system);
                 }
-                pilot_results.push((name.to_owned(), settling));
+                pilot_results.push(PilotResult {
+                    name: name.to_owned(),
+                    settling,
+                });
             }
             if context.stop.is_stopped() {
                 break;
@@ -195,8 +205,8 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
     let ramp_up_time = if plan.is_user_program_exam {
         pilot_results
             .iter()
-            .filter(|(_, settling)| settling.rises_slowly())
-            .map(|(_, settling)| settling.rise)
+            .filter(|result| result.settling.rises_slowly())
+            .map(|result| result.settling.rise)
             .max()
     } else {
         None
@@ -217,12 +227,12 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
             &mut plan.options,
             at_least(MIN_PREHEAT, ramp_up_time),
         );
-        for (_, settling) in &mut pilot_results {
-            settling.rise = Duration::ZERO;
+        for result in &mut pilot_results {
+            result.settling.rise = Duration::ZERO;
         }
     }
-    let has_changed =
-        lengthen(&mut plan.suite, &pilot_results, plan.explicit)? || ramp_up_time.is_some();
+    let was_lengthened = lengthen(&mut plan.suite, &pilot_results, plan.explicit)?;
+    let has_changed = was_lengthened || ramp_up_time.is_some();
     if has_changed {
         (plan.runs, _) = runs_of(&plan.suite)?;
     }
@@ -232,8 +242,8 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
     Ok(has_changed)
 }
 
-/// Spends the exam's time on trials. A part with a single trial keeps it, because it repeats its
-/// elections within the run.
+/// Chooses the most trials that fit into [`EXAM_TIME`]. An `[[also]]` entry with a single trial is
+/// left unchanged: such an entry measures many elections within one run.
 fn fit_trials_to_time_budget(plan: &mut Plan) -> Result<(), JobError> {
     for trials in (MIN_TRIALS..=MAX_TRIALS).rev() {
         plan.suite.trials = trials;
@@ -258,11 +268,11 @@ fn is_unthrottled(settings: &RunSettings) -> bool {
 /// Lengthens the suite's warm-ups and durations as the pilots require. Returns whether any changed.
 fn lengthen(
     suite: &mut Suite,
-    pilot_results: &[(String, Settling)],
+    pilot_results: &[PilotResult],
     explicit: ExplicitOptions,
 ) -> Result<bool, SuiteError> {
     let configurations = suite.resolve()?;
-    for (name, settling) in pilot_results {
+    for PilotResult { name, settling } in pilot_results {
         let settings = configurations
             .iter()
             .find(|settings| settings.name == *name)
@@ -271,11 +281,16 @@ fn lengthen(
             short.warmup == settings.warmup && short.duration == settings.duration
         });
         let is_long = suite.warmup == settings.warmup && suite.duration == settings.duration;
-        let has_changed = (is_short && explicit.lengthen(suite, true, *settling))
-            || (is_long && explicit.lengthen(suite, false, *settling));
+        let mut has_changed = false;
+        if is_short {
+            has_changed = explicit.lengthen(suite, true, *settling);
+        }
+        if is_long && !has_changed {
+            has_changed = explicit.lengthen(suite, false, *settling);
+        }
         if has_changed {
-            // Begin again, because lengthened short trials suit more workloads. The recursion ends
-            // because the times only grow, in a few discrete steps.
+            // Resolve the suite again: once `suite.short` is longer, more workloads may use it.
+            // The recursion ends because the times only grow, in a few discrete steps.
             lengthen(suite, pilot_results, explicit)?;
             return Ok(true);
         }
@@ -302,7 +317,10 @@ mod tests {
         assert!(
             lengthen(
                 &mut suite,
-                &[("telegraft-5-write-heavy".to_owned(), slow)],
+                &[PilotResult {
+                    name: "telegraft-5-write-heavy".to_owned(),
+                    settling: slow
+                }],
                 explicit
             )
             .unwrap()

@@ -64,10 +64,10 @@ impl Plan {
             // A draft has no time for pilot runs, so it assumes that every program needs a preheat.
             reuse::enable(&mut suite, &mut options, DRAFT_PREHEAT);
         }
-        let rounds = options
-            .precision
-            .map(|precision| Rounds::plan(&mut suite, precision));
-        let rounds = rounds.transpose()?;
+        let rounds = match options.precision {
+            Some(precision) => Some(Rounds::plan(&mut suite, precision)?),
+            None => None,
+        };
         let (runs, recording_description) = runs_of(&suite)?;
         let per_operation_option = if job.record.is_some() {
             Some("--record")
@@ -130,8 +130,12 @@ impl Plan {
     /// Lists the configurations and the expected time for the user.
     pub(super) fn outline(&self) -> Result<String, SuiteError> {
         let mut text = suite::outline(&self.shortest_suite())?;
-        text.extend(self.options.preheat.map(reuse::describe));
-        text.extend(expected_time::describe(self));
+        if let Some(preheat) = self.options.preheat {
+            text += &reuse::describe(preheat);
+        }
+        if let Some(estimate) = expected_time::describe(self) {
+            text += &estimate;
+        }
         Ok(text)
     }
 
@@ -333,7 +337,7 @@ replicas = [5]
     }
 
     #[test]
-    fn telegraft_goes_through_proxies_only_beside_a_system_that_needs_them() {
+    fn telegraft_goes_through_proxies_only_when_compared_with_a_system_that_needs_them() {
         let suite = |systems: &str| {
             format!(
                 "systems = [{systems}]\nworkloads = [\"send-only\"]\ntrials = 1\nrtt = [\"0ms\", \"10ms\"]\n"

@@ -144,9 +144,10 @@ impl RunList {
         let runs = reuse::order(listed, runs, self.preheat);
         let runner = self.runner(suite, context);
         let mut progress = self.progress(&runs, context.quiet);
-        let width_text = self
-            .precision
-            .map_or(String::new(), |precision| precision.width_text + ", ");
+        let width_text = match self.precision {
+            Some(precision) => precision.width_text + ", ",
+            None => String::new(),
+        };
         let mut totals = SuiteTotals::default();
         for (nth, run) in runs.iter().enumerate() {
             let lengths = expected_lengths(&runs, nth, self.preheat);

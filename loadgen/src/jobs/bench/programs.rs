@@ -18,8 +18,8 @@ use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::run::RunError;
 use crate::jobs::{JobError, Machines, system_files};
 
-/// Returns the machines and the programs for the runs that are left. The plan loses the runs that
-/// cannot be made with them.
+/// Returns the machines and the programs for the runs that are left. Runs that these programs
+/// cannot execute are removed from the plan.
 pub(super) async fn prepare(
     job: &Job,
     plan: &mut Plan,

@@ -37,7 +37,8 @@ pub(super) async fn interrupted_suite(
     let (nonce, overrides) =
         read_stored_suite(directory, &user_systems, job.hosts.as_ref()).map_err(resume_error)?;
     let mut opened = suite::open(&directory.join(SUITE_FILE).to_string_lossy(), &overrides)?;
-    opened.suite.fit_cpus(job.hosts.is_some(), false)?;
+    let is_built_in = false;
+    opened.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
     let mut plan = Plan::new(job, opened)?;
     plan.replayed().check(directory).map_err(resume_error)?;
     let baseline = baseline::find(job, &plan.runs).await?;
@@ -56,7 +57,9 @@ pub(super) async fn interrupted_suite(
             restore_connection_counts(&context.results, &mut plan.runs)?;
         }
         (context.machines, installed) = programs::prepare(job, &mut plan, stop).await?;
-        installed.extend(baseline);
+        if let Some(baseline) = baseline {
+            installed.push(baseline);
+        }
         let probed = context.probe(&job.build, plan.measured_time()).await?;
         record_environment(&context.results, &probed, &plan)?;
         record_hosts(&context, &plan)?;
@@ -87,12 +90,12 @@ fn read_stored_suite(
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
         (Some(testbed), Some(list)) => {
-            let further_generators = testbed.further_generators.iter().map(|host| &*host.name);
+            let extra_generators = testbed.further_generators.iter().map(|host| &*host.name);
             let names: Vec<_> = testbed
                 .generator
                 .as_deref()
                 .into_iter()
-                .chain(further_generators)
+                .chain(extra_generators)
                 .collect();
             if names.len() != list.generators() {
                 let before = match names[..] {
@@ -257,7 +260,7 @@ fn record_hosts(context: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
     if plan.finished.is_empty() {
         return machines.record(results);
     }
-    let Some((first, mut current)) = first.zip(machines.testbed().cloned()) else {
+    let (Some(first), Some(mut current)) = (first, machines.testbed().cloned()) else {
         return machines.record(results);
     };
     let previous = results.read_later("hosts")?.pop().unwrap_or(first);

@@ -225,7 +225,7 @@ impl Reuse {
         }
     }
 
-    /// Starts the cluster that begins with this run. Returns `None` if that was interrupted.
+    /// Starts the cluster that begins with this run. Returns `None` if the start was interrupted.
     async fn start(
         &self,
         runner: &Runner,
@@ -279,12 +279,12 @@ fn with_preheat_verdict(
 }
 
 impl SharedCluster {
-    /// Gives a load the next turn, with rooms and a nonce of its own.
+    /// Builds the next run on this cluster, with rooms and a nonce of its own.
     fn next_run(&mut self, runner: &Runner, mut planned: PlannedRun) -> Result<Run, JobError> {
         planned.turn = Some(self.next);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         self.next.nth += 1;
-        // The sync check has one more room.
+        // The fsync check uses one more room.
         self.next.used_rooms += scenario.people().rooms() as u64 + 1;
         let mut run = runner.build_run(&*self.launcher, &planned, scenario);
         run.options.nonce = new_nonce()?;

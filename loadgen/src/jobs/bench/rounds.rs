@@ -3,6 +3,7 @@
 //! A round is one trial of every configuration. The stopping rule uses only the width of the
 //! intervals. Stopping on the size of a difference would inflate the false positive rate.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use telegraft_cluster::say;
@@ -109,10 +110,13 @@ impl Rounds {
         let mut totals = SuiteTotals::default();
         let mut remaining_ids = list.ids.clone();
         for round in first_round..=self.max_trials {
-            let round_runs = plan.runs.iter().filter(|run| run.trial <= round);
-            let round_runs = round_runs
-                .filter_map(|run| remaining_ids.take(&run.id))
+            let round_runs: BTreeSet<String> = plan
+                .runs
+                .iter()
+                .filter(|run| run.trial <= round && remaining_ids.contains(&run.id))
+                .map(|run| run.id.clone())
                 .collect();
+            remaining_ids.retain(|id| !round_runs.contains(id));
             totals.add_round(prepared.execute_list(list.next_round(round_runs)).await?);
             // The exit code is decided, and further rounds would repeat the failure.
             if totals.interrupted || totals.failed + totals.violated + totals.not_audited > 0 {

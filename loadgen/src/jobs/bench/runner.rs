@@ -114,7 +114,7 @@ impl Runner {
         self.context.data_dir.join(&planned.id)
     }
 
-    /// Starts the cluster of a run. Returns `None` if that was interrupted.
+    /// Starts the cluster of a run. Returns `None` if the start was interrupted.
     pub(super) async fn start(
         &self,
         planned: &PlannedRun,
@@ -197,7 +197,9 @@ impl Runner {
             && self.context.machines.lost().is_none()
         {
             let rows = &result.audited.facts.scraped.cluster;
-            notes.extend(leader::change_note(wanted, rows, last_leader));
+            if let Some(note) = leader::change_note(wanted, rows, last_leader) {
+                notes.push(note);
+            }
         }
         result
             .notes
@@ -347,17 +349,22 @@ impl Runner {
                 .notes
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
-        result.notes.extend(match shutdown.kept_data {
-            Some(Ok(moved)) => Some(format!(
+        match shutdown.kept_data {
+            Some(Ok(moved)) => result.notes.push(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()
             )),
-            Some(Err(why)) => Some(format!("  the replicas' data is not kept: {why}")),
-            None if !run.cluster.hosts().is_empty() => None,
-            None => fs::remove_dir_all(&data_dir)
-                .err()
-                .map(|error| format!("{id}: cannot remove {}: {error}", data_dir.display())),
-        });
+            Some(Err(why)) => result
+                .notes
+                .push(format!("  the replicas' data is not kept: {why}")),
+            None if !run.cluster.hosts().is_empty() => {}
+            None => {
+                if let Err(error) = fs::remove_dir_all(&data_dir) {
+                    let note = format!("{id}: cannot remove {}: {error}", data_dir.display());
+                    result.notes.push(note);
+                }
+            }
+        }
     }
 
     /// Returns the replica that must lead when a run begins, if that matters.

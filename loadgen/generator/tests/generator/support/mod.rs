@@ -161,7 +161,7 @@ async fn serve(
         while let Reply::Later(later) = reply {
             reply = later.await.unwrap_or(Reply::Reset);
         }
-        let (status, body, leader) = match reply {
+        let (status, body, leader_header) = match reply {
             Reply::Response(status, body) => (status, body, String::new()),
             Reply::Leader(status, body, leader) => {
                 (status, body, format!("telegraft-leader: {leader}\r\n"))
@@ -170,7 +170,7 @@ async fn serve(
             Reply::Hang | Reply::Later(_) => std::future::pending().await,
         };
         let head = format!(
-            "HTTP/1.1 {status} Scripted\r\ncontent-length: {}\r\n{leader}\r\n",
+            "HTTP/1.1 {status} Scripted\r\ncontent-length: {}\r\n{leader_header}\r\n",
             body.len()
         );
         stream.write_all(head.as_bytes()).await?;
@@ -306,7 +306,7 @@ pub struct TestLoad<'a> {
     pub warmup: Duration,
     pub duration: Duration,
     pub threads: usize,
-    /// This machine's share of an open loop.
+    /// This machine's shard of an open loop.
     pub share: Share,
     pub stop: Stop,
     /// Whether to stop the load when the first second is over.
