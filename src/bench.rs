@@ -96,8 +96,8 @@ pub(crate) struct Args {
     repeat_unaudited: bool,
     #[command(flatten)]
     load: LoadArgs,
-    // Each type `…Options` has the settings of one topic in
-    // `loadgen/formats/src/settings/table.rs`. `--cpus` is in this one.
+    // Each `…Options` type covers one topic of `loadgen/formats/src/settings/table.rs`.
+    // For example, `ReplicaOptions` has `--cpus`.
     #[command(flatten)]
     cluster: ReplicaOptions,
     #[command(flatten)]

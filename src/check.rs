@@ -218,10 +218,8 @@ fn check_one(args: &Args, path: &Path, stop: &AtomicBool) -> Result<Verdict, His
     } else {
         ProgressBar::hidden()
     };
-    bar.set_message(
-        path.file_name()
-            .map_or_else(String::new, |name| name.to_string_lossy().into_owned()),
-    );
+    let file_name = path.file_name().unwrap_or_default();
+    bar.set_message(file_name.to_string_lossy().into_owned());
     let progress = |read| bar.set_position(read);
     let options = CheckOptions {
         max_explained: args.explain,

@@ -92,7 +92,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let mut comparison = compare(&args)?;
     let regressions = args
         .fail_on_regression
-        .map(|limit| comparison.find_regressions(limit.0).clone());
+        .map(|Percent(limit)| comparison.find_regressions(limit).clone());
     let printed = match args.format {
         Format::Text => comparison.terminal(),
         Format::Json => comparison.json() + "\n",

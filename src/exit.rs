@@ -52,8 +52,8 @@ impl Exit {
 }
 
 impl From<GoalOutcome> for Exit {
-    fn from(goal_outcome: GoalOutcome) -> Exit {
-        match goal_outcome {
+    fn from(slo_outcome: GoalOutcome) -> Exit {
+        match slo_outcome {
             GoalOutcome::Passed => Exit::Done,
             GoalOutcome::Missed => Exit::SloMissed,
             GoalOutcome::Unjudged | GoalOutcome::NoValidRun => Exit::Failed,

@@ -231,9 +231,8 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
 
 /// Puts the members of two JSON objects into one object.
 fn merge_objects(first: &str, second: &str) -> String {
-    let first = first.trim_end().strip_suffix('}');
-    let second = second.strip_prefix('{');
-    let (first, second) = first.zip(second).expect("both are JSON objects");
+    let first = first.trim_end().strip_suffix('}').expect("a JSON object");
+    let second = second.strip_prefix('{').expect("a JSON object");
     format!("{first},{second}")
 }
 

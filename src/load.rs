@@ -134,14 +134,14 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         build: args::build(),
         quiet,
     };
-    let (outcome, goal_outcome) = runtime::launcher()?.block_on(async {
+    let (outcome, slo_outcome) = runtime::launcher()?.block_on(async {
         let interrupt = runtime::interrupt()?;
         load::run(job, options, interrupt)
             .await
             .map_err(Failure::from)
     })?;
     publish::finish(
-        exit_code(&outcome, goal_outcome),
+        exit_code(&outcome, slo_outcome),
         &outcome.directory,
         &outcome.notes,
         quiet,
@@ -151,12 +151,12 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit_code(outcome: &Outcome, goal_outcome: GoalOutcome) -> Exit {
+fn exit_code(outcome: &Outcome, slo_outcome: GoalOutcome) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,
         Some(audit::Verdict::Impossible(_)) => Exit::Failed,
-        _ => goal_outcome.into(),
+        _ => slo_outcome.into(),
     }
 }
 

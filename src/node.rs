@@ -301,7 +301,7 @@ async fn wait_for_cluster(args: &Args) -> Result<FullStatus, RequestError> {
                 }
                 tokio::time::sleep(JOIN_INTERVAL).await;
             }
-            answer => return answer,
+            result => return result,
         }
     }
 }
@@ -344,11 +344,10 @@ fn peer(text: &str) -> Result<(u64, String), String> {
     let (id, address) = text
         .split_once('=')
         .ok_or_else(|| format!("{help}: the = is missing"))?;
-    let id = id
-        .parse()
-        .ok()
-        .filter(|id| *id > 0)
-        .ok_or_else(|| format!("{help}: {id:?} is not a number from 1"))?;
+    let id = match id.parse::<u64>() {
+        Ok(id @ 1..) => id,
+        _ => return Err(format!("{help}: {id:?} is not a number from 1")),
+    };
     let (host, port) = address
         .rsplit_once(':')
         .ok_or_else(|| format!("{help}: the port is missing"))?;

@@ -109,13 +109,21 @@ impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
 fn option(setting: Setting) -> Arg {
     let definition = setting.definition();
     let help = definition.help;
-    let summary = help.split_once(".\n\n").map(|(first, _)| first);
+    let (summary, long_help) = match help.split_once(".\n\n") {
+        Some((first_paragraph, _)) => (first_paragraph, Some(help)),
+        None => (help, None),
+    };
+    let short = if setting == Setting::Operations {
+        Some('n')
+    } else {
+        None
+    };
     Arg::new(setting.name())
         .long(setting.name())
-        .short((setting == Setting::Operations).then_some('n'))
+        .short(short)
         .value_name(definition.value_name)
-        .help(summary.unwrap_or(help))
-        .long_help(summary.map(|_| help))
+        .help(summary)
+        .long_help(long_help)
         .help_heading(match definition.topic {
             Topic::Replicas | Topic::Tuning | Topic::Security | Topic::Peers => heading::CLUSTER,
             Topic::Elections => heading::RUNS,

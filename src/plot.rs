@@ -122,7 +122,11 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         y: args.y.clone(),
         series: args.series.clone(),
         bars: args.bars,
-        log: (!args.log.is_empty()).then(|| [LogAxes::X, LogAxes::Y].map(is_log)),
+        log: if args.log.is_empty() {
+            None
+        } else {
+            Some([LogAxes::X, LogAxes::Y].map(is_log))
+        },
         title: args.title.clone(),
         subtitle: args.subtitle.clone(),
         x_label: args.x_label.clone(),

@@ -163,7 +163,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         return paper(&args, out);
     }
     if let Some(directory) = criterion {
-        check_imported(&args, directory, args.directories.len() > 1)?;
+        let is_mixed = args.directories.len() > 1;
+        check_imported(&args, directory, is_mixed)?;
     }
     if let Some(file) = &args.write_up {
         return refresh_write_up(&args, out, file);

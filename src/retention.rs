@@ -10,12 +10,12 @@ pub(crate) struct RetentionArgs {
     /// Drop old messages, and keep at least N of the newest ones [default: keep all].
     ///
     /// The current leader's setting applies to all replicas.
-    #[arg(long, value_name = "N", value_parser = messages)]
+    #[arg(long, value_name = "N", value_parser = parse_messages)]
     retain_messages: Option<u64>,
     /// Drop old messages, and keep at least this many bytes of the log [default: keep all].
     ///
     /// A replica deletes whole log segments, so it needs disk space for two more (see --segment-bytes).
-    #[arg(long, value_name = "BYTES", value_parser = bytes)]
+    #[arg(long, value_name = "BYTES", value_parser = parse_bytes)]
     retain_bytes: Option<u64>,
 }
 
@@ -39,13 +39,13 @@ pub(crate) enum AmountError {
     TooLarge,
 }
 
-fn messages(text: &str) -> Result<u64, AmountError> {
+fn parse_messages(text: &str) -> Result<u64, AmountError> {
     not_zero(text.parse().or_else(|_| parse_count(text))?)
 }
 
 /// Parses a message count for a history file. JSON readers keep integers exact only below 2^53.
 pub(crate) fn recorded_messages(text: &str) -> Result<u64, AmountError> {
-    let messages = messages(text)?;
+    let messages = parse_messages(text)?;
     if messages < 1 << 53 {
         Ok(messages)
     } else {
@@ -53,7 +53,7 @@ pub(crate) fn recorded_messages(text: &str) -> Result<u64, AmountError> {
     }
 }
 
-fn bytes(text: &str) -> Result<u64, AmountError> {
+fn parse_bytes(text: &str) -> Result<u64, AmountError> {
     not_zero(text.parse().or_else(|_| parse_size(text))?)
 }
 
@@ -71,14 +71,14 @@ mod tests {
 
     #[test]
     fn amounts_may_have_units() {
-        assert_eq!(messages("300"), Ok(300));
-        assert_eq!(messages("1.5M"), Ok(1_500_000));
-        assert_eq!(bytes("1GB"), Ok(1_000_000_000));
-        assert_eq!(bytes("0"), Err(AmountError::Zero));
+        assert_eq!(parse_messages("300"), Ok(300));
+        assert_eq!(parse_messages("1.5M"), Ok(1_500_000));
+        assert_eq!(parse_bytes("1GB"), Ok(1_000_000_000));
+        assert_eq!(parse_bytes("0"), Err(AmountError::Zero));
         assert_eq!(
             recorded_messages("9007199254740992"),
             Err(AmountError::TooLarge)
         );
-        assert!(messages("1GB").is_err());
+        assert!(parse_messages("1GB").is_err());
     }
 }

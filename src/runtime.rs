@@ -102,7 +102,8 @@ fn is_ignored(kind: SignalKind) -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok());
-    mask.is_some_and(|mask| mask >> (kind.as_raw_value() - 1) & 1 == 1)
+    let signal_bit = 1_u128 << (kind.as_raw_value() - 1);
+    mask.is_some_and(|mask| mask & signal_bit != 0)
 }
 
 /// Returns a future that completes at the first signal. A second signal ends the process at once,

@@ -27,7 +27,8 @@ pub mod load {
         interrupt: impl Future<Output = ()> + Send,
     ) -> Result<Outcome, JobError> {
         let running = crate::jobs::load::run(job, JobOptions::default(), interrupt);
-        Ok(running.await?.0)
+        let (outcome, _slo_outcome) = running.await?;
+        Ok(outcome)
     }
 }
 

@@ -82,7 +82,7 @@ fn run_sends(seconds: u64) -> RunOutcome {
 }
 
 #[test]
-fn each_drawn_operation_is_sent_once() {
+fn each_scheduled_operation_is_sent_once() {
     let _lock = lock_machine();
     run_sends(3);
 }
@@ -226,8 +226,8 @@ fn expected_response_times(
     let mut free: BinaryHeap<Reverse<u64>> = (0..connections).map(|_| Reverse(0)).collect();
     let response_time = |due: f64| {
         let Reverse(free_ns) = free.pop().expect("there are connections");
-        let taken = due.max(free_ns as f64 / 1e9);
-        let mut done = taken + service;
+        let started = due.max(free_ns as f64 / 1e9);
+        let mut done = started + service;
         if stall.contains(&done) {
             done = stall.end;
         }
@@ -312,7 +312,13 @@ fn when_idle_response_times_show_the_whole_length_of_a_stall() {
     let _lock = lock_machine();
     // Try three times: if other processes take the CPU for a tenth of a second at the wrong
     // moment, the server is slower than it reports.
-    let failures: Vec<String> = (0..3).map_while(|_| measure_stall().err()).collect();
+    let mut failures = Vec::new();
+    for _ in 0..3 {
+        match measure_stall() {
+            Ok(()) => break,
+            Err(failure) => failures.push(failure),
+        }
+    }
     assert!(failures.len() < 3, "{failures:?}");
 }
 

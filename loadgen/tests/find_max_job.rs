@@ -316,7 +316,7 @@ async fn when_idle_each_probe_is_a_run_at_a_rate_up_to_the_highest_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_operation_that_was_never_due_does_not_miss_its_slo() {
+async fn an_operation_that_was_never_scheduled_does_not_miss_its_slo() {
     let url = start_server(100_000.0).await;
     let dir = TempDir::new().unwrap();
     let sends = "[operations.send]\nweight = 1\n";

@@ -11,7 +11,7 @@ use super::remote::{LEADER_UNAVAILABLE, Remote, RequestError};
 
 /// How often to try again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
-/// How long an election or another change may take.
+/// How long to retry while an election or another change is in progress.
 pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long a new replica may refuse the leader. It does so at first if it has not heard of that
@@ -34,15 +34,23 @@ pub(super) enum Change {
     Lead { id: u64 },
 }
 
+/// The temporary failures after which a change is retried.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Retry {
+    /// The cluster is busy with an election or another change.
+    WhileBusy,
+    /// As `WhileBusy`, and also while the learner lags or no replica responds.
+    UntilCaughtUp,
+}
+
 impl Change {
-    /// Makes the change, and retries while the cluster is busy, until `timeout`. If
-    /// `is_promotion`, it also retries while the learner lags or no replica responds.
-    /// `on_retry` gets the error of each attempt that is retried.
+    /// Makes the change, and retries until `timeout`. `on_retry` gets the error of each attempt
+    /// that is retried.
     pub(super) async fn make(
         &self,
         remote: &Remote,
         timeout: Duration,
-        is_promotion: bool,
+        retry: Retry,
         mut on_retry: impl FnMut(&RequestError),
     ) -> Result<(), RequestError> {
         let since = Instant::now();
@@ -80,7 +88,7 @@ impl Change {
                 .is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
             // The target may lag behind the leader.
             let may_be_stale = may_have_applied && is_gone;
-            let awaits_learner = is_promotion
+            let awaits_learner = retry == Retry::UntilCaughtUp
                 && (error.is("not-caught-up") || matches!(error, RequestError::Unreachable(_)));
             let is_temporary = is_busy
                 || may_accept_leader_soon
@@ -112,9 +120,10 @@ impl Change {
         let member = |id| status.members.iter().find(|member| member.id == id);
         match self {
             Change::Put { id, wanted } => {
-                member(*id).is_some_and(|listed| {
+                let is_listed = member(*id).is_some_and(|listed| {
                     listed.peer == wanted.peer && listed.voter == wanted.voter
-                }) && wanted.replaces.is_none_or(|old| member(old).is_none())
+                });
+                is_listed && wanted.replaces.is_none_or(|old| member(old).is_none())
             }
             Change::Remove { id } => member(*id).is_none(),
             Change::Lead { id } => status

@@ -38,8 +38,8 @@ struct MemberProgress<'a> {
 }
 
 impl Comparison {
-    /// Compares the digests after the newest entry that all members have applied. It leaves out
-    /// those that cannot take part.
+    /// Compares the digests after the newest entry that all members have applied. Skips members
+    /// that do not respond, have applied nothing, or lag too far behind.
     pub(super) async fn make(remote: &Remote, members: &Members) -> Result<Self, Failure> {
         let mut applied = Vec::new();
         let mut left_out = Vec::new();

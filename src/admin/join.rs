@@ -9,7 +9,7 @@ use telegraft_cluster::http::api::{FullStatus, MemberWanted, StatusAnswer};
 use telegraft_cluster::say;
 use telegraft_formats::workload::units::parse_duration;
 
-use super::change::Change;
+use super::change::{Change, Retry};
 use super::make_change;
 use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
@@ -32,8 +32,8 @@ pub(crate) struct NewReplica {
 }
 
 impl NewReplica {
-    /// The address of the new replica. Without `--peer`, it is a free one on this machine, if the
-    /// others are there too.
+    /// The peer address of the new replica. Without `--peer`, a free loopback port is chosen,
+    /// provided that all members use loopback.
     fn address(&self, status: &NodeStatus, id: u64) -> Result<String, Failure> {
         if let Some(peer) = &self.peer {
             return Ok(peer.clone());
@@ -108,15 +108,19 @@ pub(crate) async fn add(
     let peer = new.address(status, id)?;
     check_conflicts(status, id, &peer, replaced)?;
     let old = replaced.map(|old| super::member(status, old)).transpose()?;
-    let put = |voter, replaces| Change::Put {
-        id,
-        wanted: MemberWanted {
-            peer: peer.clone(),
-            voter,
-            replaces,
-        },
+    let learner = MemberWanted {
+        peer: peer.clone(),
+        voter: false,
+        replaces: None,
     };
-    let added = make_change(remote, put(false, None)).await;
+    let added = make_change(
+        remote,
+        Change::Put {
+            id,
+            wanted: learner,
+        },
+    )
+    .await;
     added.map_err(|reason| match old {
         Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
             "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
@@ -149,7 +153,12 @@ pub(crate) async fn add(
     let learner_advice = format!(
         "Replica {id} stays a learner. {resume_advice}. To remove it: telegraft admin remove {id}"
     );
-    let promotion = put(true, replaced);
+    let voter = MemberWanted {
+        peer: peer.clone(),
+        voter: true,
+        replaces: replaced,
+    };
+    let promotion = Change::Put { id, wanted: voter };
     let promoted = tokio::select! {
         () = runtime::interrupt()? => return Err(Failure::Interrupted(learner_advice)),
         promoted = promote(remote, &promotion, id, new.timeout, explain) => promoted,
@@ -161,11 +170,12 @@ pub(crate) async fn add(
         )),
         (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
         (Err(reason), _) => {
-            // This learner will never catch up, and its address would be in the way of the next
-            // try.
-            let is_rolled_back = is_new
-                && reason.is("wrong-peer")
-                && make_change(remote, Change::Remove { id }).await.is_ok();
+            let is_rolled_back = if is_new && reason.is("wrong-peer") {
+                // This learner will never catch up, and its address would block the next attempt.
+                make_change(remote, Change::Remove { id }).await.is_ok()
+            } else {
+                false
+            };
             let advice = if is_rolled_back {
                 format!(
                     "The membership is unchanged. Check that {peer} is the new replica, and not one of another cluster \
@@ -218,5 +228,7 @@ async fn promote(
         }
         progress.set_message(message);
     };
-    promotion.make(remote, timeout, true, show_refusal).await
+    promotion
+        .make(remote, timeout, Retry::UntilCaughtUp, show_refusal)
+        .await
 }

@@ -9,7 +9,7 @@ mod table;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use change::{BUSY_TIMEOUT, Change};
+use change::{BUSY_TIMEOUT, Change, Retry};
 use clap::Subcommand;
 use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
@@ -200,11 +200,13 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
         }
         Command::AddLearner { id, peer } => {
             join::check_conflicts(status, id, &peer, None)?;
-            put_member(remote, id, peer, false).await?;
+            let voter = false;
+            put_member(remote, id, peer, voter).await?;
             format!("Replica {id} is a learner.")
         }
         Command::Promote { id } => {
-            put_member(remote, id, member(status, id)?.peer.clone(), true).await?;
+            let voter = true;
+            put_member(remote, id, member(status, id)?.peer.clone(), voter).await?;
             format!("Replica {id} is a voter.")
         }
         Command::Move { id, peer } => {
@@ -239,6 +241,7 @@ fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
 /// Says what is wrong with a replica that has just moved, once its peers have tried the new
 /// address.
 async fn warn_of_member_error(remote: &Remote, id: u64) {
+    // The wait is longer if the replicas are far away.
     tokio::time::sleep(limit_across(REDIAL_TIME)).await;
     let Ok(status) = remote.full_status().await else {
         return;
@@ -266,7 +269,9 @@ async fn put_member(
 }
 
 async fn make_change(remote: &Remote, change: Change) -> Result<(), RequestError> {
-    change.make(remote, BUSY_TIMEOUT, false, |_| {}).await
+    change
+        .make(remote, BUSY_TIMEOUT, Retry::WhileBusy, |_| {})
+        .await
 }
 
 fn show(format: Format, document: &impl Serialize, text: &str) -> Result<(), Failure> {

@@ -36,7 +36,7 @@ pub(crate) enum RequestError {
 }
 
 impl RequestError {
-    /// Classifies a failed request to `url`. It ignores that a change may have taken effect.
+    /// Classifies a failed request to `url`. The caller must detect changes with unknown outcomes.
     fn classify(url: &str, error: &AskError) -> Self {
         match error.problem() {
             Some(problem) => RequestError::Refused(Box::new(problem)),
@@ -92,7 +92,11 @@ impl Remote {
             let status = &full.answer.status;
             (is_member(status), status.term, status.last_index)
         });
-        newest.ok_or(refusal.unwrap_or(RequestError::Unreachable(failures)))
+        match (newest, refusal) {
+            (Some(status), _) => Ok(status),
+            (None, Some(refusal)) => Err(refusal),
+            (None, None) => Err(RequestError::Unreachable(failures)),
+        }
     }
 
     /// Returns the targets that belong to another cluster, each with that cluster's id.

@@ -139,10 +139,10 @@ impl Member {
     /// it. For that replica itself, the peer errors of all members are used.
     fn new(listed: &MemberStatus, statuses: &Statuses, newest: &FullStatus) -> Self {
         let id = listed.id;
-        let answer = &statuses[&id];
-        let status = answer.as_ref().ok().map(|full| &full.answer.status);
+        let response = &statuses[&id];
+        let status = response.as_ref().ok().map(|full| &full.answer.status);
         let peer = newest.answer.status.peers.iter().find(|peer| peer.id == id);
-        let own_error = match answer {
+        let own_error = match response {
             Ok(full) => full.details.error.clone(),
             Err(error) => Some(error.to_string()),
         };
@@ -154,7 +154,7 @@ impl Member {
         let mut errors = reporters.iter().flat_map(|full| &full.details.peer_errors);
         let peer_error = errors.find(|error| error.id == id);
         let is_cut_off = status.is_none_or(|status| status.leader.is_none());
-        let full = answer.as_ref().ok();
+        let full = response.as_ref().ok();
         Member {
             id,
             certificate_expiry_unix_s: full.and_then(|full| full.certificate_expiry_unix_s),
@@ -185,9 +185,9 @@ async fn fetch_missing(remote: &Remote, source: &FullStatus, statuses: &mut Stat
     let mut requests = JoinSet::new();
     for member in &source.members {
         let id = member.id;
-        let answer = statuses.entry(id).or_insert(Err(StatusError::NoUrl));
+        let response = statuses.entry(id).or_insert(Err(StatusError::NoUrl));
         if let Some(url) = member.url.clone()
-            && matches!(answer, Err(StatusError::NoUrl))
+            && matches!(response, Err(StatusError::NoUrl))
         {
             let remote = remote.clone();
             let cluster_id = source.cluster_id.clone();

@@ -165,7 +165,9 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         ..LocalOptions::new(args::binary()?, data_dir)
     };
     // Check the certificates here, or each replica would print the same error.
-    args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    if let Some(directory) = &args.certs {
+        ReplicaCerts::load(directory)?;
+    }
     let allowed_origins = args.allow_origin.iter().map(Origin::to_string);
     let extras = Extras {
         certs: args.certs.clone(),

@@ -34,8 +34,8 @@ fn the_short_help_of_bench_fits_one_screen_and_the_long_one_has_everything() {
         .into_iter()
         .find(|command| command.get_name() == "bench")
         .unwrap();
-    let [short, long] =
-        [bench.render_help(), bench.render_long_help()].map(|help| help.to_string());
+    let short = bench.render_help().to_string();
+    let long = bench.render_long_help().to_string();
     assert!(short.lines().count() <= 50, "{short}");
     assert!(short.contains("-n, --operations"), "{short}");
     let valid = examples(&short).into_iter().flat_map(Cli::try_parse_from);

@@ -48,10 +48,10 @@ pub(super) async fn check(
 
 /// Copies the files of these systems into the result directory.
 pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), ResultsError> {
-    let mut files = systems.iter().filter_map(|system| system.file());
-    files.try_for_each(|file| {
-        results.write(&SystemFile::copy_name(&file.name), file.text.as_bytes())
-    })
+    for file in systems.iter().filter_map(|system| system.file()) {
+        results.write(&SystemFile::copy_name(&file.name), file.text.as_bytes())?;
+    }
+    Ok(())
 }
 
 /// Warns of each program that was modified after the suite in `directory` began.

@@ -22,7 +22,11 @@ pub(crate) async fn start(
     extras: Extras,
     delay: LinkFault,
 ) -> Result<Box<Local>, LocalError> {
-    let volatile_data_dir = options.disk.map(|_| options.data_dir.clone());
+    let volatile_data_dir = if options.disk.is_some() {
+        Some(options.data_dir.clone())
+    } else {
+        None
+    };
     let mut local = Local {
         delay,
         volatile_data_dir,
@@ -91,11 +95,10 @@ impl Launcher for Local {
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
         let mut outcome = Ok(());
         for &(from, to, fault) in links {
-            outcome = outcome.and(self.cluster.set_link(
-                from,
-                to,
-                combine_faults(self.delay, fault),
-            ));
+            let result = self
+                .cluster
+                .set_link(from, to, combine_faults(self.delay, fault));
+            outcome = outcome.and(result);
         }
         outcome
     }
@@ -134,9 +137,10 @@ impl Launcher for Local {
     }
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
-        let data_dir = self.volatile_data_dir.as_ref();
-        let kept = data_dir.map(|data_dir| copy_replica_data(data_dir, self.replicas().len()));
-        kept.transpose()
+        let Some(data_dir) = &self.volatile_data_dir else {
+            return Ok(None);
+        };
+        copy_replica_data(data_dir, self.replicas().len()).map(Some)
     }
 
     fn stop(self: Box<Self>) -> Launching<'static> {

@@ -43,9 +43,10 @@ impl CpuReading {
     pub(crate) fn since(&self, earlier: &CpuReading) -> Option<MachineUse> {
         let cpu_use = self.ticks.since(earlier.ticks)?;
         let quotas = self.quotas.iter().zip(&earlier.quotas);
-        let shares = quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));
+        let quota_utilisations =
+            quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));
         Some(MachineUse {
-            busy: shares.fold(cpu_use.busy, f64::max),
+            busy: quota_utilisations.fold(cpu_use.busy, f64::max),
             ..cpu_use
         })
     }
@@ -56,7 +57,9 @@ pub(crate) fn listen_overflows() -> Option<u64> {
     let text = fs::read_to_string("/proc/net/netstat").ok()?;
     // A line of names is followed by one of values.
     let mut lines = text.lines().filter(|line| line.starts_with("TcpExt:"));
-    let mut counters = lines.next()?.split(' ').zip(lines.next()?.split(' '));
+    let names = lines.next()?.split(' ');
+    let values = lines.next()?.split(' ');
+    let mut counters = names.zip(values);
     let (_, value) = counters.find(|(name, _)| *name == "ListenOverflows")?;
     value.parse().ok()
 }
@@ -137,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_are_those_of_the_time_between_two_readings() {
+    fn utilisation_and_steal_cover_the_time_between_two_readings() {
         let parse = |stat| Ticks::parse(stat, |cpu| cpu != 1).unwrap();
         let before =
             parse("cpu  9 9 9 9 9 9 9 9\ncpu0 100 0 50 800 50 0 0 10 7 0\ncpu1 0 0 0 0 0 0 0 0\n");

@@ -30,7 +30,7 @@ pub(crate) struct ResourceUsage {
     pub(crate) hosts: Vec<(String, MachineUse)>,
 }
 
-/// Controls a cluster that it has started. Dropping it kills all processes.
+/// Controls the processes and links of a running cluster. Dropping it kills all processes.
 pub(crate) trait Launcher: Send + Sync {
     /// Returns all replicas in the order of their ids, also those that do not run.
     fn replicas(&self) -> Vec<Replica>;

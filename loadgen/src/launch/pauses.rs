@@ -71,10 +71,9 @@ impl PauseLog {
 
     fn within(&self, time: Range<Instant>) -> Duration {
         let overlap = |pause: &Range<Instant>| {
-            pause
-                .end
-                .min(time.end)
-                .saturating_duration_since(pause.start.max(time.start))
+            let start = pause.start.max(time.start);
+            let end = pause.end.min(time.end);
+            end.saturating_duration_since(start)
         };
         self.pauses.iter().map(overlap).sum()
     }
@@ -85,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_long_gaps_count_and_only_within_the_time_that_is_asked_for() {
+    fn long_gaps_are_pauses_and_are_clipped_to_the_queried_range() {
         let last_tick = Instant::now();
         let at = |ms| last_tick + Duration::from_millis(ms);
         let mut log = PauseLog {

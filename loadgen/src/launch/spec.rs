@@ -24,7 +24,7 @@ const OVERLOAD_THREADS: usize = 4;
 /// The settings of a cluster. [`LocalOptions`] and [`Extras`] describe most of them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Spec {
-    /// An agent gets only its name, because a user's program cannot be deserialized.
+    /// An agent gets only the system's name, because a user's system cannot be deserialized.
     #[serde(skip)]
     pub(crate) system: System,
     pub(crate) replicas: usize,
@@ -51,8 +51,8 @@ pub(crate) struct Spec {
 }
 
 impl Spec {
-    /// Returns the options of its replicas on one machine. `program` is that of another system than
-    /// Telegraft.
+    /// Returns the options for running the replicas on one machine. `program` is the binary of a
+    /// system other than Telegraft, such as etcd.
     pub(crate) fn options(
         &self,
         binary: &Path,

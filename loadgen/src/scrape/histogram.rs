@@ -15,7 +15,7 @@ impl Histogram {
     /// inconsistent or have a negative bound.
     pub(super) fn from_buckets(mut buckets: Vec<(f64, f64)>) -> Option<Histogram> {
         buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-        let ascend = buckets.windows(2).all(|pair| {
+        let is_ascending = buckets.windows(2).all(|pair| {
             let (bound, count) = pair[0];
             let (next_bound, next_count) = pair[1];
             bound < next_bound && count <= next_count
@@ -26,7 +26,11 @@ impl Histogram {
             && *first_count >= 0.0
             && *last_bound == f64::INFINITY
             && last_count.is_finite();
-        (ascend && is_complete).then_some(Histogram { buckets, sum: None })
+        if is_ascending && is_complete {
+            Some(Histogram { buckets, sum: None })
+        } else {
+            None
+        }
     }
 
     /// Sets the sum of the observations.
@@ -93,17 +97,17 @@ impl Histogram {
         if rank <= 0.0 {
             return None;
         }
-        let mut lower_bound = 0.0;
+        let mut lower_bound: f64 = 0.0;
         let mut count_below = 0.0;
         for (bound, count) in &self.buckets {
             if *count >= rank {
                 return if bound.is_finite() {
-                    Some(
-                        lower_bound
-                            + (bound - lower_bound) * (rank - count_below) / (count - count_below),
-                    )
+                    let width = bound - lower_bound;
+                    Some(lower_bound + width * (rank - count_below) / (count - count_below))
+                } else if lower_bound > 0.0 {
+                    Some(lower_bound)
                 } else {
-                    (lower_bound > 0.0).then_some(lower_bound)
+                    None
                 };
             }
             lower_bound = *bound;

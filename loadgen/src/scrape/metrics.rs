@@ -30,7 +30,7 @@ pub(super) struct Metrics {
     pub(super) raft_messages: Option<f64>,
     /// The last entry in the newest checkpoint.
     pub(super) checkpoint: Option<f64>,
-    /// How long it took to write, in seconds.
+    /// How long the newest checkpoint took to write, in seconds.
     pub(super) checkpoint_s: Option<f64>,
     /// In the order of [`STAGES`], in seconds.
     pub(super) stages: [Option<Histogram>; STAGES.len()],
@@ -69,8 +69,9 @@ impl Metrics {
                 }
                 name => {
                     if let Some(nth) = histogram_index(name.strip_suffix("_bucket"), &sample) {
-                        let bound = sample.label("le").and_then(|le| le.parse().ok());
-                        buckets[nth].extend(bound.map(|bound| (bound, sample.value)));
+                        if let Some(bound) = sample.label("le").and_then(|le| le.parse().ok()) {
+                            buckets[nth].push((bound, sample.value));
+                        }
                     } else if let Some(nth) = histogram_index(name.strip_suffix("_sum"), &sample) {
                         sums[nth] = value;
                     }
@@ -88,7 +89,11 @@ impl Metrics {
     pub(super) fn refusals_since(&self, before: &Metrics) -> impl Iterator<Item = (&str, u64)> {
         self.refusals.iter().filter_map(|(reason, now)| {
             let increase = now.saturating_sub(*before.refusals.get(reason).unwrap_or(&0));
-            (increase > 0).then_some((reason.as_str(), increase))
+            if increase > 0 {
+                Some((reason.as_str(), increase))
+            } else {
+                None
+            }
         })
     }
 

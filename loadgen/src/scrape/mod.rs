@@ -38,8 +38,8 @@ use self::stages::Stages;
 
 /// The time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
-/// How long a near replica may take to answer. It is less than a second, so that the next scrape is
-/// punctual.
+/// The timeout of a scrape, before the allowance for a replica's RTT. It is under a second, so that
+/// the next scrape starts on time.
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
 /// If the load ends this shortly before a scrape, that scrape still happens. Timers are not exact,
 /// and the last second of a run needs the scrape at its end.
@@ -176,8 +176,9 @@ impl Scraper {
         for member in &newest.members {
             if let Some(url) = &member.url
                 && self.replicas.len() < MAX_MEMBERS
-                && known.insert(member.id)
+                && !known.contains(&member.id)
             {
+                known.insert(member.id);
                 self.replicas.push(url.clone());
                 joined.push(member.id);
             }
@@ -213,13 +214,18 @@ async fn scrape_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
     round
 }
 
+/// A round of scrapes. Round `number` is scheduled that many seconds after the start.
+struct NumberedRound {
+    number: u32,
+    scrapes: Round,
+}
+
 /// The rows of a run.
 struct ScrapedRows {
     run_id: String,
     /// Each row with the position of its replica.
     rows: Vec<(usize, ClusterLine)>,
-    /// The last round and its number.
-    last: Option<(u32, Round)>,
+    last_round: Option<NumberedRound>,
     /// The replicas' ids. Until a replica answers, its id is assumed to be its position, from 1.
     ids: Vec<u64>,
     /// The stages of each replica.
@@ -237,12 +243,12 @@ impl ScrapedRows {
             run_id,
             rows: Vec::new(),
             refusals: BTreeMap::new(),
-            last: None,
+            last_round: None,
             ids: (1..).take(replicas).collect(),
         }
     }
 
-    /// Adds replicas, which the next round has too.
+    /// Adds replicas that are scraped from the next round on.
     fn add_replicas(&mut self, ids: Vec<u64>) {
         self.ids.extend(ids);
         self.stages.resize_with(self.ids.len(), Stages::default);
@@ -257,14 +263,19 @@ impl ScrapedRows {
             }
         }
         self.changes.observe(&round);
-        let before = self.last.as_ref().map(|(_, round)| round);
+        let before = self.last_round.as_ref().map(|last| &last.scrapes);
         self.changes.observe_checkpoints(before, &round);
         if let Some(second) = round_number.checked_sub(1) {
             let scrapes = round.iter().flatten();
             let highest_last_index = scrapes.map(|scrape| scrape.status.last_index).max();
-            let previous = self.last.as_ref().filter(|(last, _)| *last == second);
             for (index, scrape) in round.iter().enumerate() {
-                let earlier = previous.and_then(|(_, round)| round.get(index)?.as_ref());
+                // Rates need the scrape at the start of this second.
+                let earlier = match &self.last_round {
+                    Some(last) if last.number == second => {
+                        last.scrapes.get(index).and_then(Option::as_ref)
+                    }
+                    _ => None,
+                };
                 let row = match scrape {
                     Some(scrape) => scrape.row(
                         &self.run_id,
@@ -286,7 +297,10 @@ impl ScrapedRows {
                 self.rows.push((index, row));
             }
         }
-        self.last = Some((round_number, round));
+        self.last_round = Some(NumberedRound {
+            number: round_number,
+            scrapes: round,
+        });
     }
 
     /// Returns all rows, each with its replica's id.

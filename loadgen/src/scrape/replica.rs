@@ -46,9 +46,10 @@ impl Scrape {
             }
         };
         // `unreachable` is a word of the result files, and no replica reports it.
-        let role = status.role.parse().ok();
-        let role = role.filter(|role| *role != ReplicaRole::Unreachable);
-        let role = role.ok_or_else(|| format!("{url}: {:?} is not a role", status.role))?;
+        let role = match status.role.parse::<ReplicaRole>() {
+            Ok(role) if role != ReplicaRole::Unreachable => role,
+            _ => return Err(format!("{url}: {:?} is not a role", status.role)),
+        };
         let metrics = client.get(url, "/metrics").await.map_err(failed)?;
         if metrics.len() > MAX_RESPONSE_BYTES {
             return Err(format!(

@@ -140,7 +140,7 @@ mod tests {
     }
 
     /// Returns the count, the mean and the three percentiles of `commit`.
-    fn commit(scrapes: &[Metrics]) -> Option<(u64, Option<f64>, [Option<u64>; 3])> {
+    fn commit_stats(scrapes: &[Metrics]) -> Option<(u64, Option<f64>, [Option<u64>; 3])> {
         let rows = rows(scrapes);
         let row = rows.into_iter().find(|row| row.stage == "commit")?;
         let percentiles = [row.p50_us, row.p90_us, row.p99_us];
@@ -156,20 +156,23 @@ mod tests {
         ];
         // 90 fast and 10 slow entries: (90 × 0.5 ms + 10 × 1.5 ms) / 100.
         let expected = (100, Some(600.0), [Some(556), Some(1000), Some(1900)]);
-        assert_eq!(commit(&scrapes), Some(expected));
+        assert_eq!(commit_stats(&scrapes), Some(expected));
         let ends = [scrapes[0].clone(), scrapes[2].clone()];
-        assert_eq!(commit(&ends), Some(expected));
+        assert_eq!(commit_stats(&ends), Some(expected));
         let stages: Vec<String> = rows(&ends).into_iter().map(|row| row.stage).collect();
         assert_eq!(stages, ["queue", "log_write", "commit", "apply"]);
     }
 
     #[test]
     fn an_unused_stage_has_no_times_and_a_single_scrape_has_no_rows() {
-        let still = [metrics(9.0, 10, 5), metrics(9.1, 10, 5)];
-        assert_eq!(commit(&still), Some((0, None, [None; 3])));
-        assert_eq!(commit(&still[..1]), None);
-        assert_eq!(commit(&[]), None);
-        assert_eq!(commit(&[Metrics::default(), Metrics::default()]), None);
+        let idle = [metrics(9.0, 10, 5), metrics(9.1, 10, 5)];
+        assert_eq!(commit_stats(&idle), Some((0, None, [None; 3])));
+        assert_eq!(commit_stats(&idle[..1]), None);
+        assert_eq!(commit_stats(&[]), None);
+        assert_eq!(
+            commit_stats(&[Metrics::default(), Metrics::default()]),
+            None
+        );
     }
 
     #[test]
@@ -183,17 +186,20 @@ mod tests {
             metrics(0.1, 500, 0),
         ];
         assert_eq!(
-            commit(&scrapes).map(|(count, ..)| count),
+            commit_stats(&scrapes).map(|(count, ..)| count),
             Some(4 + 10 + 500)
         );
         // The first process has only one scrape, so its counts may be from before the window.
         let once = [metrics(9.0, 100, 0), metrics(0.1, 3, 0)];
-        assert_eq!(commit(&once).map(|(count, ..)| count), Some(3));
+        assert_eq!(commit_stats(&once).map(|(count, ..)| count), Some(3));
         // Only the stage's own count shows this restart.
         let mut backwards = metrics(9.1, 200, 0);
         backwards.stages[2] = metrics(0.0, 0, 300).stages[2].clone();
         let scrapes = [metrics(9.0, 100, 100), metrics(9.0, 110, 100), backwards];
-        assert_eq!(commit(&scrapes).map(|(count, ..)| count), Some(10 + 300));
+        assert_eq!(
+            commit_stats(&scrapes).map(|(count, ..)| count),
+            Some(10 + 300)
+        );
     }
 
     #[test]
@@ -201,7 +207,7 @@ mod tests {
         let mut other = metrics(0.1, 3, 0);
         other.stages[2] = Histogram::from_buckets(vec![(0.5, 1.0), (f64::INFINITY, 1.0)]);
         let scrapes = [metrics(9.0, 100, 0), metrics(9.5, 104, 0), other];
-        assert_eq!(commit(&scrapes), None);
+        assert_eq!(commit_stats(&scrapes), None);
         assert_eq!(rows(&scrapes).len(), 3, "the other stages are known");
     }
 
@@ -210,7 +216,7 @@ mod tests {
         let mut scrapes = [metrics(9.0, 100, 0), metrics(9.5, 104, 0)];
         let stage = scrapes[1].stages[2].take();
         scrapes[1].stages[2] = stage.map(|stage| stage.with_sum(None));
-        let (count, mean, percentiles) = commit(&scrapes).expect("it is known");
+        let (count, mean, percentiles) = commit_stats(&scrapes).expect("it is known");
         assert_eq!((count, mean, percentiles[0]), (4, None, Some(500)));
     }
 }

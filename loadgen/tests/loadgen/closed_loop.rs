@@ -127,7 +127,7 @@ async fn after_a_stop_before_the_window_nothing_is_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
+async fn an_operation_in_flight_at_the_end_is_unfinished_and_its_message_unknown() {
     let server = ScriptedServer::start(|_| Reply::Hang).await;
     let scenario = scenario(send_only_workload());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];

@@ -22,7 +22,11 @@ fn write_export(text: &str, columns: &str, busiest_s: Option<u64>) -> (TempDir, 
     fs::write(&path, text).unwrap();
     let overrides = Overrides {
         trace: Some(path),
-        columns: (!columns.is_empty()).then(|| columns.parse().unwrap()),
+        columns: if columns.is_empty() {
+            None
+        } else {
+            Some(columns.parse().unwrap())
+        },
         busiest: busiest_s.map(Duration::from_secs),
         ..Overrides::default()
     };
@@ -140,7 +144,7 @@ fn span_of_times(times: &[&str], order: Option<DateOrder>) -> Result<String, Str
 }
 
 #[test]
-fn the_default_formats_of_programs_are_read() {
+fn default_time_formats_of_common_programs_are_parsed() {
     for time in [
         "2025-04-02 20:35:01.5 +0200 CEST",
         "2025-04-02 21:35:01 +0300 +03 m=+0.000012",
@@ -543,7 +547,7 @@ fn the_busiest_window_has_only_its_own_users_and_rooms() {
 }
 
 #[test]
-fn the_explanation_says_what_was_understood() {
+fn explain_describes_the_columns_rows_and_window_of_an_export() {
     let (_dir, overrides) = write_export(LONG_EXPORT, "", Some(600));
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).unwrap();

@@ -67,17 +67,17 @@ fn poll_once<T>(future: impl Future<Output = T>) -> T {
 
 fn find(options: Options, mut probe: impl FnMut(f64, usize) -> ProbeRow) -> FoundMax {
     options.check().unwrap();
-    let mut seen = Vec::new();
+    let mut probed = Vec::new();
     let probe = |rate, nth| {
         let row = ProbeRow {
             nth,
             ..probe(rate, nth)
         };
-        seen.push(row.clone());
+        probed.push(row.clone());
         ready(Ok::<_, Infallible>(row))
     };
     let Ok(found) = poll_once(search(options, probe));
-    assert_eq!(seen, found.probes, "each probe is reported");
+    assert_eq!(probed, found.probes, "each probe is reported");
     assert!(found.probes.len() <= MAX_PROBES);
     found
 }
@@ -278,7 +278,9 @@ fn the_number_of_probes_is_bounded() {
             0 => saturated_probe(rate),
             draw => valid_probe(rate, draw == 1),
         });
-        at_the_bound += usize::from(found.probes.len() == MAX_PROBES);
+        if found.probes.len() == MAX_PROBES {
+            at_the_bound += 1;
+        }
         assert!(!found.estimates.is_empty(), "seed {seed}");
     }
     assert!(at_the_bound > 0, "some searches reach the bound");

@@ -294,7 +294,7 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
             status(7, "leader", 2, Some(7), 50),
             Counters::after(round).text(),
         );
-        (round != 2).then_some(responses)
+        if round == 2 { None } else { Some(responses) }
     });
     // After the restart, the counter of bytes is higher than before.
     let restarted = replica(|round| {
@@ -303,7 +303,7 @@ async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
             counters.cpu_s -= 10.0;
         }
         let term = if round == 2 { 3 } else { 2 };
-        let leader = (round != 2).then_some(7);
+        let leader = if round == 2 { None } else { Some(7) };
         Some((status(8, "follower", term, leader, 40), counters.text()))
     });
     let flaky = flaky.await;
@@ -391,7 +391,11 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
         )
         .unwrap();
         let responses = (status(5, "follower", 3, Some(1), 90), text);
-        (round != 0 && round != 2).then_some(responses)
+        if round == 0 || round == 2 {
+            None
+        } else {
+            Some(responses)
+        }
     });
     // A new process answers from the third scrape on. By the fourth it has the counts of one
     // second.
@@ -456,8 +460,11 @@ async fn a_change_of_leader_is_one_event_with_the_time_of_its_scrape() {
     let first = replica(move |round| {
         let (term, leader) = responses[usize::try_from(round).unwrap()];
         let text = Counters::after(round).text();
-        // It does not answer for a second, and the other replica still names the old leader.
-        (round != 3).then_some((status(1, "follower", term, leader, 9), text))
+        // Replica 1 misses one scrape, in which replica 2 still names the old leader.
+        if round == 3 {
+            return None;
+        }
+        Some((status(1, "follower", term, leader, 9), text))
     });
     let second = replica(move |round| {
         let (term, leader) = responses[usize::try_from(round.saturating_sub(3)).unwrap()];

@@ -107,7 +107,7 @@ impl Error {
     }
 
     /// Names a temporary cause. The page shows the error only while this cause lasts.
-    fn obstacle(&self) -> Option<&'static str> {
+    fn temporary_cause(&self) -> Option<&'static str> {
         match self {
             Error::Action(ActionError::NoLeader) | Error::Join(join::Error::NoLeader) => {
                 Some("no-leader")
@@ -249,7 +249,8 @@ impl Server {
         let (status, content) = match self.route(request).await {
             Ok(content) => (StatusCode::OK, content),
             Err(error) => {
-                let problem = json!({ "detail": error.to_string(), "obstacle": error.obstacle() });
+                let problem =
+                    json!({ "detail": error.to_string(), "obstacle": error.temporary_cause() });
                 (error.status(), Content::json(&problem))
             }
         };

@@ -100,8 +100,11 @@ impl<'a> Supervisor<'a> {
             }
             tokio::select! {
                 () = sleep(POLL_INTERVAL) => {}
-                // The page may have been closed since; ignore the error.
-                Some((action, done)) = actions.recv() => drop(done.send(self.execute(action).await)),
+                Some((action, done)) = actions.recv() => {
+                    let outcome = self.execute(action).await;
+                    // The page may have been closed since; ignore the error.
+                    let _ = done.send(outcome);
+                }
             }
         }
     }
@@ -110,7 +113,7 @@ impl<'a> Supervisor<'a> {
         self.view.events.push(kind, text);
     }
 
-    fn process(&self, id: u64) -> ProcessState {
+    fn process_state(&self, id: u64) -> ProcessState {
         self.halted
             .get(&id)
             .copied()
@@ -122,7 +125,7 @@ impl<'a> Supervisor<'a> {
     async fn fetch_statuses(&self) -> Vec<FullStatus> {
         let mut requests = JoinSet::new();
         for replica in self.cluster.replicas() {
-            if self.process(replica.id) == ProcessState::Running {
+            if self.process_state(replica.id) == ProcessState::Running {
                 let client = self.client.clone();
                 requests.spawn(async move { client.full_status(&replica.url).await });
             }
@@ -144,7 +147,7 @@ impl<'a> Supervisor<'a> {
             .map(|replica| ReplicaView {
                 id: replica.id,
                 url: replica.url,
-                process: self.process(replica.id),
+                process: self.process_state(replica.id),
                 is_cut_off: self.isolated.contains(&replica.id),
                 is_split_off: self.partition_side.contains(&replica.id),
                 status: status_of(replica.id).cloned(),
@@ -203,7 +206,9 @@ impl<'a> Supervisor<'a> {
             self.halted.remove(&id);
             self.isolated.remove(&id);
             self.partition_side.remove(&id);
-            self.view.joining.take_if(|joining| *joining == id);
+            if self.view.joining == Some(id) {
+                self.view.joining = None;
+            }
             if !self.args.quiet {
                 say!("Replica {id} was removed, and is stopped.");
             }

@@ -106,7 +106,7 @@ impl Supervisor<'_> {
                 self.isolated.remove(&replica);
                 (EventKind::Change, event_text(replica, "reconnected"))
             }
-            Action::Split { replicas } => (EventKind::Fault, self.split(replicas)?),
+            Action::Split { replicas } => (EventKind::Fault, self.partition(replicas)?),
             Action::Heal => {
                 self.isolated.clear();
                 self.partition_side.clear();
@@ -122,8 +122,8 @@ impl Supervisor<'_> {
     /// Whether the action would change nothing.
     fn is_redundant(&self, action: &Action) -> bool {
         match action {
-            Action::Kill { replica } => self.process(*replica) == ProcessState::Down,
-            Action::Pause { replica } => self.process(*replica) == ProcessState::Paused,
+            Action::Kill { replica } => self.process_state(*replica) == ProcessState::Down,
+            Action::Pause { replica } => self.process_state(*replica) == ProcessState::Paused,
             Action::CutOff { replica } => self.isolated.contains(replica),
             Action::Heal => self.isolated.is_empty() && self.partition_side.is_empty(),
             Action::SlowMotion { is_on } => self.speed.is_slow == *is_on,
@@ -154,7 +154,7 @@ impl Supervisor<'_> {
         Ok(self.halted.remove(&id))
     }
 
-    fn split(&mut self, group: BTreeSet<u64>) -> Result<String, ActionError> {
+    fn partition(&mut self, group: BTreeSet<u64>) -> Result<String, ActionError> {
         group.iter().try_for_each(|id| self.check_id(*id))?;
         let others = &self.ids() - &group;
         if group.is_empty() || others.is_empty() {
@@ -171,7 +171,7 @@ impl Supervisor<'_> {
         self.speed.is_slow = is_slow;
         self.cluster.set_arguments(self.speed.arguments());
         let mut alive = self.ids();
-        alive.retain(|id| self.process(*id) != ProcessState::Down);
+        alive.retain(|id| self.process_state(*id) != ProcessState::Down);
         for id in &alive {
             self.cluster.kill(*id).await?;
             self.halted.insert(*id, ProcessState::Down);
@@ -218,7 +218,7 @@ impl Supervisor<'_> {
                     || self.isolated.contains(to)
                     || self.partition_side.contains(from) != self.partition_side.contains(to);
                 let fault = LinkFault {
-                    cut: is_cut.then_some(LinkCut::Silent),
+                    cut: if is_cut { Some(LinkCut::Silent) } else { None },
                     ..LinkFault::default()
                 };
                 self.cluster.set_link(*from, *to, fault)?;

@@ -36,8 +36,8 @@ impl Speed {
         }
     }
 
-    /// The initial arguments if they have this speed. Otherwise their timeout and heartbeat are
-    /// replaced.
+    /// Returns the replicas' arguments for the current speed. If that is not the initial speed, the
+    /// options for the election timeout and the heartbeat are replaced.
     pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = self.initial_arguments.clone();
         if self.is_slow != is_slow(self.initial_timeout) {

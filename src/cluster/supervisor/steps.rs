@@ -30,7 +30,8 @@ impl Step {
     /// Returns the term and the rank within that term, which sort causes before their effects.
     fn sort_key(self) -> (u64, u8) {
         match self {
-            Step::Votes { id, vote } => (vote.term, u8::from(vote.candidate != id)),
+            Step::Votes { id, vote } if vote.candidate == id => (vote.term, 0),
+            Step::Votes { vote, .. } => (vote.term, 1),
             Step::Leads { term, .. } => (term, 2),
             Step::StepsDown { term, .. } => (term, 3),
             Step::AsksForPreVotes { term, .. } => (term, 4),
@@ -101,7 +102,11 @@ impl StepTracker {
             let id = status.id;
             let term = status.term;
             let shown = self.0.entry(id).or_default();
-            let leader_term = (status.role == "leader").then_some(term);
+            let leader_term = if status.role == "leader" {
+                Some(term)
+            } else {
+                None
+            };
             if leader_term != shown.leader_term {
                 if let Some(old) = shown.leader_term {
                     // A re-elected leader has stepped down before its new term.
@@ -115,17 +120,20 @@ impl StepTracker {
             }
             if status.leader.is_some() {
                 shown.pre_vote_term = None;
-            } else if raft.pre_vote && shown.pre_vote_term.replace(term) != Some(term) {
+            } else if raft.pre_vote && shown.pre_vote_term != Some(term) {
+                shown.pre_vote_term = Some(term);
                 steps.push(Step::AsksForPreVotes { id, term });
             }
             if let Some(vote) = raft.vote
-                && shown.vote.replace(vote) != Some(vote)
+                && shown.vote != Some(vote)
             {
+                shown.vote = Some(vote);
                 steps.push(Step::Votes { id, vote });
             }
             if let Some(entries) = raft.discarded
-                && shown.discarded.replace(entries) != Some(entries)
+                && shown.discarded != Some(entries)
             {
+                shown.discarded = Some(entries);
                 steps.push(Step::Discards { id, entries });
             }
         }

@@ -14,9 +14,16 @@ const MAX_REMEMBERED: usize = 1 << 14;
 /// The `sent_at` of the messages that pages have shown.
 #[derive(Debug, Default)]
 pub(super) struct Timestamps {
-    /// The first timestamp seen for each message, by seq and room.
-    first: BTreeMap<(u64, u64), Timestamp>,
+    /// The first timestamp seen for each message.
+    first: BTreeMap<MessageKey, Timestamp>,
     has_differed: bool,
+}
+
+/// Sorts by `seq` first, so that the lowest seqs are evicted first.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MessageKey {
+    seq: u64,
+    room: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +34,8 @@ struct Timestamp {
 }
 
 impl Timestamps {
-    /// Notes a page. Describes the run's first difference; all others would have the same cause.
+    /// Records a page's timestamps, and describes a mismatch with earlier ones. Only the first
+    /// mismatch of a run is reported, because later ones would have the same cause.
     pub(super) fn compare(
         &mut self,
         room: u64,
@@ -43,11 +51,15 @@ impl Timestamps {
                 sent_at: message.sent_at,
                 replica,
             };
-            let first = *self.first.entry((message.seq, room)).or_insert(current);
+            let key = MessageKey {
+                seq: message.seq,
+                room,
+            };
+            let first = *self.first.entry(key).or_insert(current);
             // A different message at this seq is left to the history checker.
             if first.body_hash == current.body_hash && first.sent_at != current.sent_at {
                 self.has_differed = true;
-                return Some(difference(room, message.seq, first, current));
+                return Some(describe_mismatch(room, message.seq, first, current));
             }
             if self.first.len() > MAX_REMEMBERED {
                 self.first.pop_first();
@@ -57,7 +69,7 @@ impl Timestamps {
     }
 }
 
-fn difference(room: u64, seq: u64, first: Timestamp, second: Timestamp) -> String {
+fn describe_mismatch(room: u64, seq: u64, first: Timestamp, second: Timestamp) -> String {
     format!(
         "Seq {seq} of room {room} has sent_at {} at replica {}, and later {} at replica {}.\n  \
          The rule: All replicas have the same state after the same log entry.\n  \

@@ -1,5 +1,5 @@
-//! What has succeeded so far. The nemesis waits for these successes, and the verdict needs some
-//! under faults.
+//! Tracks successful sends and reads. The nemesis waits for them between its steps, and a run is
+//! conclusive only if operations succeeded after the first fault.
 
 use std::collections::BTreeMap;
 

@@ -44,8 +44,9 @@ pub(super) fn text(
     }
     push_reasons(verdict, &mut lines);
     lines.push(String::new());
-    let first = verdict.check.violations.first();
-    if let Some((shown, first)) = verdict.check.first_shown().zip(first) {
+    if let Some(shown) = verdict.check.first_shown()
+        && let Some(first) = verdict.check.violations.first()
+    {
         let seconds = shown.as_secs_f64();
         let rule = &first.rule;
         let text = format!("{seconds:.1} s after the load began ({rule})");
@@ -87,7 +88,9 @@ pub(super) fn text(
         };
         lines.push(field("Elections", &text));
     }
-    lines.extend(links_line(verdict, plan));
+    if let Some(line) = links_line(verdict, plan) {
+        lines.push(line);
+    }
     if let Some(ms) = verdict.heal_ms {
         let text = format!("{:.2} s after the load and the last fault", ms / 1e3);
         lines.push(field("Healed", &text));
@@ -125,8 +128,11 @@ fn links_line(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
     let cut = totals.dropped_by_cuts;
     let broken = totals.broken;
     if frames == 0 {
+        if !verdict.cuts_counted || cut + broken == 0 {
+            return None;
+        }
         let text = format!("{cut} packets dropped, {broken} rejected with a reset");
-        return (verdict.cuts_counted && cut + broken > 0).then(|| field("Cuts", &text));
+        return Some(field("Cuts", &text));
     }
     let text = match plan.job.system.file() {
         Some(_) => format!("{frames} TCP chunks: {delayed} delayed, {cut} held back by partitions"),
@@ -154,13 +160,17 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
         first_per_rule.entry(rule).or_insert(reason);
     }
     let first_per_rule = first_per_rule.into_values().take(MAX_VIOLATIONS);
-    let mut causes = BTreeSet::new();
+    let mut causes: BTreeSet<&str> = BTreeSet::new();
     for reason in first_per_rule.chain(other_reasons.iter().take(MAX_REASONS)) {
         let mut shown = Vec::new();
         for line in reason.lines() {
-            if !is_cause_line(line) || causes.insert(line) {
-                shown.push(line);
+            if causes.contains(line) {
+                continue;
             }
+            if is_cause_line(line) {
+                causes.insert(line);
+            }
+            shown.push(line);
         }
         lines.push(format!("  {}", shown.join("\n    ")));
     }
@@ -198,8 +208,11 @@ fn push_history_check(
     refused: &BTreeMap<Kind, u64>,
     lines: &mut Vec<String>,
 ) {
-    let inbox = plan.has(Promise::Inbox).then_some(Kind::Inbox);
-    for kind in [Kind::Send, Kind::Read].into_iter().chain(inbox) {
+    let mut kinds = vec![Kind::Send, Kind::Read];
+    if plan.has(Promise::Inbox) {
+        kinds.push(Kind::Inbox);
+    }
+    for kind in kinds {
         let mut ok = 0;
         let mut failed = 0;
         let mut unknown = 0;
@@ -271,7 +284,8 @@ fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
         .filter(|is_tested| **is_tested)
         .count();
     let untested = plan.sequence.situations.len().saturating_sub(tested);
-    let coverage = if name.is_some() {
+    let is_user_system = plan.job.system.file().is_some();
+    let coverage = if is_user_system {
         format!(
             "; tested {tested} of the {} situations of --situations",
             situations::ALL.len()

@@ -37,10 +37,11 @@ impl RunFacts<'_> {
         let mut untested = Vec::new();
         if !output.is_interrupted {
             let job = &self.plan.job;
-            let under_faults = output.nemesis.under_faults;
             ineffective = missing(&output.nemesis.tallies);
             untested = unchecked(&check, job.replicas, job.system.promises());
-            untested.extend(under_faults.into_iter().flat_map(unchecked_under_faults));
+            if let Some(successes) = output.nemesis.under_faults {
+                untested.extend(unchecked_under_faults(successes));
+            }
         }
         let is_violated = !check.is_consistent() || !wrong_responses.is_empty();
         let has_failed = !output.failures.is_empty() || !output.nemesis.crashes.is_empty();
@@ -81,10 +82,8 @@ impl RunFacts<'_> {
             faults: output.nemesis.tallies.clone(),
             course: Situation::ALL
                 .map(|situation| {
-                    (
-                        situation,
-                        output.nemesis.tested.get(&situation) == Some(&true),
-                    )
+                    let is_tested = output.nemesis.tested.get(&situation) == Some(&true);
+                    (situation, is_tested)
                 })
                 .into(),
             skipped: self.plan.skipped.clone(),
@@ -136,7 +135,7 @@ impl Drop for SetOnDrop {
 /// When the file cannot be read.
 pub(super) async fn check(path: &Path) -> Result<telegraft_history::Verdict, StressError> {
     let path = path.to_owned();
-    let checked = blocking(move |stop| {
+    let checked = run_cancellable(move |stop| {
         let options = CheckOptions {
             stop: Some(stop),
             ..CheckOptions::default()
@@ -148,7 +147,7 @@ pub(super) async fn check(path: &Path) -> Result<telegraft_history::Verdict, Str
 
 /// Runs `work` on its own thread, and sets its flag when the future is dropped. Without that, the
 /// thread would go on and delay the end of the process.
-async fn blocking<T: Send + 'static>(
+async fn run_cancellable<T: Send + 'static>(
     work: impl FnOnce(&AtomicBool) -> T + Send + 'static,
 ) -> Result<T, JoinError> {
     let dropped = SetOnDrop::default();
@@ -182,25 +181,26 @@ mod tests {
 
     #[tokio::test]
     async fn dropping_the_future_stops_the_check() {
-        let (begun, begins) = mpsc::channel();
-        let (stopped, stops) = mpsc::channel();
-        let work = blocking(move |stop| {
-            begun.send(()).expect("the test waits for it");
+        let (start_sender, start_receiver) = mpsc::channel();
+        let (stop_sender, stop_receiver) = mpsc::channel();
+        let work = run_cancellable(move |stop| {
+            start_sender.send(()).expect("the test waits for it");
             while !stop.load(Ordering::Relaxed) {
                 std::thread::yield_now();
             }
-            stopped.send(()).expect("the test waits for it");
+            stop_sender.send(()).expect("the test waits for it");
         });
         tokio::select! {
             biased;
             _ = work => panic!("the work was not told to stop"),
-            () = async { begins.recv_timeout(TIMEOUT).expect("it begins") } => {}
+            () = async { start_receiver.recv_timeout(TIMEOUT).expect("it begins") } => {}
         }
-        stops.recv_timeout(TIMEOUT).expect("it stops");
+        stop_receiver.recv_timeout(TIMEOUT).expect("it stops");
     }
 
     #[test]
     fn the_worst_judgement_takes_precedence() {
+        // The arguments are: violated, interrupted, failed, incomplete.
         let judge = Judgement::of;
         assert_eq!(judge(false, false, false, false), Judgement::Consistent);
         assert_eq!(judge(false, false, false, true), Judgement::Inconclusive);

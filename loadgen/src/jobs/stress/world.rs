@@ -19,7 +19,7 @@ use super::journal::Journal;
 use super::live::LiveState;
 use crate::hosts::lock;
 
-/// The number of users for each room, without the one who fills disks.
+/// The number of users per room, excluding the author of the messages that fill disks.
 const USERS_PER_ROOM: usize = 2;
 /// The messages of a room whose ids are remembered: those of about half a minute.
 const MAX_REMEMBERED: usize = 1024;
@@ -99,7 +99,11 @@ impl Room {
     pub(super) fn record_message_id(&self, seq: u64, id: &str) -> Option<String> {
         let mut recent_ids = lock(&self.recent_ids);
         let first = recent_ids.entry(seq).or_insert_with(|| id.to_owned());
-        let conflicting_id = (first != id).then(|| first.clone());
+        let conflicting_id = if first == id {
+            None
+        } else {
+            Some(first.clone())
+        };
         if recent_ids.len() > MAX_REMEMBERED {
             recent_ids.pop_first();
         }

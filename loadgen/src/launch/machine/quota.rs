@@ -9,11 +9,11 @@ use std::time::Duration;
 pub(super) struct Quota {
     /// The limit, in CPUs.
     cpus: f64,
-    /// The CPU time that it has used, in seconds; 0 if that is not counted.
+    /// The cgroup's CPU time in seconds; 0 without CPU accounting.
     used_s: f64,
-    /// The number of periods in which it has run.
+    /// The number of scheduler periods in which the cgroup has run.
     periods: f64,
-    /// The number of those in which it has used up its time.
+    /// The number of periods in which the cgroup was throttled.
     throttled: f64,
 }
 
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn version_2_has_the_limit_of_a_group_above() {
+    fn version_2_inherits_the_limit_of_a_parent_cgroup() {
         let read = |stat| {
             let own = [("a/b/cpu.max", "max 100000\n"), ("a/b/cpu.stat", stat)];
             let above = [("a/cpu.max", "50000 100000\n"), ("a/cpu.stat", stat)];

@@ -59,8 +59,8 @@ pub struct Request {
 }
 
 impl Request {
-    /// Takes the situations with these [`names`]. The job's replicas are the most that a situation
-    /// may have.
+    /// Selects the situations with these [`names`]. A situation that needs more replicas than the
+    /// job has is skipped.
     pub fn new(names: &[String], job: Job) -> Request {
         let is_named = |script: &&Script| {
             names
@@ -74,7 +74,7 @@ impl Request {
         }
     }
 
-    /// Takes those of the named situations that `directory` lacks.
+    /// Resumes the run in `directory`, skipping the named situations that it has finished.
     pub(in crate::jobs) fn resuming(names: &[String], directory: PathBuf, job: Job) -> Request {
         let mut request = Request::new(names, job);
         request.resumes = directory.exists();
@@ -129,7 +129,8 @@ pub fn run<'a>(
             finished = report::read(&results)?;
             resumed_results = Some(results);
             if request.unfinished_scripts(&finished).is_empty() {
-                return Ok(Report::new(request, &finished, false, path));
+                let interrupted = false;
+                return Ok(Report::new(request, &finished, interrupted, path));
             }
         }
         let replicas = request.default_replicas();
@@ -155,7 +156,8 @@ pub fn run<'a>(
             runner.measure_pace().await?;
             for script in request.unfinished_scripts(&finished) {
                 // If this process is killed, the file has the outcomes so far.
-                let partial_report = Report::new(request, &finished, true, results.path());
+                let interrupted = true;
+                let partial_report = Report::new(request, &finished, interrupted, results.path());
                 results.write_json(report::FILE, &partial_report)?;
                 let result = runner.run_script(script).await?;
                 show(&result.line());

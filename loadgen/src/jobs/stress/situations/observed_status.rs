@@ -46,9 +46,9 @@ impl ObservedStatus {
 
     /// Whether these replicas are in the leader's term, and have applied its whole log.
     pub(super) fn have_caught_up(&self, leader: NodeId, among: &[NodeId]) -> bool {
-        let wanted = (self.term(leader), self.last_index(leader));
-        let mut ids = among.iter();
-        ids.all(|id| (self.term(*id), self.applied_index(*id)) == wanted)
+        among.iter().all(|&id| {
+            self.term(id) == self.term(leader) && self.applied_index(id) == self.last_index(leader)
+        })
     }
 
     /// Whether two replicas lead the same term.
@@ -93,6 +93,7 @@ impl Pace {
         shorter.is_some()
     }
 
+    /// The duration of `count` elections.
     pub(super) fn elections(self, count: u32) -> Duration {
         self.election * count
     }
@@ -103,7 +104,7 @@ impl Pace {
         default_delay(self.election) * 2 * count
     }
 
-    /// Multiplies the time that a cluster has for its recovery.
+    /// The factor by which slow elections extend the recovery timeout.
     pub(super) fn slowness(self) -> u32 {
         self.election
             .div_duration_f64(Pace::ASSUMED_ELECTION_TIME)

@@ -75,10 +75,10 @@ pub(super) struct SituationResult {
     exposes: Vec<Bug<String>>,
     /// The bugs in `exposes` that fit the first violation.
     pub(super) causes: Vec<Bug<String>>,
-    #[serde(serialize_with = "lossy")]
+    #[serde(serialize_with = "serialize_path_lossy")]
     pub(super) history: Option<PathBuf>,
     /// The replicas' logs and data, if something went wrong.
-    #[serde(serialize_with = "lossy")]
+    #[serde(serialize_with = "serialize_path_lossy")]
     pub(super) data: Option<PathBuf>,
 }
 
@@ -95,7 +95,10 @@ pub(super) fn read(results: &ResultDir) -> Result<Vec<SituationResult>, ResultsE
 
 /// Writes a path even if it is not UTF-8.
 #[expect(clippy::ref_option, reason = "serde passes the field")]
-fn lossy<S: serde::Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Error> {
+fn serialize_path_lossy<S: serde::Serializer>(
+    path: &Option<PathBuf>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
     path.as_deref().map(Path::to_string_lossy).serialize(to)
 }
 
@@ -130,9 +133,10 @@ impl SituationResult {
 
     pub(super) fn line(&self) -> String {
         let SituationResult { name, text, .. } = self;
-        let caveat = self
-            .unverified_feature()
-            .map_or(String::new(), |feature| format!(", no {feature} seen"));
+        let caveat = match self.unverified_feature() {
+            Some(feature) => format!(", no {feature} seen"),
+            None => String::new(),
+        };
         let mut outcome = self.outcome.to_string();
         if self.needs_attention() {
             outcome.make_ascii_uppercase();
@@ -239,12 +243,17 @@ impl Report {
         for script in request.unfinished_scripts(situations) {
             names.push(script.name);
         }
+        let rerun_command = if names.is_empty() {
+            None
+        } else {
+            Some(request.command(&names))
+        };
         Report {
             schema_version: SCHEMA_VERSION,
             system: request.job.system.to_string(),
             interrupted,
             situations: situations.to_vec(),
-            rerun_command: (!names.is_empty()).then(|| request.command(&names)),
+            rerun_command,
             directory: directory.display().to_string(),
         }
     }
@@ -258,11 +267,12 @@ impl Report {
     /// Returns the worst outcome. It is `Skipped` only if nothing was tested.
     pub fn outcome(&self) -> Outcome {
         let outcomes = self.situations.iter().map(|result| result.outcome);
-        let interrupted = self.interrupted.then_some(Outcome::Interrupted);
-        outcomes
-            .chain(interrupted)
-            .min()
-            .unwrap_or(Outcome::Skipped)
+        let worst = outcomes.min().unwrap_or(Outcome::Skipped);
+        if self.interrupted {
+            worst.min(Outcome::Interrupted)
+        } else {
+            worst
+        }
     }
 
     /// Returns texts like `3 passed`. Passes with an unverified feature are counted separately.
@@ -312,11 +322,9 @@ impl Report {
             lines.push(field("Note", advice));
         }
         lines.push(field("Not tested", NOT_TESTED));
-        lines.extend(
-            self.rerun_command
-                .iter()
-                .map(|command| field("Again", command)),
-        );
+        if let Some(command) = &self.rerun_command {
+            lines.push(field("Again", command));
+        }
         lines.push(field("Results", &self.directory));
         lines.join("\n")
     }

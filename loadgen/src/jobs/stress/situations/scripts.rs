@@ -39,7 +39,11 @@ impl Script {
 /// Returns the feature that this situation targets, if no status can show it. ⚠ The situation's
 /// text must not claim to test that feature, because a program may lack it.
 pub(super) fn unobservable_feature(name: &str) -> Option<&'static str> {
-    name.starts_with("snapshot-").then_some("snapshot")
+    if name.starts_with("snapshot-") {
+        Some("snapshot")
+    } else {
+        None
+    }
 }
 
 /// The bugs that the return of an old leader exposes. The first needs a restart.
@@ -110,6 +114,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "old-leader",
         text: "the old leader reconnects to one follower only",
         replicas: 3,
+        // All but the first bug, which needs a restart.
         exposes: OLD_LEADER_BUGS.split_at(1).1,
         play: |h| Box::pin(old_leader(h, Restart::No)),
     },
@@ -274,7 +279,7 @@ enum Reply {
 #[derive(PartialEq)]
 enum Late {
     Entries,
-    /// Entries that the follower's snapshot has by then.
+    /// Entries that the follower's snapshot covers when they arrive.
     CoveredEntries,
     Snapshot,
 }
@@ -336,7 +341,7 @@ async fn open_writes(h: &mut Harness) -> ScriptResult {
 }
 
 /// §5.3. After the second election, nextIndex points into the old leader's uncommitted entries.
-/// After a restart, it may be repaired from the start of the log, while leaderCommit is far ahead.
+/// After a restart, the repair of its log may begin at index 1, while leaderCommit is far ahead.
 async fn two_elections(h: &mut Harness, restart: Restart) -> ScriptResult {
     let [old, a, b] = h.begin().await?;
     h.send(old, MANY_ENTRIES).await?;
@@ -454,8 +459,8 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
 async fn figure_8(h: &mut Harness) -> ScriptResult {
     let first = h.elect(&h.all()).await?;
     h.poll_for(h.pace.round_trips(1)).await?;
-    // If a leader appends an entry at its election, only many old entries can arrive before that
-    // one.
+    // If a new leader appends a no-op entry, the old entries must be too many for one request.
+    // Otherwise they would arrive together with the no-op.
     let count = if h.observed.last_index(first) > 0 {
         MANY_ENTRIES
     } else {
@@ -542,7 +547,8 @@ async fn late_request(h: &mut Harness, late: Late) -> ScriptResult {
     // A program with one connection must reconnect before the follower times out. So every second
     // attempt breaks the held connection at once, without waiting for another connection to
     // overtake it.
-    let is_overtaken = h.wait_up_to(h.pace.round_trips(h.attempt % 2), |observed| {
+    let round_trips = if h.attempt.is_multiple_of(2) { 0 } else { 1 };
+    let is_overtaken = h.wait_up_to(h.pace.round_trips(round_trips), |observed| {
         observed.last_index(follower) > start
     });
     if !is_overtaken.await? {
@@ -566,8 +572,8 @@ async fn late_request(h: &mut Harness, late: Late) -> ScriptResult {
     h.poll_for(h.pace.round_trips(1)).await?;
     h.link_only(&[follower, outdated])?;
     if h.serve(&[follower, outdated]).await? == follower && late != Late::Entries {
-        // The follower's state machine may still have what its log has lost. The other replica has
-        // only that log.
+        // The follower's state machine may still have entries that its log has lost. The outdated
+        // replica has copied only the log, so it exposes the loss once it leads.
         h.promote(outdated, follower).await?;
     }
     Ok(())
@@ -677,7 +683,8 @@ async fn voter_with_only_a_snapshot(h: &mut Harness) -> ScriptResult {
     let term = h.observed.term(voter);
     let committed = h.observed.applied_index(voter);
     h.link_star(voter, &[leader, outdated])?;
-    // A wrong leader may crash at the voter's first refusal, so a poll must come before that.
+    // A wrongly elected leader may crash at the voter's first rejection. The delay lets a poll see
+    // that leader first.
     h.slow_link(voter, outdated)?;
     h.wait_up_to(h.pace.elections(3), |observed| observed.term(voter) > term)
         .await?;
@@ -710,7 +717,7 @@ async fn late_refusal(h: &mut Harness, restart: Restart) -> ScriptResult {
     h.may_skip = true;
     h.link_only(&[a, b])?;
     if restart == Restart::Yes {
-        // The old leader will ask in the next term, so the others must pass that one.
+        // The old leader will request votes in its next term, so the others need a later term.
         h.kill(&[old]).await?;
         let second = h.elect(&[a, b]).await?;
         h.restart(second).await?;
@@ -733,7 +740,7 @@ async fn late_refusal(h: &mut Harness, restart: Restart) -> ScriptResult {
     h.poll_for(h.pace.round_trips(1)).await
 }
 
-/// Waits for a term above `term`. The reason names no cause, because pre-vote and a slow replica
+/// Waits for a term above `term`. The error names no cause, because pre-vote and a slow replica
 /// look the same in a status.
 async fn wait_for_higher_term(
     h: &mut Harness,

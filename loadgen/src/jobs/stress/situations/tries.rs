@@ -31,6 +31,13 @@ const MAX_TRIES: u32 = 10;
 /// rules out.
 const MAX_FUTILE_TRIES: u32 = 2;
 
+/// Where one attempt stores its files.
+struct AttemptPaths {
+    history: PathBuf,
+    /// The directory of the replicas' logs and data.
+    data: PathBuf,
+}
+
 /// Runs the scripts, with the state that all their attempts share.
 pub(super) struct SituationRunner<'a> {
     request: &'a Request,
@@ -59,12 +66,11 @@ impl<'a> SituationRunner<'a> {
         }
     }
 
-    /// Returns the history and the replicas' directory of a try.
-    fn files(&self, name: &str) -> (PathBuf, PathBuf) {
-        (
-            self.history_dir.join(format!("{name}.jsonl")),
-            self.data_dir.join(name),
-        )
+    fn attempt_paths(&self, name: &str) -> AttemptPaths {
+        AttemptPaths {
+            history: self.history_dir.join(format!("{name}.jsonl")),
+            data: self.data_dir.join(name),
+        }
     }
 
     async fn start_harness(
@@ -106,7 +112,7 @@ impl<'a> SituationRunner<'a> {
         if self.request.job.replicas < DEFAULT_REPLICAS {
             return Ok(());
         }
-        let (history, data) = self.files("pace");
+        let AttemptPaths { history, data } = self.attempt_paths("pace");
         let mut harness = self
             .start_harness(DEFAULT_REPLICAS, &history, &data)
             .await?;
@@ -123,7 +129,12 @@ impl<'a> SituationRunner<'a> {
                     self.pace = Pace::new(time.min(election_times[0]));
                     harness.pace = self.pace;
                 }
-                Err(ScriptError::Timeout(_)) if has_slow_link && harness.pace.shorten_delay() => {}
+                Err(ScriptError::Timeout(_)) if has_slow_link => {
+                    let is_shortened = harness.pace.shorten_delay();
+                    if !is_shortened {
+                        break;
+                    }
+                }
                 Err(ScriptError::LostRace(_)) => {}
                 Err(_) => break,
             }
@@ -157,7 +168,8 @@ impl<'a> SituationRunner<'a> {
         let mut ruled_out = 0;
         loop {
             result.tries += 1;
-            let (history, data) = self.files(&format!("{}-{}", script.name, result.tries));
+            let AttemptPaths { history, data } =
+                self.attempt_paths(&format!("{}-{}", script.name, result.tries));
             let script_result = match self.start_harness(replicas, &history, &data).await {
                 Ok(mut harness) => {
                     harness.stall_timeout = if self.has_failed_by_stall {
@@ -171,7 +183,7 @@ impl<'a> SituationRunner<'a> {
                     }
                     run_attempt(script, harness, &history, &mut result).await?
                 }
-                // The outcomes so far must not get lost.
+                // Fail only this situation, so that the run still reports the earlier outcomes.
                 Err(error @ (StressError::Start(_) | StressError::Run(_))) => {
                     result.steps.clear();
                     Err(ScriptError::Failure(error.to_string()))
@@ -207,13 +219,17 @@ impl<'a> SituationRunner<'a> {
                     continue;
                 }
             };
-            self.has_failed_by_stall |= has_stalled && result.outcome <= Outcome::Failed;
+            if has_stalled && result.outcome <= Outcome::Failed {
+                self.has_failed_by_stall = true;
+            }
             if result.needs_attention() {
                 result.data = Some(data);
             } else {
                 let _ = fs::remove_dir_all(data);
             }
-            result.history = history.exists().then_some(history);
+            if history.exists() {
+                result.history = Some(history);
+            }
             result.duration_s = began.elapsed().as_secs_f64();
             return Ok(result);
         }
@@ -233,7 +249,8 @@ async fn replace_leader(harness: &mut Harness, has_slow_link: bool) -> ScriptRes
         harness.slow_link(a, b)?;
         harness.serve(&[a, b]).await?;
     }
-    harness.elect(&[a, b]).await.map(|_| isolated_at.elapsed())
+    harness.elect(&[a, b]).await?;
+    Ok(isolated_at.elapsed())
 }
 
 /// Makes one attempt, and puts its steps and violations into `result`. Violations are reported even

@@ -11,7 +11,7 @@ use super::{Actions as _, FOR_EVER, Harness, ScriptResult, ids_text, require};
 use crate::faults::targets::both_ways;
 
 impl Harness {
-    fn note_links(&mut self, text: String) {
+    fn record_link_change(&mut self, text: String) {
         self.first_fault.get_or_insert(self.began.elapsed());
         self.clients
             .readers
@@ -41,7 +41,7 @@ impl Harness {
     /// Links these replicas with each other at full speed, and cuts all other links.
     pub(in super::super) fn link_only(&mut self, ids: &[NodeId]) -> ScriptResult {
         self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
-        self.note_links(match ids.len() {
+        self.record_link_change(match ids.len() {
             0 => "cut all links".to_owned(),
             all if all == self.inspectors.len() => "heal all links".to_owned(),
             _ => format!("connect only {}", ids_text(ids)),
@@ -68,7 +68,7 @@ impl Harness {
     ) -> ScriptResult {
         let is_spoke = |from, to| from == center && others.contains(&to);
         self.relink(|from, to| is_spoke(from, to) || is_spoke(to, from))?;
-        self.note_links(format!(
+        self.record_link_change(format!(
             "connect only {center} to each of {}",
             ids_text(others)
         ));
@@ -88,28 +88,28 @@ impl Harness {
         self.delay(a, b, delay)?;
         self.delay(b, a, delay)?;
         let ms = delay.as_millis();
-        self.note_links(format!("delay messages between {a} and {b} by {ms} ms"));
+        self.record_link_change(format!("delay messages between {a} and {b} by {ms} ms"));
         Ok(())
     }
 
-    /// Stops the messages of one direction, also those on their way.
+    /// Stops the messages of one direction, including those in flight.
     pub(in super::super) fn mute(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
         self.delay(from, to, FOR_EVER)?;
-        self.note_links(format!("stop all messages from {from} to {to}"));
+        self.record_link_change(format!("stop all messages from {from} to {to}"));
         Ok(())
     }
 
     /// Resets the connections between two replicas, until this direction is healed. All other
     /// faults stay.
     pub(in super::super) fn cut(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
-        self.note_links(format!("cut the link from {from} to {to}"));
+        self.record_link_change(format!("cut the link from {from} to {to}"));
         Ok(self
             .cluster
             .set_link(from, to, LinkFault::cut(LinkCut::Reset))?)
     }
 
     pub(in super::super) fn heal(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
-        self.note_links(format!("let messages from {from} to {to} pass"));
+        self.record_link_change(format!("let messages from {from} to {to} pass"));
         self.delay(from, to, Duration::ZERO)
     }
 
@@ -120,7 +120,7 @@ impl Harness {
             self.cluster
                 .set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
         }
-        self.note_links(format!("hold messages between {a} and {b}"));
+        self.record_link_change(format!("hold messages between {a} and {b}"));
         Ok(())
     }
 
@@ -132,7 +132,7 @@ impl Harness {
     /// to another, with its connection.
     pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, state: Hold) {
         self.hold_control(from, to).send_replace(state);
-        self.note_links(match state {
+        self.record_link_change(match state {
             Hold::Answered | Hold::Released => {
                 format!("deliver the held message from {from} to {to}")
             }
@@ -150,8 +150,11 @@ impl Harness {
         to: NodeId,
     ) -> ScriptResult {
         let hold = self.hold_control(from, to);
-        let is_held = self.wait_up_to(self.pace.elections(4), |_| *hold.borrow() == Hold::Holding);
-        require(is_held.await?, "no message arrived to hold back")?;
+        let timeout = self.pace.elections(4);
+        let is_held = self
+            .wait_up_to(timeout, |_| *hold.borrow() == Hold::Holding)
+            .await?;
+        require(is_held, "no message arrived to hold back")?;
         self.poll().await
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::{DEPOSED, Harness, ObservedStatus, POLL, ScriptError, ScriptResult, require};
 use crate::check::interface::stall::{StallDetector, WRONG_LAST_INDEX, conclusion};
 
-/// The most sends that begin together. A small server may have a short queue of connections.
+/// The maximum number of sends in one burst. A small server may have a short listen backlog.
 const MAX_BURST: usize = 40;
 /// How long a send stays pending, unless a script cancels it.
 const SEND_TIMEOUT: Duration = Duration::from_secs(60);
@@ -61,7 +61,8 @@ impl Harness {
     ) -> ScriptResult {
         self.poll().await?;
         let last = self.observed.last_index(leader);
-        let count = (last + SNAPSHOT_STEP / 2).next_multiple_of(SNAPSHOT_STEP) - short_by - last;
+        let snapshot_index = (last + SNAPSHOT_STEP / 2).next_multiple_of(SNAPSHOT_STEP);
+        let count = snapshot_index - short_by - last;
         self.send(leader, count as usize).await
     }
 
@@ -73,12 +74,8 @@ impl Harness {
         for _ in 0..2 * MAX_BURST {
             self.pending_sends
                 .spawn(self.clients.send(leader, SEND_TIMEOUT));
-            if let Ok(outcome) = timeout(
-                POLL.max(self.pace.delay / 2),
-                self.pending_sends.join_next(),
-            )
-            .await
-            {
+            let send_interval = POLL.max(self.pace.delay / 2);
+            if let Ok(outcome) = timeout(send_interval, self.pending_sends.join_next()).await {
                 let is_acknowledged = matches!(outcome, Some(Ok(true)));
                 require(is_acknowledged, "the leader stopped acknowledging sends")?;
                 self.note(format!("{leader} acknowledges the first of several sends"));
@@ -97,6 +94,7 @@ impl Harness {
         leader: NodeId,
         count: usize,
     ) -> ScriptResult {
+        // Discard the outcomes of earlier sends.
         while self.pending_sends.try_join_next().is_some() {}
         if self.try_open_writes(leader, count).await? {
             return Ok(());
@@ -107,19 +105,19 @@ impl Harness {
             self.pending_sends.try_join_next().is_none(),
             "the leader accepted no more sends",
         )?;
-        let has_ended = |observed: &ObservedStatus| {
+        let has_appended_or_is_deposed = |observed: &ObservedStatus| {
             observed.last_index(leader) > end || observed.is_deposed(leader, term)
         };
         if self
-            .wait_up_to(self.pace.short_stall_timeout(), has_ended)
+            .wait_up_to(self.pace.short_stall_timeout(), has_appended_or_is_deposed)
             .await?
         {
             return require(self.observed.last_index(leader) > end, DEPOSED);
         }
         // If last_index has included uncommitted entries before, a wrong last_index is not the
         // cause.
-        let is_suspect = !self.has_shown_unapplied && self.unresponsive.is_empty();
-        let cause = conclusion(is_suspect.then_some(WRONG_LAST_INDEX));
+        let may_misreport_last_index = !self.has_shown_unapplied && self.unresponsive.is_empty();
+        let cause = conclusion(may_misreport_last_index.then_some(WRONG_LAST_INDEX));
         let awaited = format!("the pending sends raise the last_index of {leader} above {end}");
         Err(ScriptError::Timeout(awaited + &cause))
     }
@@ -149,9 +147,8 @@ impl Harness {
             let is_done = |observed: &ObservedStatus| {
                 observed.last_index(leader) >= start + opened as u64 || !observed.leads(leader)
             };
-            if !self.wait_up_to(self.pace.elections(1), is_done).await?
-                || !self.observed.leads(leader)
-            {
+            let is_done_in_time = self.wait_up_to(self.pace.elections(1), is_done).await?;
+            if !is_done_in_time || !self.observed.leads(leader) {
                 break;
             }
         }
