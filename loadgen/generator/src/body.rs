@@ -31,9 +31,9 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
     // noticed.
     let mut padding_offset = (id.number as usize).wrapping_add(id.client as usize) % PADDING.len();
     while out.len() < end {
-        let part = &PADDING[padding_offset..];
-        let length = part.len().min(end - out.len());
-        out.extend_from_slice(&part[..length]);
+        let padding = &PADDING[padding_offset..];
+        let length = padding.len().min(end - out.len());
+        out.extend_from_slice(&padding[..length]);
         padding_offset = 0;
     }
 }
@@ -47,11 +47,11 @@ pub(crate) fn put_field(out: &mut impl BufMut, text: &str, number: u64) {
 
 /// Returns which message of the run `nonce` a body claims to be, and the size that it claims.
 pub fn id(body: &str, nonce: &str) -> Option<(MessageId, usize)> {
-    let mut parts = body.strip_prefix(nonce)?.strip_prefix('-')?.splitn(4, '-');
-    let client = parts.next()?.parse().ok()?;
-    let number = parts.next()?.parse().ok()?;
-    let bytes = parts.next()?.parse().ok()?;
-    parts.next()?;
+    let mut fields = body.strip_prefix(nonce)?.strip_prefix('-')?.splitn(4, '-');
+    let client = fields.next()?.parse().ok()?;
+    let number = fields.next()?.parse().ok()?;
+    let bytes = fields.next()?.parse().ok()?;
+    fields.next()?;
     Some((MessageId { client, number }, bytes))
 }
 
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_body_names_its_message_and_has_the_size() {
+    fn a_body_encodes_its_message_id_and_has_the_requested_size() {
         for (client, number, bytes) in [(0, 0, 32), (17, 204, 128), (9_999_999, 99_999_999, 61_440)]
         {
             let mut body = Vec::new();

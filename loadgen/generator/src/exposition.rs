@@ -99,9 +99,9 @@ fn parse_quoted(text: &str) -> Option<(Cow<'_, str>, &str)> {
     loop {
         match chars.next()? {
             (end, '"') => return Some((Cow::Owned(value), &text[end + 1..])),
-            (_, '\\') => value.push(match chars.next()?.1 {
-                'n' => '\n',
-                char @ ('"' | '\\') => char,
+            (_, '\\') => value.push(match chars.next()? {
+                (_, 'n') => '\n',
+                (_, char @ ('"' | '\\')) => char,
                 _ => return None,
             }),
             (_, char) => value.push(char),
@@ -144,9 +144,9 @@ mod tests {
                 "big|inf",
             ]
         );
-        let first = samples(text).remove(1);
-        assert_eq!(first.label("stage"), Some("queue"));
-        assert_eq!(first.label("stag"), None);
+        let bucket = samples(text).remove(1);
+        assert_eq!(bucket.label("stage"), Some("queue"));
+        assert_eq!(bucket.label("stag"), None);
         assert_eq!(
             formatted_samples("x{ a = \"1\" , b=\"2\" } 1"),
             ["x|a=1|b=2|1"]

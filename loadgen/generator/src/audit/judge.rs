@@ -20,7 +20,7 @@ pub struct Expected {
     pub nonce: String,
     /// The ids of the rooms that must exist.
     pub rooms: Vec<u64>,
-    /// This machine's share of all clients. Only the messages of these clients are known.
+    /// This machine's shard of the clients. Only the messages of these clients are known.
     pub share: Share,
     /// The ledgers of these clients.
     pub ledgers: Vec<Ledger>,
@@ -59,7 +59,7 @@ pub struct ReplicaAudit<'a> {
     /// Whether the driver has said that no message follows.
     pub(super) is_complete: bool,
     /// The messages that the replica has, by client.
-    seen: Vec<Bitmap>,
+    found_numbers: Vec<Bitmap>,
     /// The hash of the acknowledged messages that the replica has, by client; see [`Ledger::hash`].
     receipt_hashes: Vec<u64>,
     /// The sequence number of the last message, by room.
@@ -96,7 +96,7 @@ impl<'a> ReplicaAudit<'a> {
             has_retention: false,
             gap_findings: 0,
             is_complete: false,
-            seen: vec![Bitmap::default(); clients],
+            found_numbers: vec![Bitmap::default(); clients],
             receipt_hashes: vec![0; clients],
             last_seqs: vec![0; expected.rooms.len()],
             content_hash: 0,
@@ -163,8 +163,8 @@ impl MessageSink for ReplicaAudit<'_> {
         self.last_seqs[room] = previous_seq.max(*seq);
         self.messages += 1;
         let mut hash = *seq;
-        for part in [room_id, *author, *sent_at] {
-            hash = xxh3_64_with_seed(&part.to_le_bytes(), hash);
+        for field in [room_id, *author, *sent_at] {
+            hash = xxh3_64_with_seed(&field.to_le_bytes(), hash);
         }
         let hash = xxh3_64_with_seed(body.as_bytes(), hash);
         self.content_hash = self.content_hash.wrapping_add(hash);
@@ -192,17 +192,17 @@ impl MessageSink for ReplicaAudit<'_> {
         let Some(index) = expected.ledger_index(client) else {
             return; // Another machine checks this client's messages.
         };
-        let Some(ledger) = expected
-            .ledgers
-            .get(index)
-            .filter(|ledger| number < ledger.sent)
-        else {
-            self.add_finding(format_args!(
-                "message {number} of client {client} in room {room_id} was never sent"
-            ));
-            return;
+        let ledger = match expected.ledgers.get(index) {
+            Some(ledger) if number < ledger.sent => ledger,
+            _ => {
+                self.add_finding(format_args!(
+                    "message {number} of client {client} in room {room_id} was never sent"
+                ));
+                return;
+            }
         };
-        if !self.seen[index].insert(number) {
+        let is_first_copy = self.found_numbers[index].insert(number);
+        if !is_first_copy {
             self.add_finding(format_args!(
                 "message {number} of client {client} is stored twice, again as seq {seq} of room {room_id}"
             ));
@@ -231,11 +231,11 @@ impl MessageSink for ReplicaAudit<'_> {
 impl ReplicaAudit<'_> {
     /// Returns the number of a client's first message that the replica must still have. A client
     /// sends one message at a time, so retention drops its messages in the order of their numbers.
-    fn first_kept(&self, ledger: &Ledger, seen: &Bitmap) -> u32 {
+    fn first_kept(&self, ledger: &Ledger, found_numbers: &Bitmap) -> u32 {
         if self.kept_from == 0 {
             return 0;
         }
-        match ledger.acknowledged.first_in(seen) {
+        match ledger.acknowledged.first_in(found_numbers) {
             Some(first) => first,
             None if ledger.last_index < self.kept_from => u32::MAX,
             None => 0,
@@ -244,14 +244,14 @@ impl ReplicaAudit<'_> {
 
     /// Ends the audit once all messages were checked.
     pub fn finish(mut self) -> ReplicaView {
-        let seen = std::mem::take(&mut self.seen);
-        let clients = self.expected.ledgers.iter().zip(&seen);
-        for (index, (ledger, seen)) in clients.enumerate() {
+        let found_numbers = std::mem::take(&mut self.found_numbers);
+        let clients = self.expected.ledgers.iter().zip(&found_numbers);
+        for (index, (ledger, found_numbers)) in clients.enumerate() {
             let client = self.expected.client(index);
-            let first_kept = self.first_kept(ledger, seen);
+            let first_kept = self.first_kept(ledger, found_numbers);
             let mut dropped = false;
             let mut lost = false;
-            for number in ledger.acknowledged.without(seen) {
+            for number in ledger.acknowledged.without(found_numbers) {
                 if number < first_kept {
                     dropped = true;
                     continue;
@@ -308,8 +308,19 @@ mod tests {
 
     use super::*;
 
-    /// The messages of a replica, each with the index of its room.
-    type Stored = Vec<(usize, Message<'static>)>;
+    #[derive(Clone)]
+    struct StoredMessage {
+        /// The index in `ROOMS`.
+        room: usize,
+        message: Message<'static>,
+    }
+
+    /// The messages of a replica.
+    type Stored = Vec<StoredMessage>;
+
+    fn append(stored: &mut Stored, room: usize, message: Message<'static>) {
+        stored.push(StoredMessage { room, message });
+    }
 
     const NONCE: &str = "0badcafe";
     const ROOMS: [u64; 2] = [7, 9];
@@ -361,7 +372,7 @@ mod tests {
                     body: body(client, number),
                     sent_at: 1_000 + u64::from(number),
                 };
-                stored.push((room, message));
+                append(&mut stored, room, message);
             }
         }
         let expected = Expected {
@@ -376,7 +387,7 @@ mod tests {
 
     fn view(expected: &Expected, replica: &str, stored: &Stored) -> ReplicaView {
         let mut audit = ReplicaAudit::new(expected, replica.to_owned());
-        for (room, message) in stored {
+        for StoredMessage { room, message } in stored {
             audit.message(*room, message);
         }
         audit.finish()
@@ -395,18 +406,17 @@ mod tests {
     }
 
     /// Removes a message and renumbers the ones after it.
-    fn remove_message(stored: &mut Stored, index: usize) -> (usize, Message<'static>) {
-        let (room, removed) = stored.remove(index);
-        for (other, message) in stored.iter_mut().skip(index) {
-            if *other == room {
-                message.seq -= 1;
+    fn remove_message(stored: &mut Stored, index: usize) {
+        let removed = stored.remove(index);
+        for later in stored.iter_mut().skip(index) {
+            if later.room == removed.room {
+                later.message.seq -= 1;
             }
         }
-        (room, removed)
     }
 
     #[test]
-    fn acknowledged_and_unknown_messages_are_no_findings() {
+    fn a_message_with_an_unknown_outcome_may_be_stored_or_missing() {
         assert_eq!(findings_after(|_| {}), Vec::<String>::new());
         let (expected, mut stored) = sample_run();
         // No replica has the message with an unknown outcome.
@@ -426,8 +436,10 @@ mod tests {
             let kept = stored.iter().enumerate().skip(first);
             let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
             audit.dropped_below(kept_from);
-            for (_, (room, message)) in kept.filter(|(index, _)| Some(*index) != lost) {
-                audit.message(*room, message);
+            for (index, entry) in kept {
+                if Some(index) != lost {
+                    audit.message(entry.room, &entry.message);
+                }
             }
             audit.finish().findings.examples().to_vec()
         };
@@ -440,16 +452,16 @@ mod tests {
     }
 
     #[test]
-    fn every_change_is_found() {
-        let assert_found = |part: &str, change: &dyn Fn(&mut Stored)| {
+    fn lost_duplicated_invented_and_altered_messages_are_reported() {
+        let assert_found = |expected_text: &str, change: &dyn Fn(&mut Stored)| {
             let findings = findings_after(change);
             assert!(
-                findings.iter().any(|text| text.contains(part)),
-                "{part}: {findings:?}"
+                findings.iter().any(|text| text.contains(expected_text)),
+                "{expected_text}: {findings:?}"
             );
             assert!(
                 findings.iter().any(|text| text.contains("differ")),
-                "{part}: {findings:?}"
+                "{expected_text}: {findings:?}"
             );
         };
         assert_found(
@@ -463,37 +475,32 @@ mod tests {
             &|stored| {
                 let last = stored
                     .iter()
-                    .rposition(|(_, message)| message.body == body(1, 6));
+                    .rposition(|entry| entry.message.body == body(1, 6));
                 stored.truncate(last.expect("it is there"));
             },
         );
         assert_found("is stored twice", &|stored| {
-            let (room, mut duplicate) = stored[3].clone();
-            let last = stored.iter().rposition(|(other, _)| *other == room);
-            duplicate.seq = stored[last.expect("it is there")].1.seq + 1;
-            stored.push((room, duplicate));
+            let mut duplicate = stored[3].clone();
+            let last = stored
+                .iter()
+                .rposition(|entry| entry.room == duplicate.room);
+            duplicate.message.seq = stored[last.expect("it is there")].message.seq + 1;
+            stored.push(duplicate);
         });
         assert_found("was never sent", &|stored| {
-            stored[4].1.body = "hello".into()
+            stored[4].message.body = "hello".into()
         });
         assert_found(
             "message 10 of client 0 in room 9 was never sent",
             &|stored| {
-                stored.push((
-                    1,
-                    Message {
-                        seq: 7,
-                        author: 1,
-                        body: body(0, 10),
-                        sent_at: 1,
-                    },
-                ));
+                append(stored, 1, message(7, 0, 10));
             },
         );
         assert_found(
             "message 3 of client 2 in room 9 was never sent",
             &|stored| {
-                stored.push((
+                append(
+                    stored,
                     1,
                     Message {
                         seq: 7,
@@ -501,64 +508,48 @@ mod tests {
                         body: body(2, 3),
                         sent_at: 1,
                     },
-                ));
+                );
             },
         );
         assert_found(
             "message 7 of client 1 was rejected but is stored",
             &|stored| {
-                stored.push((
-                    1,
-                    Message {
-                        seq: 7,
-                        author: 2,
-                        body: body(1, 7),
-                        sent_at: 1,
-                    },
-                ));
+                append(stored, 1, message(7, 1, 7));
             },
         );
         assert_found("was altered", &|stored| {
-            let altered = stored[5].1.body.replace('-', "-0");
-            stored[5].1.body = altered.into();
+            let altered = stored[5].message.body.replace('-', "-0");
+            stored[5].message.body = altered.into();
         });
         assert_found("was altered", &|stored| {
-            stored[5].1.body.to_mut().pop();
+            stored[5].message.body.to_mut().pop();
         });
         assert_found("room 7 goes from seq 1 to 3", &|stored| {
             stored.remove(1);
         });
         assert_found("different room, seq, author or size", &|stored| {
-            stored[6].1.author = 2
+            stored[6].message.author = 2
         });
         assert_found("different room, seq, author or size", &|stored| {
-            let first_body = stored[0].1.body.clone();
-            stored[0].1.body = stored[4].1.body.clone();
-            stored[4].1.body = first_body;
+            let first_body = stored[0].message.body.clone();
+            stored[0].message.body = stored[4].message.body.clone();
+            stored[4].message.body = first_body;
         });
         // The body is intact, but it was sent with another size.
         assert_found("different room, seq, author or size", &|stored| {
-            assert_eq!(stored[6].1.body, body(0, 3));
-            stored[6].1.body = body_of_size(0, 3, BYTES + 1);
+            assert_eq!(stored[6].message.body, body(0, 3));
+            stored[6].message.body = body_of_size(0, 3, BYTES + 1);
         });
         // The size in the body is wrong.
         assert_found("was altered", &|stored| {
-            let text = stored[6].1.body.replace("-40-", "-41-");
-            stored[6].1.body = text.into();
+            let text = stored[6].message.body.replace("-40-", "-41-");
+            stored[6].message.body = text.into();
         });
         // Only the time differs.
-        assert_found("differ", &|stored| stored[6].1.sent_at += 1);
+        assert_found("differ", &|stored| stored[6].message.sent_at += 1);
         // Only this replica has a message with an unknown outcome.
         assert_found("differ", &|stored| {
-            stored.push((
-                1,
-                Message {
-                    seq: 7,
-                    author: 2,
-                    body: body(1, 9),
-                    sent_at: 1,
-                },
-            ));
+            append(stored, 1, message(7, 1, 9));
         });
         assert_found("differ", &|stored| {
             remove_message(stored, 15);
@@ -587,11 +578,11 @@ mod tests {
         // This machine knows nothing about the messages of client 0.
         let others = second_machine_findings(|stored| {
             let last = stored.len() - 2;
-            assert_eq!(stored[last].1.body, body(0, 8));
+            assert_eq!(stored[last].message.body, body(0, 8));
             remove_message(stored, last);
-            stored.push((0, message(10, 0, 1_000)));
-            stored.push((0, message(11, 0, 1_000)));
-            stored.push((0, message(12, 4, 3)));
+            append(stored, 0, message(10, 0, 1_000));
+            append(stored, 0, message(11, 0, 1_000));
+            append(stored, 0, message(12, 4, 3));
         });
         assert_eq!(others, Vec::<String>::new());
         let lost = second_machine_findings(|stored| {
@@ -599,16 +590,16 @@ mod tests {
         });
         let expected = "replica 1: message 0 of client 1 was acknowledged and is lost";
         assert_eq!(lost, [expected]);
-        let twice = second_machine_findings(|stored| stored.push((1, message(7, 1, 3))));
+        let twice = second_machine_findings(|stored| append(stored, 1, message(7, 1, 3)));
         assert_eq!(twice.len(), 1, "{twice:?}");
         assert!(twice[0].contains("message 3 of client 1 is stored twice"));
         // Client 3 would be this machine's second client, but it has only one.
-        let unknown = second_machine_findings(|stored| stored.push((1, message(7, 3, 0))));
+        let unknown = second_machine_findings(|stored| append(stored, 1, message(7, 3, 0)));
         assert_eq!(unknown.len(), 1, "{unknown:?}");
         assert!(unknown[0].contains("message 0 of client 3"), "{unknown:?}");
         // Every machine reports damaged messages.
         let altered = second_machine_findings(|stored| {
-            stored[0].1.body.to_mut().pop();
+            stored[0].message.body.to_mut().pop();
         });
         assert!(altered[0].contains("was altered"), "{altered:?}");
     }
@@ -626,7 +617,7 @@ mod tests {
     fn a_missing_room_is_lost_with_its_messages() {
         let (expected, stored) = sample_run();
         let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
-        for (room, message) in stored.iter().filter(|(room, _)| *room == 0) {
+        for StoredMessage { room, message } in stored.iter().filter(|entry| entry.room == 0) {
             audit.message(*room, message);
         }
         audit.no_room(1);

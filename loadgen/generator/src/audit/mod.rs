@@ -71,7 +71,7 @@ impl Verdict {
 /// Why an audit failed.
 #[derive(Debug, thiserror::Error)]
 enum AuditError {
-    /// A replica did not answer as it should.
+    /// A replica could not be read.
     #[error("replica {replica}: {error}")]
     Replica {
         /// The replica's id.
@@ -89,7 +89,7 @@ enum AuditError {
         index: u64,
         /// How long the audit waited.
         limit: Duration,
-        /// What each replica has applied, or why it did not answer.
+        /// What each replica has applied, or why its status request failed.
         replicas: String,
     },
     /// A finding may be due to a late entry, and the replicas cannot be read again.
@@ -125,14 +125,14 @@ async fn try_audit(
     last_index: u64,
     limit: Duration,
 ) -> Result<Verdict, AuditError> {
-    let settle = |index| settle(driver, urls, &expected.rooms, index, limit);
-    let mut settled = settle(last_index).await?;
+    let wait_for_catch_up = |index| wait_for_catch_up(driver, urls, &expected.rooms, index, limit);
+    let mut caught_up = wait_for_catch_up(last_index).await?;
     for _ in 0..MAX_ROUNDS {
-        let index = settled.index;
-        let replicas = settled.readable.len();
-        let round = read_and_compare(driver, expected, urls, settled).await?;
+        let index = caught_up.index;
+        let replicas = caught_up.readable.len();
+        let round = read_and_compare(driver, expected, urls, caught_up).await?;
         if round.findings.is_empty() {
-            settle(index).await?;
+            wait_for_catch_up(index).await?;
             return Ok(Verdict::Ok { replicas });
         }
         if round.is_conclusive || replicas == 1 {
@@ -140,7 +140,7 @@ async fn try_audit(
         }
         // An entry that was applied meanwhile may have been read from only some replicas.
         // ⚠ Only evidence of such an entry discards the findings.
-        settled = match settle(index).await {
+        caught_up = match wait_for_catch_up(index).await {
             Ok(later) if later.index > index => later,
             Err(AuditError::Behind { index: later, .. }) if later > index => {
                 return Err(AuditError::Unconfirmed(
@@ -205,7 +205,7 @@ async fn read_and_compare(
     driver: &'static dyn Driver,
     expected: &Arc<Expected>,
     urls: &[String],
-    Settled { index, readable }: Settled,
+    CaughtUp { index, readable }: CaughtUp,
 ) -> Result<Round, AuditError> {
     let mut tasks = JoinSet::new();
     for (position, ReadableReplica { id: replica, url }) in readable.into_iter().enumerate() {
@@ -281,7 +281,7 @@ fn compare_digests(reads: &[ReplicaRead], index: u64) -> Findings {
 type AppliedResponse = Result<Option<Applied>, ReadBackError>;
 
 /// The state of a cluster in which all replicas have applied the whole log.
-struct Settled {
+struct CaughtUp {
     /// The log's last index.
     index: u64,
     readable: Vec<ReadableReplica>,
@@ -294,15 +294,15 @@ struct ReadableReplica {
 }
 
 /// Waits until all replicas have applied the whole log, which ends at `last_index` or later.
-async fn settle(
+async fn wait_for_catch_up(
     driver: &dyn Driver,
     urls: &[String],
     rooms: &[u64],
     mut last_index: u64,
     limit: Duration,
-) -> Result<Settled, AuditError> {
+) -> Result<CaughtUp, AuditError> {
     let deadline = Instant::now() + limit;
-    let mut previously_settled_at = None;
+    let mut previously_caught_up_at = None;
     let mut leader_read = LeaderRead::new(driver, urls, rooms);
     loop {
         let requests: Vec<_> = urls.iter().map(|url| driver.applied(url)).collect();
@@ -314,18 +314,18 @@ async fn settle(
             .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let is_settled = responses.iter().all(Result::is_ok)
+        let is_caught_up = responses.iter().all(Result::is_ok)
             && !readable.is_empty()
             && readable.iter().all(|applied| applied.index == index);
         // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
         // the log yet.
-        if is_settled && previously_settled_at == Some(index) {
-            return Ok(Settled {
+        if is_caught_up && previously_caught_up_at == Some(index) {
+            return Ok(CaughtUp {
                 index,
                 readable: readable_replicas(urls, &responses),
             });
         }
-        previously_settled_at = if is_settled { Some(index) } else { None };
+        previously_caught_up_at = if is_caught_up { Some(index) } else { None };
         if Instant::now() >= deadline {
             return Err(AuditError::Behind {
                 index,
@@ -333,7 +333,7 @@ async fn settle(
                 replicas: describe_progress(urls, &responses),
             });
         }
-        if !is_settled {
+        if !is_caught_up {
             leader_read.read_if_due().await;
         }
         // A leader that has served a read claims to have every acknowledged write. If its log ends

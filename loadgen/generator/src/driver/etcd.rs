@@ -47,7 +47,7 @@ const PACKAGE: Package = Package {
 
 /// The largest response, in bytes: a full page of the largest messages fits.
 const MAX_RESPONSE_BYTES: usize = 128 << 20;
-/// How long a server may take to answer the audit.
+/// The timeout of one request of the audit.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -282,7 +282,9 @@ impl Program for EtcdProgram {
         Box::pin(async move {
             for member in members {
                 let has_leader = knows_leader(&member.url).await;
-                if !has_leader.map_err(|trouble| format!("replica {}: {trouble}", member.id))? {
+                let has_leader =
+                    has_leader.map_err(|error| format!("replica {}: {error}", member.id))?;
+                if !has_leader {
                     return Err(format!("replica {} knows no leader", member.id).into());
                 }
             }
@@ -318,7 +320,9 @@ impl EtcdConnection {
         let method = PathAndQuery::from_static(method);
         let codec = ProstCodec::default();
         let response = self.grpc.unary(Request::new(request), method, codec).await;
-        Ok(response.map_err(|status| to_trouble(&status))?.into_inner())
+        Ok(response
+            .map_err(|status| classify_error(&status))?
+            .into_inner())
     }
 
     async fn status(&mut self) -> Result<StatusResponse, Trouble> {
@@ -343,7 +347,7 @@ impl EtcdConnection {
 }
 
 /// Maps a gRPC error to the equivalent HTTP failure.
-fn to_trouble(status: &Status) -> Trouble {
+fn classify_error(status: &Status) -> Trouble {
     match status.code() {
         Code::Unavailable | Code::Cancelled | Code::Unknown => Trouble::Reset,
         Code::DeadlineExceeded => Trouble::Timeout,
@@ -426,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn the_users_settings_do_not_reach_a_server() {
+    fn servers_do_not_inherit_etcd_variables_except_the_architecture() {
         let names = ["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH", "PATH"];
         let mut command = Command::new("etcd");
         remove_etcd_variables(&mut command, names.into_iter().map(OsString::from));

@@ -48,7 +48,7 @@ impl Programs {
 /// A binary that was found, and is new enough.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Installed {
-    /// The system that it runs.
+    /// The system that the binary implements.
     pub system: System,
     /// The program's path.
     pub binary: PathBuf,

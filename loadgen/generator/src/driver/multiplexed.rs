@@ -151,7 +151,7 @@ pub(super) fn populate<C: Connection>(params: &SetUpParams, endpoints: &[Endpoin
         targets: params.targets,
         consistency: params.consistency,
         has_ids: params.has_ids,
-        share: params.share,
+        shard: params.share,
         rooms: (0..=rooms).map(|_| RoomSeqs::default()).collect(),
     });
     let slots = Slots::<C>::default();
@@ -188,7 +188,7 @@ struct Cluster {
     consistency: Consistency,
     has_ids: bool,
     /// This generator's shard, which selects the message numbers that it may assign.
-    share: Share,
+    shard: Share,
     /// The rooms with the ids from 1. The last one is for [`Session::create_room`].
     rooms: Vec<RoomSeqs>,
 }
@@ -200,7 +200,7 @@ impl Cluster {
 
     /// Returns the `seq` of this generator's `nth` message to a room. No other generator uses it.
     fn client_seq(&self, nth: u64) -> u64 {
-        nth * u64::from(self.share.of) + u64::from(self.share.nth) + 1
+        nth * u64::from(self.shard.of) + u64::from(self.shard.nth) + 1
     }
 
     /// Connects to a server. The caller limits the time.
@@ -279,12 +279,19 @@ type Slot<C> = Arc<OnceCell<C>>;
 /// The connections of a thread. Clones share them.
 type Slots<C> = Arc<Mutex<BTreeMap<Destination, Slot<C>>>>;
 
+/// One client's handle of a shared connection.
+#[derive(Debug)]
+struct Handle<C> {
+    /// The slot that the connection came from.
+    slot: Slot<C>,
+    connection: C,
+}
+
 #[derive(Debug)]
 struct MultiplexedSession<C> {
     cluster: Arc<Cluster>,
     slots: Slots<C>,
-    /// This client's handles, each with the slot that it came from.
-    handles: BTreeMap<Destination, (Slot<C>, C)>,
+    handles: BTreeMap<Destination, Handle<C>>,
     /// The index of the next attempt's server, modulo the number of servers. Unused if the clients
     /// send to the leader.
     next_server: usize,
@@ -323,12 +330,11 @@ impl<C: Connection> MultiplexedSession<C> {
             let slot = Arc::clone(locked(&self.slots).entry(to).or_default());
             // This future is large. Without the box, every operation would copy it.
             let connecting = Box::pin(slot.get_or_try_init(|| self.cluster.connect(to)));
-            let connection = connecting.await?;
-            let handle = connection.new_handle();
-            self.handles.insert(to, (slot, handle));
+            let connection = connecting.await?.new_handle();
+            self.handles.insert(to, Handle { slot, connection });
         }
-        let (_, handle) = self.handles.get_mut(&to).expect("it was just made");
-        Ok(handle)
+        let handle = self.handles.get_mut(&to).expect("it was just made");
+        Ok(&mut handle.connection)
     }
 
     /// Gives up the connection on which an attempt has failed, and turns to the next server.
@@ -336,7 +342,10 @@ impl<C: Connection> MultiplexedSession<C> {
         if self.cluster.targets == Targets::Any {
             self.next_server += 1;
         }
-        if let Some((failed_slot, _)) = self.handles.remove(&to) {
+        if let Some(Handle {
+            slot: failed_slot, ..
+        }) = self.handles.remove(&to)
+        {
             let mut slots = locked(&self.slots);
             // Another client may have connected again already.
             if slots
@@ -368,13 +377,13 @@ impl<C: Connection> MultiplexedSession<C> {
             });
             match attempt.await {
                 Ok(response) => return Ok(response),
-                Err(trouble) => {
-                    tries.troubles.push(trouble);
+                Err(error) => {
+                    tries.troubles.push(error);
                     self.abandon(to);
-                    if trouble.may_have_happened() && !call.is_repeatable() {
-                        return Err(trouble.into());
+                    if error.may_have_happened() && !call.is_repeatable() {
+                        return Err(error.into());
                     }
-                    retry.pause(trouble.into()).await?;
+                    retry.pause(error.into()).await?;
                 }
             }
         }

@@ -50,7 +50,7 @@ const PACKAGE: Package = Package {
 /// How long the audit waits for its next message. A replica that was down may have to catch up
 /// first.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause before the audit asks again, after a replica that lags has answered.
+/// The pause before the audit asks again, after an empty response from a lagging replica.
 const AUDIT_PAUSE: Duration = Duration::from_millis(10);
 /// The byte limit of one batch that the audit reads.
 const AUDIT_BYTES: usize = 8 << 20;
@@ -197,7 +197,7 @@ impl ApiResponse {
     fn parse(json: &[u8]) -> Result<Self, Trouble> {
         let response: ApiResponse = serde_json::from_slice(json).map_err(|_| Trouble::Malformed)?;
         match &response.error {
-            Some(error) => Err(error.trouble()),
+            Some(error) => Err(error.classify()),
             None => Ok(response),
         }
     }
@@ -218,7 +218,7 @@ struct ApiError {
 }
 
 impl ApiError {
-    fn trouble(&self) -> Trouble {
+    fn classify(&self) -> Trouble {
         // A server that responds with 503 may still have proposed the message, so report 500, which
         // means an unknown outcome.
         if self.code >= 500 || self.err_code == DUPLICATE_IN_PROCESS {
@@ -312,7 +312,7 @@ impl Program for NatsProgram {
             let created = created
                 .unwrap_or(Err(Trouble::Timeout))
                 .and_then(ApiResponse::stream)
-                .map_err(|trouble| format!("the stream cannot be created: {trouble}"))?;
+                .map_err(|error| format!("the stream cannot be created: {error}"))?;
             if created
                 .cluster
                 .is_some_and(|cluster| cluster.leader.is_none())
@@ -509,12 +509,14 @@ impl Connection for NatsConnection {
     async fn send(&mut self, send: &Outgoing) -> Result<u64, Trouble> {
         let message = &send.message;
         // The stream remembers an id for two minutes, and stores its message once.
-        let headers = send.has_id.then(|| {
+        let headers = if send.has_id {
             let mut headers = HeaderMap::new();
             let id = format!("{}-{}", message.id.client, message.id.number);
             headers.insert(NATS_MESSAGE_ID, id);
-            headers
-        });
+            Some(headers)
+        } else {
+            None
+        };
         let subject = subject(message.room_id).into();
         let content = message.content.clone();
         let response = self.call_api(subject, headers, content).await?;
@@ -542,7 +544,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn servers_are_configured_to_sync_only_if_writes_shall_be_durable() {
+    fn the_sync_interval_follows_the_durability() {
         let replica = |id: u16| Replica {
             id: id.into(),
             url: format!("http://127.0.0.1:{}", 8350 + id),

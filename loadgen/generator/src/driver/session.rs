@@ -16,7 +16,7 @@ use crate::body::MessageId;
 pub struct NewMessage {
     /// Unique in the run.
     pub id: MessageId,
-    /// The id of its room.
+    /// The id of the message's room.
     pub room_id: u64,
     /// The author and the text, as JSON. All systems get the same bytes.
     pub content: Bytes,
@@ -25,7 +25,7 @@ pub struct NewMessage {
 /// The acknowledgement of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct Sent {
-    /// The id of the room that it is in.
+    /// The id of the message's room.
     pub room_id: u64,
     /// The message's number in the room. Later messages have higher numbers.
     pub seq: u64,
@@ -48,7 +48,7 @@ pub struct Page {
 /// A message in an inbox.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivered {
-    /// The id of its room.
+    /// The id of the message's room.
     pub room_id: u64,
     /// The message's number in the room.
     pub seq: u64,
@@ -92,7 +92,7 @@ pub trait Session: Debug + Send + Sync {
     /// Sends HTTP requests with reqwest after the next call of [`move_to`](Self::move_to).
     fn use_reqwest(&mut self) {}
 
-    /// Returns the index of the endpoint that got its last attempt, if the driver knows it.
+    /// Returns the index of the endpoint that received the last attempt, if known.
     fn last_endpoint(&self) -> Option<usize> {
         None
     }
@@ -103,7 +103,7 @@ pub trait Session: Debug + Send + Sync {
         None
     }
 
-    /// Opens the connections that its first operation needs. If that fails, the operation tries
+    /// Opens the connections that the first operation needs. If that fails, the operation tries
     /// again and counts the failure.
     fn connect(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {})

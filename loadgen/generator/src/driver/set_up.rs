@@ -28,7 +28,7 @@ const ROUND_DURATION: Duration = Duration::from_secs(2);
 /// The two addresses of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
-    /// The address at which this machine reaches it, as `http://127.0.0.1:8351`.
+    /// The address at which this machine reaches the replica, as `http://127.0.0.1:8351`.
     pub url: String,
     /// The address by which its cluster names it as the leader. The two differ if the replica has
     /// several names, or is reached through a tunnel.
@@ -44,7 +44,7 @@ impl From<String> for Endpoint {
     }
 }
 
-/// The population that a run needs, and this machine's part in it.
+/// The population that a run needs, and this machine's shard.
 #[derive(Clone, Debug)]
 pub struct SetUpParams {
     /// The run's nonce. It begins every name, so several runs on one cluster do not collide.
@@ -63,11 +63,11 @@ pub struct SetUpParams {
     pub has_ids: bool,
     /// The size of each message that a room begins with, in bytes.
     pub prefill_bytes: usize,
-    /// This machine's share of the clients and users.
+    /// This machine's shard of the clients and users.
     pub share: Share,
     /// Whether this machine's clients act for all users, or only for its own.
     pub all_users: bool,
-    /// The time by which the other machines must have created their part.
+    /// The time by which the other machines must have created their users and rooms.
     pub deadline: Instant,
 }
 
@@ -140,7 +140,7 @@ pub enum SetUpError {
         share.of
     )]
     EmptyShard {
-        /// This machine's share.
+        /// This machine's shard.
         share: Share,
         /// The connections of all machines together.
         connections: usize,
@@ -152,7 +152,7 @@ pub enum SetUpError {
         method: Method,
         /// The request's path.
         path: String,
-        /// Why it failed.
+        /// Why the request failed.
         reason: Failed,
     },
     /// A response is not the expected JSON.
@@ -286,9 +286,13 @@ mod tests {
 
     use super::*;
 
-    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest
-    /// wait, and the whole time.
-    async fn open_sessions(batch: usize) -> (Duration, Duration) {
+    struct OpeningTimes {
+        longest_wait: Duration,
+        total: Duration,
+    }
+
+    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them.
+    async fn open_sessions(batch: usize) -> OpeningTimes {
         let cluster = Arc::new(Semaphore::new(batch));
         let began = Instant::now();
         let open = |()| {
@@ -304,14 +308,17 @@ mod tests {
             .await
             .unwrap();
         assert_eq!(waits.len(), 512);
-        (waits.into_iter().max().unwrap(), began.elapsed())
+        OpeningTimes {
+            longest_wait: waits.into_iter().max().unwrap(),
+            total: began.elapsed(),
+        }
     }
 
     #[tokio::test(start_paused = true)]
     async fn sessions_open_as_fast_as_the_cluster_takes_them() {
-        let (longest, _) = open_sessions(1).await;
+        let longest = open_sessions(1).await.longest_wait;
         assert!(longest <= ROUND_DURATION, "{longest:?}");
-        let (_, total) = open_sessions(1_024).await;
+        let total = open_sessions(1_024).await.total;
         assert!(total <= Duration::from_millis(3 * 20), "{total:?}");
     }
 }

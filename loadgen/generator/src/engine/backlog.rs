@@ -32,7 +32,7 @@ const MAX_GROUP_SIZE: u64 = 64;
 /// A lag matters if it exceeds this fraction of the measured time.
 const LAG_MARGIN: f64 = 0.02;
 /// To find an overload, the measured time is divided into fifths.
-const OVERLOAD_PARTS: usize = 5;
+const OVERLOAD_SEGMENTS: usize = 5;
 /// The number of steps from which [`Backlog::rates`] computes one rate.
 const STEPS_PER_SLICE: usize = 5;
 
@@ -75,7 +75,10 @@ impl StepCounts {
     }
 
     fn mean_service(&self) -> Option<Duration> {
-        (self.ok > 0).then(|| Duration::from_secs_f64(self.service / self.ok as f64))
+        if self.ok == 0 {
+            return None;
+        }
+        Some(Duration::from_secs_f64(self.service / self.ok as f64))
     }
 
     /// Returns the mean service time plus two standard errors, so that a group that was fast by
@@ -287,11 +290,13 @@ impl Backlog {
     #[doc(hidden)]
     pub fn settle(&self, total: &mut ByKind, window: Window) {
         let counted: f64 = total.iter().map(|counts| counts.completed).sum();
-        let cap = self.closed_loop_cap(window).filter(|cap| *cap < counted);
+        let cap = self.closed_loop_cap(window);
         for (kind, counts) in Kind::ALL.into_iter().zip(total) {
             if self.is_open() {
                 counts.completed = self.open_loop_completed(kind, counts, window);
-            } else if let Some(cap) = cap {
+            } else if let Some(cap) = cap
+                && cap < counted
+            {
                 counts.completed *= cap / counted;
             }
         }
@@ -344,7 +349,8 @@ impl Backlog {
         let [_, recurring_gap, _] = steps.longest_gaps(baseline_lag, to);
         // Add one step, which is the resolution of a gap.
         let excess = steps.lag(to) - baseline_lag - (recurring_gap + 1) as f64;
-        excess > LAG_MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
+        let is_random = false;
+        excess > LAG_MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, is_random)
     }
 
     /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are
@@ -366,7 +372,7 @@ impl Backlog {
             .iter()
             .rposition(|step| step.done > 0)
             .unwrap_or(0);
-        let ends_without_successes = last_success + (to - from) / OVERLOAD_PARTS < to;
+        let ends_without_successes = last_success + (to - from) / OVERLOAD_SEGMENTS < to;
         if ends_without_successes {
             let after_last_success = steps.sum(last_success..to);
             let was_near_timeout =
@@ -389,13 +395,13 @@ impl Backlog {
         if done as f64 >= due as f64 * (1.0 - margin) || due == 0 {
             return false;
         }
-        let part_len = (to - from) / OVERLOAD_PARTS;
-        let middle_lag = steps.min_lag(to - 3 * part_len, to - 2 * part_len);
-        let final_lag = steps.min_lag(to - part_len, to);
+        let segment_len = (to - from) / OVERLOAD_SEGMENTS;
+        let middle_lag = steps.min_lag(to - 3 * segment_len, to - 2 * segment_len);
+        let final_lag = steps.min_lag(to - segment_len, to);
         // A short gap that recurs comes from a server that responds at periodic ticks. The minimum
         // lag occurs right after a tick, so only the rest of the longest gap counts as a stall.
         let [longest, _, third_longest] = steps.longest_gaps(baseline_lag, to);
-        let tick = if third_longest < part_len {
+        let tick = if third_longest < segment_len {
             third_longest
         } else {
             0

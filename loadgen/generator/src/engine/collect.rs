@@ -58,8 +58,8 @@ impl SecondMerger {
         SecondMerger { senders, seconds }
     }
 
-    /// Returns the next second that all senders have finished. Once they are gone, it returns the
-    /// incomplete seconds too, because senders that ended early have not sent every second.
+    /// Returns the next second that all senders have finished. Once the channel is closed, returns
+    /// the incomplete seconds too, because senders that ended early have not sent every second.
     async fn next(&mut self, input: &mut mpsc::Receiver<Second>) -> Option<Second> {
         while let Some(mut second) = input.recv().await {
             let mut senders = 1;
@@ -175,9 +175,10 @@ impl Collector {
         let response = &counts.response;
         let service = counts.service();
         let has_successes = !response.is_empty();
-        let troubles = counts.troubles.iter();
-        let failures: Vec<String> = troubles
-            .map(|(trouble, count)| format!("{trouble}:{count}"))
+        let failures: Vec<String> = counts
+            .troubles
+            .iter()
+            .map(|(error, count)| format!("{error}:{count}"))
             .collect();
         IntervalRow {
             schema_version: SCHEMA_VERSION,

@@ -13,7 +13,7 @@ use crate::body::MessageId;
 use crate::plan::People;
 
 /// The most undelivered messages that are tracked; they take about 200 MB. Further messages are
-/// counted as never seen.
+/// counted as undelivered.
 const MAX_PENDING: usize = 4_000_000;
 
 /// The messages that some online member does not have yet, and the times of all deliveries so far.
@@ -48,8 +48,10 @@ struct PendingMessage {
 impl Deliveries {
     /// Counts the messages of a load that is measured in `window`.
     pub fn new(workload: &Workload, people: &People, mut window: Window) -> Self {
-        let polling = workload.polling.filter(|polling| polling.seen);
-        let pollers = polling.map_or(0, |polling| polling.online(&workload.population));
+        let pollers = match workload.polling {
+            Some(polling) if polling.seen => polling.online(&workload.population),
+            _ => 0,
+        };
         window.to = window.from + window.length().saturating_sub(workload.unpolled_tail());
         let listeners = workload
             .listening
@@ -122,7 +124,7 @@ impl Deliveries {
         }
     }
 
-    /// Whether a member still lacks a message that exists.
+    /// Whether a member still lacks a message that is known to be stored.
     pub(crate) fn has_undelivered(&self) -> bool {
         locked(&self.state)
             .pending
@@ -150,7 +152,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn each_online_member_of_an_existing_message_is_one_sample() {
+    async fn a_stored_message_counts_once_for_each_online_member() {
         let from = Instant::now();
         let to = from + Duration::from_secs(1);
         let deliveries = Deliveries {

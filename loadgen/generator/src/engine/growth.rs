@@ -130,7 +130,7 @@ impl Growth {
     }
 
     /// Begins to open a session through `pool`, unless too many are being opened or no number is
-    /// left. The result is none if it fails.
+    /// left. The future yields `None` if the session cannot be opened.
     pub(super) fn open(
         self: &Arc<Self>,
         pool: &Pool,
@@ -178,7 +178,7 @@ pub(super) struct RecentProgress {
 struct Period {
     began: Instant,
     successes: u32,
-    /// The sum of their service times.
+    /// The sum of the service times of the successes.
     total_service_time: Duration,
 }
 
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_thread_has_use_for_more_clients_while_operations_succeed() {
+    fn the_client_limit_follows_throughput_and_is_zero_in_a_stall() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
         let mut progress = RecentProgress::new(start);

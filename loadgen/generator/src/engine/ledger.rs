@@ -107,19 +107,19 @@ pub struct Receipt {
     pub seq: u64,
     /// The author's id.
     pub author: u64,
-    /// Bytes of its body.
+    /// The size of the message's body.
     pub bytes: usize,
 }
 
-/// Returns a hash of a message and its receipt. The body is not part of it: it follows from client
-/// and number, and the audit compares it directly.
+/// Returns a hash of a message and its receipt. The body is left out, because it follows from
+/// client and number, and the audit compares it directly.
 pub fn receipt_hash(client: u32, number: u32, receipt: Receipt) -> u64 {
     let mut bytes = [0; 40];
     let id = u64::from(client) << 32 | u64::from(number);
     let size = receipt.bytes as u64;
-    let parts = [id, receipt.room_id, receipt.seq, receipt.author, size];
-    for (chunk, part) in bytes.chunks_exact_mut(8).zip(parts) {
-        chunk.copy_from_slice(&part.to_le_bytes());
+    let fields = [id, receipt.room_id, receipt.seq, receipt.author, size];
+    for (chunk, field) in bytes.chunks_exact_mut(8).zip(fields) {
+        chunk.copy_from_slice(&field.to_le_bytes());
     }
     xxh3_64(&bytes)
 }

@@ -43,7 +43,7 @@ pub enum ListenError {
     /// No replica has the role that the workload asks for.
     #[error("[listening] has on = \"{0}\", but no replica of the target has that role")]
     NoReplica(ListenOn),
-    /// A first page did not come.
+    /// A listener did not receive its first page.
     #[error("a listener cannot subscribe: {0}")]
     Subscribe(Failed),
 }

@@ -150,6 +150,13 @@ pub struct Threads {
     sampler: Option<Sampler>,
 }
 
+/// The clients of one thread, and the connections that they share.
+#[derive(Default)]
+struct ClientGroup {
+    pool: Pool,
+    clients: Vec<Client>,
+}
+
 #[derive(Debug)]
 struct Thread {
     load: oneshot::Sender<ThreadLoad>,
@@ -188,15 +195,15 @@ impl Threads {
             .iter()
             .map(|client| client.number() as usize)
             .collect();
-        let mut thread_parts: Vec<_> = (0..count).map(|_| (Pool::default(), Vec::new())).collect();
+        let mut groups: Vec<_> = (0..count).map(|_| ClientGroup::default()).collect();
         for (nth, client) in clients.into_iter().enumerate() {
-            let (pool, thread_clients) = &mut thread_parts[nth % count];
-            thread_clients.push(client.moved_to(pool));
+            let group = &mut groups[nth % count];
+            group.clients.push(client.moved_to(&group.pool));
         }
         wait_for_closing_connections().await;
         let (connecting, mut all_connected) = mpsc::channel::<()>(1);
         let mut threads = Vec::new();
-        for (nth, (pool, clients)) in thread_parts.into_iter().enumerate() {
+        for (nth, ClientGroup { pool, clients }) in groups.into_iter().enumerate() {
             let (load, load_receiver) = oneshot::channel();
             let (outcome_sender, outcome) = oneshot::channel();
             let connect = ConnectPhase {
@@ -318,14 +325,15 @@ impl Load {
             ..Loaded::default()
         };
         for outcome in outcomes {
-            let part = outcome.await.map_err(|_| LoadError::ThreadPanicked)??;
-            loaded.clients.extend(part.clients);
-            loaded.writes.add(&part.writes);
-            loaded.timing.add(&part.timing);
-            if let (Some(sum), Some(thread_backlog)) = (&mut loaded.backlog, &part.backlog) {
+            let thread_result = outcome.await.map_err(|_| LoadError::ThreadPanicked)??;
+            loaded.clients.extend(thread_result.clients);
+            loaded.writes.add(&thread_result.writes);
+            loaded.timing.add(&thread_result.timing);
+            if let (Some(sum), Some(thread_backlog)) = (&mut loaded.backlog, &thread_result.backlog)
+            {
                 sum.add(thread_backlog);
             }
-            loaded.recording.extend(part.recording);
+            loaded.recording.extend(thread_result.recording);
         }
         Ok(loaded)
     }

@@ -13,7 +13,7 @@ pub(super) struct Queue {
     due: Timeline,
     /// The cursor after the last operation that a client has taken.
     taken: Timeline,
-    /// The number of operations between the two.
+    /// The number of operations between the two cursors.
     waiting: u64,
     /// The groups are served in round-robin order.
     idle: Vec<IdleGroup>,
@@ -128,7 +128,8 @@ impl Queue {
         } else {
             self.waiting(now_ns)
         };
-        waiting.max(std::mem::take(&mut self.skipped))
+        let skipped = std::mem::take(&mut self.skipped);
+        waiting.max(skipped)
     }
 
     /// Returns when the next operation is due; none if there is no further one.
@@ -240,7 +241,7 @@ pub(super) mod tests {
                 waiting: 0
             })
         );
-        // Client 1 is busy, so the other one is woken.
+        // Client 1 is busy, so client 0 is woken.
         assert_eq!(woken_clients(&mut queue, 20), [0]);
         assert_eq!(queue.waiting(20), 2);
         assert_eq!(queue.next_due_ns(), Some(30));

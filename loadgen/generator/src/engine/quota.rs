@@ -34,7 +34,7 @@ impl Quota {
     }
 
     /// Takes an operation. Returns false if none is left.
-    pub(super) fn take(&self) -> bool {
+    pub(super) fn try_take(&self) -> bool {
         self.taken.fetch_add(1, Relaxed) < self.count
     }
 

@@ -60,7 +60,7 @@ impl Window {
         self.contains(due.max(self.from)) && done >= self.from
     }
 
-    /// Returns the share of the time from `due` to `done` that lies in the window.
+    /// Returns the fraction of the time from `due` to `done` that lies in the window.
     fn fraction_inside(&self, due: Instant, done: Instant) -> f64 {
         if self.from <= due && done < self.to {
             1.0
@@ -184,6 +184,11 @@ impl Counts {
             // With fractions of operations the rate is an estimate, so round it to six digits.
             ok_per_s = format!("{ok_per_s:.5e}").parse().expect("it is a number");
         }
+        let response_mean_us = if self.response.is_empty() {
+            None
+        } else {
+            Some(self.response.mean())
+        };
         RunRow {
             schema_version: SCHEMA_VERSION,
             duration_s: seconds,
@@ -195,7 +200,7 @@ impl Counts {
             unknown: self.unknown,
             unfinished: self.unfinished,
             ok_per_s,
-            response_mean_us: (!self.response.is_empty()).then(|| self.response.mean()),
+            response_mean_us,
             response_p50_us: response_at(500),
             response_p90_us: response_at(900),
             response_p95_us: response_at(950),
@@ -212,8 +217,8 @@ impl Counts {
     fn add_attempts(&mut self, tries: &Tries) {
         self.attempts += tries.attempts;
         self.retries += tries.attempts.saturating_sub(1);
-        for trouble in &tries.troubles {
-            *self.troubles.entry(*trouble).or_default() += 1;
+        for error in &tries.troubles {
+            *self.troubles.entry(*error).or_default() += 1;
         }
     }
 
@@ -227,8 +232,8 @@ impl Counts {
         self.unfinished += other.unfinished;
         self.completed += other.completed;
         self.ok_per_100ms.add(&other.ok_per_100ms);
-        for (trouble, count) in &other.troubles {
-            *self.troubles.entry(*trouble).or_default() += count;
+        for (error, count) in &other.troubles {
+            *self.troubles.entry(*error).or_default() += count;
         }
         results::add(&mut self.response, &other.response);
         if let Some(service) = &other.service {
@@ -427,7 +432,7 @@ impl Recorder {
     }
 
     /// Records the outcome of an operation of a closed loop. Each client has its own `held_back`.
-    /// If that still holds an operation when the client ends, the client passes it to
+    /// If `held_back` holds an operation when the client ends, the client passes it to
     /// [`Recorder::count_warmup_operation`].
     pub(super) fn record_closed_loop(
         &mut self,
@@ -454,14 +459,13 @@ impl Recorder {
                 endpoint: self.endpoint,
             });
         } else {
-            match held_back.take_if(|warmup_operation| warmup_operation.kind == kind) {
-                Some(warmup_operation)
-                    if response_time(warmup_operation.times)
-                        > response_time(times) * STALL_FACTOR =>
-                {
-                    self.count_warmup_operation(&warmup_operation)
-                }
-                _ => self.count_outcome(kind, times, outcome, tries),
+            let same_kind = held_back.take_if(|operation| operation.kind == kind);
+            if let Some(warmup_operation) = same_kind
+                && response_time(warmup_operation.times) > response_time(times) * STALL_FACTOR
+            {
+                self.count_warmup_operation(&warmup_operation);
+            } else {
+                self.count_outcome(kind, times, outcome, tries);
             }
         }
     }
@@ -485,7 +489,7 @@ impl Recorder {
         }
         if kind == Kind::Send && times.done >= window.from {
             self.writes
-                .insert(times.due - window.from, done_offset, outcome == Ending::Ok);
+                .insert(times.due - window.from, done_offset, outcome);
         }
         if outcome != Ending::Ok {
             return;
@@ -575,7 +579,7 @@ impl Recorder {
             // cover the same period, and there may be millions of such operations.
             let until = if tries.attempts == 0 { due } else { now };
             self.writes
-                .insert(due - window.from, until - window.from, false);
+                .insert(due - window.from, until - window.from, Ending::Unknown);
         }
         let waited_into_window = !self.is_open_loop() && window.overlaps(due, now);
         if window.contains(due) || waited_into_window {

@@ -34,7 +34,7 @@ pub(super) struct Sample {
     pub(super) times: Times,
 }
 
-/// Gathers the samples of one thread. Dropping it passes the last ones on.
+/// Gathers the samples of one thread. The last batch is flushed on drop.
 #[derive(Clone, Debug)]
 pub(super) struct Sampler {
     batch: Vec<Sample>,
@@ -154,7 +154,7 @@ fn write(
 }
 
 impl Sample {
-    /// Appends its row. No field needs quotes.
+    /// Appends the sample's CSV row. No field needs quotes.
     fn append_row(&self, text: &mut String, from: Instant, first_replica: usize) {
         let Times { due, taken, done } = self.times;
         let us = |time: Duration| time.as_micros() as i64;

@@ -29,7 +29,7 @@ pub struct Ids {
 ///
 /// # Errors
 /// When this machine has no client, something cannot be created, or another machine has not created
-/// its part in time.
+/// its users and rooms in time.
 pub async fn set_up(
     driver: &dyn Driver,
     params: SetUpParams,
@@ -86,20 +86,20 @@ pub async fn create_population(
 #[doc(hidden)]
 pub async fn set_up_with(
     Ids { users, rooms }: Ids,
-    (driver, promises): (&dyn Driver, Promises),
+    (driver, capabilities): (&dyn Driver, Promises),
     params: SetUpParams,
     endpoints: &[Endpoint],
 ) -> Result<Vec<Client>, SetUpError> {
     // The driver must open sessions, but create nothing. So a system with accounts gets an empty
     // population; other systems create nothing anyway.
     let mut session_params = params.clone();
-    if promises.has(Promise::Accounts) {
+    if capabilities.has(Promise::Accounts) {
         session_params.people = Arc::new(People::from_memberships(Vec::new(), 0, 0));
     }
     let mut populated = driver.populate(&session_params, endpoints).await?;
     populated.users = users;
     populated.rooms = rooms;
-    let checks = Checks::of(promises, params.consistency);
+    let checks = Checks::of(capabilities, params.consistency);
     create_clients(populated, params, checks).await
 }
 

@@ -14,14 +14,14 @@ use telegraft_formats::workload::with_commas;
 use super::backlog::Backlog;
 use super::recorder::Window;
 
-/// The smallest change that matters, as a share of the mean.
+/// The smallest change that matters, as a fraction of the mean.
 pub const LARGE: f64 = 0.10;
 /// The measured time must be at least this multiple of the response time.
 pub const MIN_RESPONSE_TIMES: u32 = 3;
 /// The start and the end of a series are compared at each of these lengths, given as fractions of
 /// the series.
 const END_FRACTIONS: [f64; 4] = [0.075, 0.125, 0.25, 0.5];
-/// A change at one end must shift the mean of the whole series by this share.
+/// A change at one end must shift the mean of the whole series by this fraction.
 const MIN_EFFECT: f64 = 0.025;
 /// A change must also outweigh a pause of this length, which any busy machine has.
 const TOLERATED_PAUSE: Duration = Duration::from_millis(50);
@@ -130,8 +130,13 @@ fn response_drift(p50_us: &[u64], length: Duration) -> Option<Change> {
         .filter(|us| **us > 0)
         .map(|us| *us as f64)
         .collect();
-    drift(&medians, length)
-        .filter(|&Change { from, to }| from.max(to) >= RESPONSE_FACTOR * from.min(to))
+    let change = drift(&medians, length)?;
+    let Change { from, to } = change;
+    if from.max(to) >= RESPONSE_FACTOR * from.min(to) {
+        Some(change)
+    } else {
+        None
+    }
 }
 
 /// Checks whether the measured time or the warm-up is too short for this mean `response` time.

@@ -114,8 +114,10 @@ impl Shared {
 
     /// The number of due operations that wait for a client.
     fn waiting(&self, now: Instant) -> u64 {
-        let queue = self.queue.as_ref();
-        queue.map_or(0, |queue| locked(queue).waiting(self.offset_ns(now)))
+        match &self.queue {
+            Some(queue) => locked(queue).waiting(self.offset_ns(now)),
+            None => 0,
+        }
     }
 
     /// Locks the recorder. If it writes samples, this sets the endpoint that `client` used last.
@@ -176,9 +178,10 @@ impl ThreadLoad {
                 growth,
             } => (Vec::new(), Some(Queue::new(timeline)), targets, growth),
         };
-        let max_clients = growth
-            .as_ref()
-            .map_or(clients.len(), |growth| growth.most_clients());
+        let max_clients = match &growth {
+            Some(growth) => growth.most_clients(),
+            None => clients.len(),
+        };
         let shared = Arc::new(Shared {
             start: self.start,
             window: self.window,
@@ -356,7 +359,7 @@ async fn closed_loop(
         }
         let quota = shared.quota.as_deref();
         if let Some(quota) = quota
-            && !quota.take()
+            && !quota.try_take()
         {
             // Keep this thread running until the window ends: another thread may still have the
             // last operation in flight.
@@ -381,10 +384,11 @@ async fn closed_loop(
             outcome,
             &client.tries,
         );
-        if let Some(quota) = quota
-            && quota.record_outcome(times, outcome)
-        {
-            shared.stop.stop();
+        if let Some(quota) = quota {
+            let is_load_over = quota.record_outcome(times, outcome);
+            if is_load_over {
+                shared.stop.stop();
+            }
         }
         *in_flight = None;
     }
@@ -510,6 +514,7 @@ async fn add_clients(
         let waiting_before = shared.waiting(Instant::now());
         sleep(GROWTH_PAUSE).await;
         let now = Instant::now();
+        // Remove finished tasks, so that `opening.len()` counts only those in progress.
         while opening.try_join_next().is_some() {}
         let client_shortage = locked(queue).client_shortage(shared.offset_ns(now));
         // Spare clients join even if nothing succeeds, because one replica that hangs may block all

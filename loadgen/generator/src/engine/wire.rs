@@ -58,25 +58,25 @@ pub(super) mod pairs {
 
     use crate::driver::Trouble;
 
-    type Troubles = BTreeMap<Trouble, u64>;
+    type ErrorCounts = BTreeMap<Trouble, u64>;
 
     pub(crate) fn serialize<S: Serializer>(
-        troubles: &Troubles,
+        counts: &ErrorCounts,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(troubles)
+        serializer.collect_seq(counts)
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
-    ) -> Result<Troubles, D::Error> {
+    ) -> Result<ErrorCounts, D::Error> {
         let pairs = Vec::<(Trouble, u64)>::deserialize(deserializer)?;
         Ok(pairs.into_iter().collect())
     }
 }
 
-/// A run-length encoded list. A ledger's bitmap is nearly all ones, and most steps of a backlog are
-/// empty.
+/// A run-length encoded list. A ledger's bitmap is nearly all ones, and most time buckets of a
+/// `Backlog` count no operations.
 pub(super) mod run_length {
     use std::iter::repeat_n;
 
@@ -106,7 +106,7 @@ mod tests {
     use crate::engine::recorder::{Counts, record_time};
 
     #[test]
-    fn counts_arrive_as_they_were_sent() {
+    fn counts_survive_a_json_round_trip() {
         let mut sent = Counts {
             troubles: [(Trouble::Status(503), 2), (Trouble::Reset, 1)].into(),
             ..Counts::default()

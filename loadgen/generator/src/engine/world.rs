@@ -46,13 +46,13 @@ impl Checks {
 /// What a user has read. Several clients may act for one user at once, as its devices.
 #[derive(Debug, Default)]
 pub struct UserState {
-    /// The cursor at which the next page of its inbox begins.
+    /// The cursor at which the next page of the user's inbox begins.
     pub(crate) cursor: Option<String>,
-    /// The `seq` of the last message in its inbox, by room id.
+    /// The `seq` of the last message in the user's inbox, by room id.
     pub(crate) inbox_seqs: BTreeMap<u64, u64>,
-    /// The `seq` up to which it has read each of its rooms, in the order of its rooms.
+    /// The `seq` up to which the user has read each room, in the order of `People::rooms_of`.
     pub(crate) read_seqs: Vec<u64>,
-    /// The ids of rooms that it may have joined during the run.
+    /// The ids of rooms that the user may have joined during the run.
     pub joined: Vec<u64>,
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::client::Ending;
 use super::ledger::Bitmap;
 
 /// The writes in each millisecond since the start of the window.
@@ -20,11 +21,11 @@ pub struct Writes {
 
 impl Writes {
     /// Notes a write. Its times count from the start of the window.
-    pub(super) fn insert(&mut self, due: Duration, done: Duration, is_ok: bool) {
+    pub(super) fn insert(&mut self, due: Duration, done: Duration, outcome: Ending) {
         let [due, done] =
             [due, done].map(|time| u32::try_from(time.as_millis()).expect("runs are bounded"));
         self.waiting.insert_all(due..done);
-        if is_ok {
+        if outcome == Ending::Ok {
             self.succeeded.insert(done);
             self.failed.remove(done);
         } else {
@@ -78,16 +79,21 @@ impl Writes {
         for ms in from..=end {
             if is_marked(&self.succeeded, ms) {
                 // A write that succeeded within its first millisecond counts as a gap of 1.
-                let gap = outage_start
-                    .take()
-                    .map_or(1, |outage_start| ms - outage_start);
+                let gap = match outage_start {
+                    Some(start) => ms - start,
+                    None => 1,
+                };
+                outage_start = None;
                 longest = longest.max(gap);
             }
             if ms < until && (is_marked(&self.waiting, ms) || is_marked(&self.failed, ms)) {
                 outage_start.get_or_insert(ms);
             }
         }
-        longest.max(outage_start.map_or(0, |outage_start| until - outage_start))
+        match outage_start {
+            Some(start) => longest.max(until - start),
+            None => longest,
+        }
     }
 }
 
@@ -95,15 +101,15 @@ impl Writes {
 mod tests {
     use super::*;
 
-    /// Merges writes that each had a thread of their own. Each is `(due_ms, done_ms, is_ok)`.
-    fn writes(all: &[(u64, u64, bool)]) -> Writes {
+    /// Merges writes that each had a thread of their own. Each is `(due_ms, done_ms, outcome)`.
+    fn writes(all: &[(u64, u64, Ending)]) -> Writes {
         let mut sum = Writes::default();
-        for &(due, done, is_ok) in all {
+        for &(due, done, outcome) in all {
             let mut thread = Writes::default();
             thread.insert(
                 Duration::from_millis(due),
                 Duration::from_millis(done),
-                is_ok,
+                outcome,
             );
             sum.add(&thread);
         }
@@ -112,7 +118,11 @@ mod tests {
 
     #[test]
     fn an_outage_counts_from_the_fault_and_excludes_idle_time() {
-        let writes = writes(&[(0, 900, true), (990, 1_740, true), (3_500, 3_502, true)]);
+        let writes = writes(&[
+            (0, 900, Ending::Ok),
+            (990, 1_740, Ending::Ok),
+            (3_500, 3_502, Ending::Ok),
+        ]);
         assert_eq!(writes.longest_gap(1_000, 9_000), 740);
         assert_eq!(writes.longest_gap(1_000, 1_100), 740);
         assert_eq!(writes.longest_gap(2_000, 9_000), 2);
@@ -122,18 +132,24 @@ mod tests {
 
     #[test]
     fn the_gap_before_a_fault_excludes_the_outage() {
-        let writes = writes(&[(0, 400, true), (400, 810, true), (810, 5_000, true)]);
+        let writes = writes(&[
+            (0, 400, Ending::Ok),
+            (400, 810, Ending::Ok),
+            (810, 5_000, Ending::Ok),
+        ]);
         assert_eq!(writes.longest_gap_before(1_000), 410);
         assert_eq!(writes.longest_gap_before(0), 0);
     }
 
     #[test]
     fn the_last_outcome_in_a_millisecond_decides_whether_an_outage_begins() {
-        for (outcomes, gap, stopped_at) in [([false, true], 1, None), ([true, false], 90, Some(10))]
-        {
+        for (outcomes, gap, stopped_at) in [
+            ([Ending::Failed, Ending::Ok], 1, None),
+            ([Ending::Ok, Ending::Failed], 90, Some(10)),
+        ] {
             let mut writes = Writes::default();
-            for is_ok in outcomes {
-                writes.insert(Duration::from_millis(9), Duration::from_millis(10), is_ok);
+            for outcome in outcomes {
+                writes.insert(Duration::from_millis(9), Duration::from_millis(10), outcome);
             }
             assert_eq!(writes.longest_gap(0, 100), gap);
             assert_eq!(writes.stopped_at(), stopped_at);
@@ -143,9 +159,9 @@ mod tests {
     #[test]
     fn a_failed_write_begins_an_outage_that_only_a_success_ends() {
         let writes = writes(&[
-            (1_200, 1_200, false),
-            (1_800, 1_801, true),
-            (3_000, 3_001, false),
+            (1_200, 1_200, Ending::Failed),
+            (1_800, 1_801, Ending::Ok),
+            (3_000, 3_001, Ending::Failed),
         ]);
         assert_eq!(writes.longest_gap(1_000, 3_100), 601);
         assert_eq!(writes.longest_gap(1_000, 5_000), 2_000);

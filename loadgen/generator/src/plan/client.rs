@@ -16,7 +16,7 @@ pub struct ClientPlan {
     think: Think,
     mix: Mix,
     /// The users whose reading positions this client's machine keeps.
-    readers: Share,
+    reader_shard: Share,
     /// The number of the next step, from 0.
     nth: u64,
 }
@@ -30,7 +30,7 @@ impl ClientPlan {
             clients: clients as u64,
             think,
             mix,
-            readers: Share::WHOLE,
+            reader_shard: Share::WHOLE,
             nth: 0,
         }
     }
@@ -38,8 +38,11 @@ impl ClientPlan {
     /// Returns the plan for a client of one of several machines. Each machine keeps its own reading
     /// positions, so a user who read on all of them would get every message several times.
     #[doc(hidden)]
-    pub fn of_machine(self, readers: Share) -> Self {
-        ClientPlan { readers, ..self }
+    pub fn of_machine(self, reader_shard: Share) -> Self {
+        ClientPlan {
+            reader_shard,
+            ..self
+        }
     }
 
     /// Returns the think time before the next step. It stays the same until [`next`](Self::next) is
@@ -69,7 +72,7 @@ impl ClientPlan {
         let has_sequence = self.mix.is_in_turn();
         if !has_sequence {
             let step = self.mix.drawn(now_ns, &mut draws);
-            return self.mix.redraw_reader(self.readers, step, &mut draws);
+            return self.mix.redraw_reader(self.reader_shard, step, &mut draws);
         }
         // The client does the whole sequence for one of its users, then for the next one.
         let sequence_len = self.mix.turns() as u64;
@@ -99,9 +102,9 @@ mod tests {
     fn a_machine_continues_reads_only_for_its_own_users_and_keeps_the_mix() {
         let workload = load_workload("read-heavy", &Overrides::default()).unwrap();
         let scenario = Scenario::new(workload, 1, None).unwrap();
-        let share = Share { nth: 1, of: 2 };
+        let shard = Share { nth: 1, of: 2 };
         let mut unsharded = scenario.client_plan(1, 1).unwrap();
-        let mut sharded = unsharded.clone().of_machine(share);
+        let mut sharded = unsharded.clone().of_machine(shard);
         let mut redrawn = 0;
         for _ in 0..500 {
             let drawn = unsharded.next(0);
@@ -109,7 +112,7 @@ mod tests {
             let user = drawn.user;
             assert_eq!(Step { user, ..step }, drawn);
             if step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest) {
-                assert!(share.has(step.user.into()), "{step:?}");
+                assert!(shard.has(step.user.into()), "{step:?}");
                 redrawn += usize::from(step != drawn);
             } else {
                 assert_eq!(step, drawn);

@@ -5,14 +5,18 @@ use crate::body::MessageId;
 /// `down`. It acknowledges a message with the `seq` 100 × `client_seq` + the length of its address,
 /// so a test can tell which server responded.
 #[derive(Clone, Debug)]
-struct Scripted(String);
+struct FakeConnection {
+    url: String,
+}
 
-impl Connection for Scripted {
+impl Connection for FakeConnection {
     async fn open(url: &str, _: Consistency) -> Result<Self, Trouble> {
         if url == "down" {
             return Err(Trouble::Refused);
         }
-        Ok(Scripted(url.to_owned()))
+        Ok(FakeConnection {
+            url: url.to_owned(),
+        })
     }
 
     fn new_handle(&self) -> Self {
@@ -20,14 +24,14 @@ impl Connection for Scripted {
     }
 
     async fn is_leader(&mut self) -> Result<bool, Trouble> {
-        Ok(self.0 == "leader")
+        Ok(self.url == "leader")
     }
 
     async fn send(&mut self, send: &Outgoing) -> Result<u64, Trouble> {
-        if self.0 == "breaks" {
+        if self.url == "breaks" {
             return Err(Trouble::Reset);
         }
-        Ok(send.client_seq * 100 + self.0.len() as u64)
+        Ok(send.client_seq * 100 + self.url.len() as u64)
     }
 
     async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
@@ -36,13 +40,17 @@ impl Connection for Scripted {
 }
 
 /// Returns the sessions of some clients of one thread.
-fn sessions(urls: &[&str], targets: Targets, clients: usize) -> Vec<MultiplexedSession<Scripted>> {
+fn sessions(
+    urls: &[&str],
+    targets: Targets,
+    clients: usize,
+) -> Vec<MultiplexedSession<FakeConnection>> {
     let cluster = Arc::new(Cluster {
         urls: urls.iter().map(|url| (*url).to_owned()).collect(),
         targets,
         consistency: Consistency::Local,
         has_ids: true,
-        share: Share::WHOLE,
+        shard: Share::WHOLE,
         rooms: vec![RoomSeqs::default()],
     });
     let slots = Slots::default();
@@ -92,10 +100,10 @@ async fn the_clients_of_one_thread_reach_every_server() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_send_goes_on_to_the_next_server_with_the_same_number() {
+async fn a_failed_send_is_retried_at_the_next_server_with_the_same_seq() {
     let mut session = sessions(&["breaks", "down", "ccc"], Targets::Any, 1).remove(0);
-    let troubles = vec![Trouble::Reset, Trouble::Refused];
-    assert_eq!(send(&mut session).await, (Ok(103), troubles));
+    let attempt_errors = vec![Trouble::Reset, Trouble::Refused];
+    assert_eq!(send(&mut session).await, (Ok(103), attempt_errors));
     assert_eq!(send(&mut session).await, (Ok(203), Vec::new()));
 }
 
@@ -103,9 +111,9 @@ async fn a_send_goes_on_to_the_next_server_with_the_same_number() {
 async fn a_send_without_an_id_is_repeated_only_if_it_had_no_effect() {
     let mut session = sessions(&["down", "breaks", "ccc"], Targets::Any, 1).remove(0);
     Arc::get_mut(&mut session.cluster).unwrap().has_ids = false;
-    let (sent, troubles) = send(&mut session).await;
+    let (sent, attempt_errors) = send(&mut session).await;
     assert!(sent.unwrap_err().maybe);
-    assert_eq!(troubles, [Trouble::Refused, Trouble::Reset]);
+    assert_eq!(attempt_errors, [Trouble::Refused, Trouble::Reset]);
     assert_eq!(send(&mut session).await, (Ok(203), Vec::new()));
 }
 

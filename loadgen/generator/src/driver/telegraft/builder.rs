@@ -38,8 +38,8 @@ pub struct Builder {
 
 impl Builder {
     /// Opens a session, if the system has them.
-    pub async fn open(mut caller: Caller, promises: Promises) -> Result<Self, SetUpError> {
-        if !promises.has(Promise::Once) {
+    pub async fn open(mut caller: Caller, capabilities: Promises) -> Result<Self, SetUpError> {
+        if !capabilities.has(Promise::Once) {
             return Ok(Builder { caller, keys: None });
         }
         // The request has no idempotency key, so a retry may open a second session. That one stays

@@ -30,37 +30,38 @@ const FULLY_CONNECTED_CLIENTS: usize = 64;
 /// A failed attempt, with the replica's response.
 #[derive(Debug)]
 pub struct FailedTry {
-    /// Why it failed, and whether it may have had an effect.
+    /// Why the attempt failed, and whether it may have had an effect.
     pub failed: Failed,
-    /// Whether the response named a leader.
+    /// Whether the leader is known: the response named it, or reported overload on a socket.
     pub names_leader: bool,
     /// Empty if there was no response.
     pub body: Bytes,
 }
 
 impl FailedTry {
-    pub(super) fn new(trouble: Trouble, names_leader: bool, body: Bytes) -> Self {
+    /// Creates a failure that says nothing about the leader.
+    pub(super) fn new(error: Trouble, body: Bytes) -> Self {
         let failed = Failed {
             detail: error_detail(&body),
-            ..trouble.into()
+            ..error.into()
         };
         FailedTry {
             failed,
-            names_leader,
+            names_leader: false,
             body,
         }
     }
 }
 
 impl From<Trouble> for FailedTry {
-    fn from(trouble: Trouble) -> Self {
-        FailedTry::new(trouble, false, Bytes::new())
+    fn from(error: Trouble) -> Self {
+        FailedTry::new(error, Bytes::new())
     }
 }
 
 /// What a request asks for.
 #[derive(Debug)]
-pub(super) enum Route<'a> {
+pub(super) enum Action<'a> {
     /// A send to the room with this id. On a socket it needs no path.
     Send(u64),
     /// A method, and a path with its query, as `/v1/rooms/7/messages?limit=5`.
@@ -70,7 +71,7 @@ pub(super) enum Route<'a> {
 /// A request that can be sent several times.
 #[derive(Debug)]
 pub struct Request<'a> {
-    pub(super) route: Route<'a>,
+    pub(super) action: Action<'a>,
     /// The JSON body of a write.
     pub(super) body: Option<Bytes>,
     /// The idempotency key of a write that must be applied once.
@@ -86,7 +87,7 @@ impl<'a> Request<'a> {
     /// Creates a send. `body` has its author and its text, as JSON.
     pub fn send(room_id: u64, body: Bytes, key: Option<SessionKey>) -> Self {
         Request {
-            route: Route::Send(room_id),
+            action: Action::Send(room_id),
             body: Some(body),
             key,
         }
@@ -98,8 +99,8 @@ impl<'a> Request<'a> {
         body: Option<Bytes>,
         key: Option<SessionKey>,
     ) -> Self {
-        let route = Route::Other(method, path);
-        Request { route, body, key }
+        let action = Action::Other(method, path);
+        Request { action, body, key }
     }
 }
 
@@ -222,29 +223,30 @@ impl Caller {
             *last_replica = replica;
             let FailedTry {
                 failed,
-                names_leader,
+                names_leader: is_leader_known,
                 ..
             } = match self.attempt(request, replica, &retry, tries).await {
                 Ok(body) => return Ok(body),
-                Err(failed) => failed,
+                Err(failed_attempt) => failed_attempt,
             };
             // A write without a body opens a session or adds a member, and is safe to repeat. Any
             // other write without a key is not.
             let is_repeatable = request.body.is_none() || request.key.is_some();
-            if failed.maybe && !is_repeatable {
+            let is_outcome_unknown = failed.maybe;
+            if is_outcome_unknown && !is_repeatable {
                 // The next operation must not go to the same replica.
-                self.routes.after_failure(replica, names_leader);
+                self.routes.after_failure(replica, is_leader_known);
                 return Err(failed);
             }
             retry.pause(failed).await?;
-            replica = self.routes.after_failure(replica, names_leader);
+            replica = self.routes.after_failure(replica, is_leader_known);
         }
     }
 
     /// Sends `request` once, to `replica`. Returns the whole body of the response.
     ///
     /// # Errors
-    /// When it fails, or takes longer than one attempt may; `tries` has the reason.
+    /// When the attempt fails or times out; `tries` has the reason.
     pub async fn once(
         &self,
         request: &Request<'_>,
@@ -297,7 +299,7 @@ impl Caller {
                 Ok(pending) => pending
                     .await
                     .map(|response| self.reply_from_frame(replica, response)),
-                Err(trouble) => Err(trouble),
+                Err(error) => Err(error),
             },
             // This future is large. Without the box, every operation would copy it.
             socket_operation => {
@@ -316,12 +318,15 @@ impl Caller {
                 .await
             }
         };
-        let reply = reply.inspect_err(|trouble| tries.troubles.push(*trouble))?;
-        let Some(trouble) = reply.trouble else {
+        let reply = reply.inspect_err(|error| tries.troubles.push(*error))?;
+        let Some(error) = reply.error else {
             return Ok(reply.body);
         };
-        tries.troubles.push(trouble);
-        Err(FailedTry::new(trouble, reply.names_leader, reply.body))
+        tries.troubles.push(error);
+        Err(FailedTry {
+            names_leader: reply.is_leader_known,
+            ..FailedTry::new(error, reply.body)
+        })
     }
 
     fn reply_from_frame(&self, replica: ReplicaIndex, response: Response) -> Reply {
@@ -329,7 +334,7 @@ impl Caller {
         let mut reply = self.reply(replica, response.status, leader, response.body);
         // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must
         // keep its clients, or each refusal would send all of them to a follower.
-        reply.names_leader |= response.status == 503 && is_overloaded(&reply.body);
+        reply.is_leader_known |= response.status == 503 && is_overloaded(&reply.body);
         reply
     }
 
@@ -344,13 +349,13 @@ impl Caller {
         if let Some(leader_url) = leader {
             self.routes.learn(replica, leader_url);
         }
-        let trouble = match status {
+        let error = match status {
             200..300 => None,
             _ => Some(Trouble::Status(status)),
         };
         Reply {
-            trouble,
-            names_leader: leader.is_some(),
+            error,
+            is_leader_known: leader.is_some(),
             body,
         }
     }
@@ -360,13 +365,13 @@ impl Caller {
         request: &Request<'_>,
         replica: ReplicaIndex,
     ) -> Result<Reply, Trouble> {
-        let (method, mut http_request) = match request.route {
-            Route::Send(room_id) => (
+        let (method, mut http_request) = match request.action {
+            Action::Send(room_id) => (
                 &Method::POST,
                 self.routes
                     .request(replica, &format!("/v1/rooms/{room_id}/messages")),
             ),
-            Route::Other(method, path) => (method, self.routes.request(replica, path)),
+            Action::Other(method, path) => (method, self.routes.request(replica, path)),
         };
         *http_request.method_mut() = method.clone();
         if let Some(body) = &request.body {
@@ -390,8 +395,8 @@ impl Caller {
 
 /// A replica's response, independent of the transport.
 struct Reply {
-    trouble: Option<Trouble>,
-    names_leader: bool,
+    error: Option<Trouble>,
+    is_leader_known: bool,
     body: Bytes,
 }
 

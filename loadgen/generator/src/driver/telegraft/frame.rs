@@ -6,7 +6,7 @@ use serde::Deserialize;
 use telegraft_cluster::http::api::MessageSent;
 use tokio_tungstenite::tungstenite::{Error, Message};
 
-use super::call::{Request, Route};
+use super::call::{Action, Request};
 use crate::body::put_field;
 use crate::driver::Trouble;
 
@@ -15,9 +15,17 @@ use crate::driver::Trouble;
 pub(super) struct Response {
     pub(super) id: u64,
     pub(super) status: u16,
-    /// The leader's URL, if a follower has answered.
+    /// The leader's URL, if the response is from a follower.
     pub(super) leader: Option<String>,
     pub(super) body: Bytes,
+}
+
+/// The fields that all response frames have in common.
+#[derive(Deserialize)]
+struct Head {
+    id: u64,
+    status: u16,
+    leader: Option<String>,
 }
 
 impl Response {
@@ -25,23 +33,13 @@ impl Response {
     pub(super) fn parse(
         frame: Option<Result<Message, Error>>,
     ) -> Result<Option<Response>, Trouble> {
-        #[derive(Deserialize)]
-        struct Head {
-            id: u64,
-            status: u16,
-            leader: Option<String>,
-        }
         let text = match frame {
             Some(Ok(Message::Text(text))) => text,
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => return Ok(None),
             _ => return Err(Trouble::Reset),
         };
         let Head { id, status, leader } = match take_success_head(&mut text.as_bytes()) {
-            Some((id, status)) => Head {
-                id,
-                status,
-                leader: None,
-            },
+            Some(head) => head,
             None => serde_json::from_str(&text).map_err(|_| Trouble::Malformed)?,
         };
         Ok(Some(Response {
@@ -71,14 +69,18 @@ fn take_number(text: &mut &[u8], field: &str) -> Option<u64> {
 
 /// The fast path for a leader's response to a successful request: takes the id and the status from
 /// the front of the text. The client parses the rest.
-fn take_success_head(text: &mut &[u8]) -> Option<(u64, u16)> {
+fn take_success_head(text: &mut &[u8]) -> Option<Head> {
     let id = take_number(text, r#"{"id":"#)?;
     let status = take_number(text, r#","status":"#)?.try_into().ok()?;
     let is_leader_success = (200..300).contains(&status)
         && text.starts_with(b",")
         && !text.starts_with(br#","leader""#);
     if is_leader_success {
-        Some((id, status))
+        Some(Head {
+            id,
+            status,
+            leader: None,
+        })
     } else {
         None
     }
@@ -119,9 +121,9 @@ pub(super) struct Operation<'a> {
 impl<'a> Operation<'a> {
     /// Returns `None` for a route that only HTTP has.
     pub(super) fn from_request(request: &'a Request<'a>) -> Option<Self> {
-        let (op_fragment, subject_id, query) = match request.route {
-            Route::Send(room_id) => (r#","op":"send","room_id":"#, room_id, ""),
-            Route::Other(method, path) if method == Method::GET => {
+        let (op_fragment, subject_id, query) = match request.action {
+            Action::Send(room_id) => (r#","op":"send","room_id":"#, room_id, ""),
+            Action::Other(method, path) if method == Method::GET => {
                 let (path, query) = path.split_once('?').unwrap_or((path, ""));
                 if let Some(room_id) = id_between(path, "/v1/rooms/", "/messages") {
                     (r#","op":"read","room_id":"#, room_id, query)
@@ -130,7 +132,7 @@ impl<'a> Operation<'a> {
                     (r#","op":"inbox","user_id":"#, user_id, query)
                 }
             }
-            Route::Other(..) => return None,
+            Action::Other(..) => return None,
         };
         Some(Operation {
             op_fragment,
@@ -155,7 +157,7 @@ impl<'a> Operation<'a> {
                 frame.extend(
                     [",\"", name, "\":", quote, value, quote]
                         .iter()
-                        .flat_map(|part| part.bytes()),
+                        .flat_map(|fragment| fragment.bytes()),
                 );
             }
         }
@@ -236,7 +238,7 @@ mod tests {
             parse_sent_fast(canonical.as_bytes()).map(fields),
             Some([5, 60, 700, 8])
         );
-        for (part, replacement) in [
+        for (fragment, replacement) in [
             ("60", "-60"),
             ("60", "6.0"),
             ("60", ""),
@@ -245,7 +247,7 @@ mod tests {
             ("}", ""),
             ("201", "503"),
         ] {
-            let text = canonical.replace(part, replacement);
+            let text = canonical.replace(fragment, replacement);
             assert!(parse_sent_fast(text.as_bytes()).is_none(), "{text}");
         }
     }

@@ -15,7 +15,7 @@ use crate::driver::ReadBackError;
 /// leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them
+/// Asks replicas at the same time, and leaves out those that time out. Replicas are numbered
 /// from 1, in the order of their addresses.
 #[derive(Clone, Debug)]
 pub struct Inspector {
@@ -43,7 +43,7 @@ impl Status {
     }
 }
 
-/// The status of each replica that answered, by its number.
+/// The status of each replica that responded, by its number.
 pub type Statuses = BTreeMap<u64, Status>;
 
 pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
@@ -52,8 +52,8 @@ pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, 
     serde_json::from_slice(&body).map_err(unreadable)
 }
 
-/// Returns the leader and its term. If several replicas report that they lead, the highest term
-/// wins.
+/// Returns `(replica number, term)` of the leader. If several replicas report that they lead, the
+/// highest term wins.
 pub fn leader(statuses: &Statuses) -> Option<(u64, u64)> {
     let leaders = statuses.iter().filter(|(_, status)| status.leads());
     let leader = leaders.max_by_key(|(_, status)| status.term);
@@ -105,7 +105,7 @@ impl Inspector {
         }
     }
 
-    /// Asks some replicas for their digests at a log index. Replicas that do not have it are left
+    /// Asks some replicas for their digests at a log index. Replicas without that digest are left
     /// out.
     pub async fn digests(&self, numbers: Vec<u64>, index: u64) -> BTreeMap<u64, DigestAnswer> {
         let requests = numbers

@@ -24,9 +24,16 @@ pub struct LeaderRead {
     /// The room to read; `None` if the system has no such route.
     room_id: Option<u64>,
     next_attempt: Instant,
-    /// The leader's number and term at the last successful read. The term alone is not enough,
-    /// because a user's program without terms always reports the same one.
-    last_success: Option<(u64, u64)>,
+    /// The leader that served the last successful read.
+    last_success: Option<Leadership>,
+}
+
+/// Identifies a leader. The term alone is not enough, because a user's program without terms always
+/// reports the same one.
+#[derive(Debug, PartialEq)]
+struct Leadership {
+    number: u64,
+    term: u64,
 }
 
 impl LeaderRead {
@@ -45,7 +52,8 @@ impl LeaderRead {
         }
     }
 
-    /// Call this after each poll that shows a replica behind.
+    /// Reads at a new leader once the grace period is over. Call this after each poll that shows a
+    /// lagging replica.
     pub async fn read_if_due(&mut self) {
         let Some(room_id) = self.room_id else {
             return;
@@ -54,21 +62,21 @@ impl LeaderRead {
             return;
         }
         if let Some((number, term)) = leader(&self.inspector.statuses().await)
-            && self.last_success != Some((number, term))
+            && self.last_success != Some(Leadership { number, term })
         {
             let client = ReplicaClient::new(ATTEMPT_LIMIT);
             let path = format!("/v1/rooms/{room_id}/messages?limit=1");
             let error = client.get(self.inspector.url(number), &path).await.err();
             // A 404 is a completed read too, by a leader that has lost the room.
             if error.is_none_or(|error| error.status() == Some(404)) {
-                self.last_success = Some((number, term));
+                self.last_success = Some(Leadership { number, term });
             }
         }
         self.next_attempt = Instant::now() + GRACE_PERIOD;
     }
 
-    /// Whether a leader has answered. The read is linearizable, so that leader claims to have every
-    /// acknowledged write.
+    /// Whether a leader has served a read. The read is linearizable, so that leader claims to have
+    /// every acknowledged write.
     pub(crate) fn has_succeeded(&self) -> bool {
         self.last_success.is_some()
     }

@@ -1,8 +1,8 @@
 //! Prepares a cluster for a run: opens sessions, and creates users, rooms and memberships.
 //!
 //! Several machines can share a workload. Each creates its own users and the rooms whose creators
-//! are among them. It looks up the others that it needs by name until another machine has created
-//! them.
+//! are among them. It polls for the remaining ones that it needs, by name, until another machine
+//! has created them.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::driver::{Endpoint, Populated, Session, SetUpError, SetUpParams};
 pub(in crate::driver) async fn populate(
     params: &SetUpParams,
     endpoints: &[Endpoint],
-    promises: Promises,
+    capabilities: Promises,
     used_rooms: u64,
 ) -> Result<Populated, SetUpError> {
     let routes = Arc::new(Routes::to(endpoints, params.targets)?);
@@ -37,7 +37,7 @@ pub(in crate::driver) async fn populate(
         _ => usize::MAX,
     };
     let callers = params.clients().map(caller).collect();
-    let open = |caller| Builder::open(caller, promises);
+    let open = |caller| Builder::open(caller, capabilities);
     let (mut builders, round_size) =
         run_in_rounds(callers, max_round_size, routes.margin, open).await?;
     // Create the population with only as many parallel requests as the cluster handled well for the
@@ -47,7 +47,7 @@ pub(in crate::driver) async fn populate(
     let users;
     let rooms;
     let unused_room;
-    if promises.has(Promise::Accounts) {
+    if capabilities.has(Promise::Accounts) {
         users = create_users(&params, &mut builders).await?;
         rooms = create_rooms(&params, &mut builders, &users).await?;
         join_rooms(&params, &mut builders, &users, &rooms).await?;

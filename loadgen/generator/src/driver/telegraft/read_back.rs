@@ -63,7 +63,8 @@ impl<'a> Source<'a> {
                 Err(error) if !error.was_answered() || error.status() >= Some(500) => error,
                 response => return response,
             };
-            if first_failure.get_or_insert_with(Instant::now).elapsed() >= RETRY_LIMIT {
+            let failing_since = *first_failure.get_or_insert_with(Instant::now);
+            if failing_since.elapsed() >= RETRY_LIMIT {
                 return Err(error);
             }
             sleep(RETRY_PAUSE).await;
@@ -81,7 +82,7 @@ pub(in crate::driver) async fn read_back(
     rooms: &[u64],
     index: u64,
     sink: &mut dyn MessageSink,
-    promises: Promises,
+    capabilities: Promises,
 ) -> Result<Option<String>, ReadBackError> {
     let client = ReplicaClient::new(REQUEST_TIMEOUT);
     let mut source = Source {
@@ -89,24 +90,21 @@ pub(in crate::driver) async fn read_back(
         successors: cluster,
     };
     let mut consistency_query = String::new();
-    if promises.has(Promise::LocalReads) {
+    if capabilities.has(Promise::LocalReads) {
         source.successors = &[];
         consistency_query = format!("&consistency=local&min_index={index}");
     }
     // Earlier Telegraft versions have no retention, and lack this metric.
     let request_metric = |url| client.metric(url, "telegraft_kept_from_index");
-    if promises.has(Promise::Metrics)
+    if capabilities.has(Promise::Metrics)
         && let Some(kept_from) = source.retry(sink, request_metric).await?
     {
         sink.dropped_below(kept_from as u64);
     }
     // A user's own system may cap its pages below the requested limit. So read on until a page is
     // empty, or its remaining messages would seem lost.
-    let full_page_len = if promises.has(Promise::Metrics) {
-        MAX_LIMIT
-    } else {
-        1
-    };
+    let returns_full_pages = capabilities.has(Promise::Metrics);
+    let full_page_len = if returns_full_pages { MAX_LIMIT } else { 1 };
     for (room, room_id) in rooms.iter().enumerate() {
         let mut after = 0;
         loop {
@@ -135,7 +133,7 @@ pub(in crate::driver) async fn read_back(
         }
     }
     sink.complete();
-    if !promises.has(Promise::Digest) {
+    if !capabilities.has(Promise::Digest) {
         return Ok(None);
     }
     let response = source.retry(sink, |url| client.digest(url, index)).await?;

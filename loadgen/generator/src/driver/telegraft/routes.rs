@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_have_what_the_url_says() {
+    fn requests_take_path_prefix_host_and_credentials_from_the_url() {
         let urls = ["http://me:a%20b@h:80/a/", "http://[::1]:8351"].map(str::to_owned);
         let routes = Routes::new(&urls, Targets::Any).expect("URLs");
         let request = routes.request(0, "/v1/x?limit=5");
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn other_targets_spread_requests_over_the_replicas() {
+    fn any_and_round_robin_spread_requests_over_the_replicas() {
         let any = routes(Targets::Any);
         any.learn(0, b"http://h:3");
         let replicas: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();

@@ -255,10 +255,13 @@ impl Future for PendingResponse {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let request = &mut locked(&self.socket).pending[self.key];
-        if request.response.is_none() {
-            request.client_waker = Some(context.waker().clone());
+        match request.response.take() {
+            Some(response) => Poll::Ready(response),
+            None => {
+                request.client_waker = Some(context.waker().clone());
+                Poll::Pending
+            }
         }
-        request.response.take().map_or(Poll::Pending, Poll::Ready)
     }
 }
 

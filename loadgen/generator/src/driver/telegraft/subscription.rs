@@ -51,7 +51,6 @@ impl Subscription {
                 Some(response) => {
                     return Err(FailedTry::new(
                         Trouble::Status(response.status),
-                        false,
                         response.body,
                     ));
                 }

@@ -32,6 +32,12 @@ fn serial_server(capacity: f64, max_wait: f64) -> impl FnMut(f64) -> Option<f64>
     }
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Arrivals {
+    Deterministic,
+    Random,
+}
+
 #[derive(Debug)]
 struct Verdict {
     ends_behind: bool,
@@ -46,7 +52,7 @@ fn simulate(
     due_times: &[f64],
     warmup: f64,
     duration: f64,
-    is_random: bool,
+    arrivals: Arrivals,
     mut server: impl FnMut(f64) -> Option<f64>,
 ) -> Verdict {
     let start = Instant::now();
@@ -79,7 +85,7 @@ fn simulate(
     backlog.settle(&mut total, window);
     Verdict {
         ends_behind: backlog.ends_behind(Kind::Send, window),
-        is_overloaded: backlog.has_overload(window, is_random),
+        is_overloaded: backlog.has_overload(window, arrivals == Arrivals::Random),
         ok_per_s: total[Kind::Send.index()].completed / duration,
     }
 }
@@ -99,7 +105,7 @@ fn a_load_above_the_capacity_is_overloaded_and_completes_the_capacity() {
                 &constant_arrivals(rate, warmup + 3.0),
                 warmup,
                 3.0,
-                false,
+                Arrivals::Deterministic,
                 delayed_server,
             );
             let is_as_expected = verdict.ends_behind
@@ -121,7 +127,7 @@ fn random_arrivals_are_overloaded_only_above_the_capacity() {
                 &poisson_arrivals(rate, 11.0, seed),
                 1.0,
                 10.0,
-                true,
+                Arrivals::Random,
                 serial_server(200.0, 99.0),
             );
             assert_eq!(
@@ -140,7 +146,7 @@ fn wan_latency_ticks_and_ramps_cause_no_backlog_even_without_a_warm_up() {
             .map(|due| (due * seconds).sqrt());
         for due_times in [constant_arrivals(400.0, seconds), ramp.collect()] {
             let assert_keeps_up = |name: &str, server: &mut dyn FnMut(f64) -> Option<f64>| {
-                let verdict = simulate(&due_times, 0.0, seconds, false, server);
+                let verdict = simulate(&due_times, 0.0, seconds, Arrivals::Deterministic, server);
                 assert!(
                     !verdict.ends_behind && !verdict.is_overloaded,
                     "{name}, {seconds} s: {verdict:?}"
@@ -175,7 +181,13 @@ fn one_stall_is_no_overload_but_lowers_the_rate_if_it_outlasts_the_measured_time
                     server(stall_start + stall_length)
                 }
             };
-            let verdict = simulate(&constant_arrivals(rate, 4.0), 1.0, 3.0, false, stalling);
+            let verdict = simulate(
+                &constant_arrivals(rate, 4.0),
+                1.0,
+                3.0,
+                Arrivals::Deterministic,
+                stalling,
+            );
             assert!(
                 !verdict.is_overloaded,
                 "{stall_start} {stall_length} {rate} {is_lost}: {verdict:?}"
@@ -199,7 +211,13 @@ fn assert_overloaded(
     server: impl FnMut(f64) -> Option<f64>,
 ) {
     let due_times = constant_arrivals(rate, warmup + duration);
-    let verdict = simulate(&due_times, warmup, duration, false, server);
+    let verdict = simulate(
+        &due_times,
+        warmup,
+        duration,
+        Arrivals::Deterministic,
+        server,
+    );
     assert!(
         verdict.ends_behind && verdict.is_overloaded,
         "{name}: {verdict:?}"
@@ -207,7 +225,7 @@ fn assert_overloaded(
 }
 
 #[test]
-fn few_operations_a_tick_an_early_stall_and_a_collapse_do_not_hide_an_overload() {
+fn overload_is_detected_despite_low_rates_ticks_stalls_or_timeouts() {
     assert_overloaded("few", 8.0, 0.0, 2.0, serial_server(4.0, 99.0));
     let mut server = serial_server(100.0, 99.0);
     assert_overloaded("tick", 112.0, 0.0, 4.0, |due| {

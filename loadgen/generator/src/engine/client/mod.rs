@@ -41,19 +41,19 @@ pub struct Client {
     number: u32,
     world: Arc<World>,
     session: Box<dyn Session>,
-    /// The messages that it has sent, with their outcomes.
+    /// The messages that the client has sent, with their outcomes.
     pub ledger: Ledger,
     /// The responses that contradict earlier ones.
     pub findings: Findings,
     /// The attempts of the current operation, or of the last one.
     pub tries: Tries,
-    /// The ids of the rooms that it created during the load.
+    /// The ids of the rooms that the client created during the load.
     pub created: Vec<u64>,
     /// When the current operation was due; none outside a load.
     pub(super) due: Option<Instant>,
     /// Whether a read of an inbox continues until it gets a page that is not full.
     pub catches_up: bool,
-    /// The number of rooms that it began to create.
+    /// The number of rooms that the client began to create.
     room_creations: u32,
     /// The number of the message that is being sent.
     in_flight: Option<u32>,
@@ -95,7 +95,7 @@ impl Client {
         })
     }
 
-    /// Opens its connections on the current runtime.
+    /// Opens the client's connections on the current runtime.
     pub(super) async fn connect(&mut self) {
         self.session.connect().await;
     }
@@ -117,7 +117,7 @@ impl Client {
         self.session.use_reqwest();
     }
 
-    /// Returns the index of the endpoint that got its last attempt, if the driver knows it.
+    /// Returns the index of the endpoint that received the last attempt, if known.
     pub(super) fn last_endpoint(&self) -> Option<usize> {
         self.session.last_endpoint()
     }
@@ -133,7 +133,7 @@ impl Client {
         self.session.outsider()
     }
 
-    /// The state that it shares with the other clients.
+    /// The state that all clients of the run share.
     pub fn world(&self) -> &Arc<World> {
         &self.world
     }
@@ -166,9 +166,9 @@ impl Client {
     /// Sends a message with a body of `bytes`.
     ///
     /// # Errors
-    /// When it was not acknowledged. The ledger has the outcome, too.
+    /// When the message was not acknowledged. The ledger has the outcome, too.
     pub async fn send(&mut self, user: u32, room: u32, bytes: usize) -> Result<(), Failed> {
-        let seen = self.world.highest_seen_seq(room);
+        let seen_seq = self.world.highest_seen_seq(room);
         let room_id = self.world.rooms[room as usize];
         let id = MessageId {
             client: self.number,
@@ -181,7 +181,7 @@ impl Client {
         if let Some(deliveries) = self.world.deliveries.get() {
             deliveries.record_acknowledgement(id);
         }
-        self.check_sent(room, seen, &sent)
+        self.check_sent(room, seen_seq, &sent)
     }
 
     /// Sends a message to any room, and records its outcome in the ledger.
@@ -237,7 +237,7 @@ impl Client {
         let Step { user, room, .. } = *step;
         let limit = step.size as usize;
         let room_id = self.world.rooms[room as usize];
-        let seen = self.world.highest_seen_seq(room);
+        let seen_seq = self.world.highest_seen_seq(room);
         let rooms = self.world.people.rooms_of(user);
         let room_index = rooms.binary_search(&room);
         let room_index = room_index.expect("a user reads rooms that it is a member of");
@@ -252,7 +252,7 @@ impl Client {
             limit,
         };
         let seqs = self.session.read(page, &mut self.tries).await?;
-        let last = self.check_page(page, seen, &seqs)?;
+        let last = self.check_page(page, seen_seq, &seqs)?;
         self.world.mark_seen(room, last);
         if after.is_some() {
             let mut state = self.world.state(user);
@@ -279,7 +279,7 @@ impl Client {
         let user_id = self.world.users[user as usize];
         let world = Arc::clone(&self.world);
         let rooms = world.people.rooms_of(user);
-        let seen: Vec<u64> = rooms
+        let seen_seqs: Vec<u64> = rooms
             .iter()
             .map(|room| world.highest_seen_seq(*room))
             .collect();
@@ -302,13 +302,13 @@ impl Client {
             ids = inbox
                 .check_page(&page.messages)
                 .map_err(|reason| self.report_violation(reason))?;
-            for (room, seen) in rooms.iter().zip(seen) {
+            for (room, seen_seq) in rooms.iter().zip(seen_seqs) {
                 let room_id = world.rooms[*room as usize];
                 let last = inbox.last_seqs.get(&room_id).copied().unwrap_or(0);
-                if world.requires_fresh_reads() && reaches_end && last < seen {
+                if world.requires_fresh_reads() && reaches_end && last < seen_seq {
                     return Err(self.report_violation(format!(
                         "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
-                             but a client had already seen seq {seen}"
+                             but a client had already seen seq {seen_seq}"
                     )));
                 }
                 world.mark_seen(*room, last);
@@ -331,7 +331,7 @@ impl Client {
     /// Makes a user a member of a room.
     ///
     /// # Errors
-    /// When that was not acknowledged.
+    /// When the join was not acknowledged.
     pub async fn join(&mut self, user: u32, room: u32) -> Result<(), Failed> {
         let user_id = self.world.users[user as usize];
         let room_id = self.world.rooms[room as usize];

@@ -69,9 +69,9 @@ fn report(server: &Server, log: &[LoggedOperation]) -> Reported {
         };
         let tries = Tries {
             attempts: 1,
-            troubles: operation.trouble.into_iter().collect(),
+            troubles: operation.error.into_iter().collect(),
         };
-        let outcome = match operation.trouble {
+        let outcome = match operation.error {
             None => Ending::Ok,
             Some(_) => Ending::Failed,
         };
@@ -105,7 +105,7 @@ fn true_completed(log: &[LoggedOperation], window: &Range<f64>) -> f64 {
         inside.max(0.0) / (operation.done - operation.begun)
     };
     log.iter()
-        .filter(|operation| operation.trouble.is_none())
+        .filter(|operation| operation.error.is_none())
         .map(fraction_inside)
         .sum()
 }
@@ -122,7 +122,7 @@ fn true_outage(log: &[LoggedOperation], window: &Range<f64>) -> f64 {
         .rev()
         .take_while(|operation| operation.done >= window.start)
     {
-        if operation.trouble.is_none() && operation.done <= drain_end {
+        if operation.error.is_none() && operation.done <= drain_end {
             if operation.done < window.end {
                 longest = longest.max(next_success - first_due.max(operation.done));
             }
@@ -166,7 +166,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         Load::Closed { .. } => None,
         Load::Open { factor, .. } => Some(factor),
     };
-    let is_near = |expected_completed: f64| {
+    let is_within_5_percent = |expected_completed: f64| {
         (reported.completed - expected_completed).abs() <= 0.05 * expected_completed
     };
     // A server that keeps up has the offered rate. With few operations, chance decides which of
@@ -178,9 +178,9 @@ fn claims(server: &Server) -> Vec<Claim> {
     let keeps_up = load_factor.is_some_and(|factor| factor < 1.0) && !ends_paused;
     let successes = log
         .iter()
-        .filter(|operation| window.contains(&operation.due) && operation.trouble.is_none());
-    let is_rate_correct =
-        is_near(expected_completed) || (keeps_up && is_near(successes.count() as f64));
+        .filter(|operation| window.contains(&operation.due) && operation.error.is_none());
+    let is_rate_correct = is_within_5_percent(expected_completed)
+        || (keeps_up && is_within_5_percent(successes.count() as f64));
     let warns = reported.unsteady.is_some() || reported.is_overloaded;
     let outage_ms = reported
         .writes
@@ -189,7 +189,7 @@ fn claims(server: &Server) -> Vec<Claim> {
         Claim::new(
             "the rate is within 5 % of the work in the window alone, or the run says why not",
             97,
-            is_near(expected_completed) || warns,
+            is_within_5_percent(expected_completed) || warns,
         ),
         Claim::new(
             "the rate is within 5 %, or the run says why not",
@@ -263,7 +263,7 @@ struct Tally {
 }
 
 #[test]
-fn the_results_are_correct_for_drawn_servers() {
+fn reported_results_match_the_logs_of_drawn_servers() {
     // Some claims apply to one server in twenty. With fewer servers, a single miss would break
     // their bound of 99 %.
     let servers = std::env::var("TELEGRAFT_SERVERS").map_or(2_000, |text| text.parse().unwrap());

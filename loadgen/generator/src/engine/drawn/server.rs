@@ -51,8 +51,7 @@ pub(super) struct SlowStart {
 pub(super) struct Server {
     seed: u64,
     workers: usize,
-    /// The mean service time.
-    service: f64,
+    mean_service_time: f64,
     pub(super) distribution: ServiceDistribution,
     /// Responses leave only at multiples of this time.
     tick: Option<f64>,
@@ -60,7 +59,7 @@ pub(super) struct Server {
     latency: f64,
     outlier: Option<Outlier>,
     pub(super) pause: Option<Range<f64>>,
-    /// The share of the operations that get the status 500.
+    /// The fraction of the operations that get the status 500.
     error_rate: f64,
     /// The server refuses an operation that would wait longer.
     max_wait: f64,
@@ -80,7 +79,7 @@ pub(super) struct LoggedOperation {
     /// When a worker took the operation.
     pub(super) begun: f64,
     pub(super) done: f64,
-    pub(super) trouble: Option<Trouble>,
+    pub(super) error: Option<Trouble>,
 }
 
 fn log_uniform(draws: &mut Draws, min: f64, max: f64) -> f64 {
@@ -89,7 +88,11 @@ fn log_uniform(draws: &mut Draws, min: f64, max: f64) -> f64 {
 
 /// Draws a log-uniform number for one server in five.
 fn optional_log_uniform(draws: &mut Draws, min: f64, max: f64) -> Option<f64> {
-    (draws.below(5) == 0).then(|| log_uniform(draws, min, max))
+    if draws.below(5) == 0 {
+        Some(log_uniform(draws, min, max))
+    } else {
+        None
+    }
 }
 
 /// A min-heap of workers or clients, as pairs of the time when each is free and its number. A time
@@ -149,10 +152,10 @@ impl Server {
         };
         // Some durations and warm-ups are far too short, on purpose. The upper bounds keep the test
         // quick.
-        let duration = optional_log_uniform(draws, 0.3, 20.0)
-            .unwrap_or_else(|| log_uniform(draws, 20.0, 5_000.0))
-            * response;
-        let duration = (duration.min(5_000.0 / rate).min(200.0) * 1e3).ceil() / 1e3;
+        let duration_factor = optional_log_uniform(draws, 0.3, 20.0)
+            .unwrap_or_else(|| log_uniform(draws, 20.0, 5_000.0));
+        let capped_duration = (duration_factor * response).min(5_000.0 / rate).min(200.0);
+        let duration = (capped_duration * 1e3).ceil() / 1e3;
         let warmup = optional_log_uniform(draws, 0.01, 2.0)
             .unwrap_or_else(|| log_uniform(draws, 2.0, 20.0))
             * response;
@@ -160,7 +163,7 @@ impl Server {
         Server {
             seed,
             workers: workers as usize,
-            service,
+            mean_service_time: service,
             distribution: [
                 ServiceDistribution::Constant,
                 ServiceDistribution::Exponential,
@@ -174,12 +177,12 @@ impl Server {
                 response: [1e-6, 3.0][draws.index_below(2)],
             }),
             pause: optional_log_uniform(draws, 0.01, 0.4)
-                .map(|share| paused_at..paused_at + share * duration),
+                .map(|fraction| paused_at..paused_at + fraction * duration),
             error_rate: optional_log_uniform(draws, 0.001, 0.3).unwrap_or(0.0),
             max_wait: optional_log_uniform(draws, 30.0, 300.0)
                 .map_or(f64::INFINITY, |factor| factor * response),
-            slow_start: optional_log_uniform(draws, 0.02, 0.4).map(|share| SlowStart {
-                until: share * (warmup + duration),
+            slow_start: optional_log_uniform(draws, 0.02, 0.4).map(|fraction| SlowStart {
+                until: fraction * (warmup + duration),
                 factor: log_uniform(draws, 2.0, 10.0),
             }),
             load,
@@ -201,7 +204,7 @@ impl Server {
             Some(slow_start) if begun < slow_start.until => slow_start.factor,
             _ => 1.0,
         };
-        let end = begun + self.service * factor * slowdown;
+        let end = begun + self.mean_service_time * factor * slowdown;
         match &self.pause {
             Some(pause) if begun < pause.end && end > pause.start => {
                 end + pause.end - pause.start.max(begun)
@@ -213,7 +216,7 @@ impl Server {
     /// Runs the load, and returns its operations in the order of their completion.
     pub(super) fn simulate(&self) -> Vec<LoggedOperation> {
         let draws = &mut Draws::new(self.seed, 1, 0);
-        let capacity = self.workers as f64 / self.service;
+        let capacity = self.workers as f64 / self.mean_service_time;
         let mut clients = FreeTimes::new(match self.load {
             Load::Closed { clients } => clients,
             // An open loop adds connections until operations take 4 s.
@@ -240,18 +243,18 @@ impl Server {
             let mut begun = sent.max(worker_free);
             // The operation is refused unless one of the following branches serves it.
             let mut done = sent + self.response;
-            let mut trouble = Some(Trouble::Status(503));
+            let mut error = Some(Trouble::Status(503));
             if let Some(outlier) = self.outlier
                 && outlier.operation == log.len()
             {
                 begun = sent;
                 done = sent + outlier.response;
-                trouble = None;
+                error = None;
             } else if begun - sent <= self.max_wait {
                 let end = self.finish_time(draws, begun);
                 workers.occupy_first(end);
                 done = self.tick.map_or(end, |tick| (end / tick).ceil() * tick) + self.latency;
-                trouble = if draws.unit() < self.error_rate {
+                error = if draws.unit() < self.error_rate {
                     Some(Trouble::Status(500))
                 } else {
                     None
@@ -260,7 +263,7 @@ impl Server {
             let deadline = sent + OPERATION_DEADLINE.as_secs_f64();
             if done > deadline {
                 done = deadline;
-                trouble = Some(Trouble::Timeout);
+                error = Some(Trouble::Timeout);
             }
             clients.occupy_first(done);
             log.push(LoggedOperation {
@@ -269,7 +272,7 @@ impl Server {
                 sent,
                 begun,
                 done,
-                trouble,
+                error,
             });
         }
     }

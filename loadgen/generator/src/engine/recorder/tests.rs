@@ -68,13 +68,16 @@ fn an_operation_counts_when_it_was_due_in_the_window() {
     let seconds = finished_seconds(&mut recorder);
 
     assert_eq!(seconds.len(), 2);
-    let send = &seconds[0].counts[0];
+    let send = &seconds[0].counts[Kind::Send.index()];
     assert_eq!((send.ok, send.attempts), (1, 1));
     let [send, read, inbox, ..] = total(&seconds);
     assert_eq!((send.ok, send.unknown, send.due()), (2, 1, 3));
     assert_eq!((send.attempts, send.retries), (5, 2));
-    let troubles: Vec<(Trouble, u64)> = send.troubles.into_iter().collect();
-    assert_eq!(troubles, [(Trouble::Refused, 1), (Trouble::Status(503), 1)]);
+    let error_counts: Vec<(Trouble, u64)> = send.troubles.into_iter().collect();
+    assert_eq!(
+        error_counts,
+        [(Trouble::Refused, 1), (Trouble::Status(503), 1)]
+    );
     assert_eq!(read.ok, 1);
     assert!(read.response.max() >= 7_500_000, "a stall is not cut off");
     assert_eq!(
@@ -216,7 +219,7 @@ fn response_times_count_from_the_due_time_and_service_times_from_the_start() {
     recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
     recorder.finish();
     let seconds = finished_seconds(&mut recorder);
-    let send = &seconds[0].counts[0];
+    let send = &seconds[0].counts[Kind::Send.index()];
     let assert_max = |histogram: &Histogram<u64>, us: u64| {
         assert!(histogram.equivalent(histogram.max(), us), "{us}");
     };
@@ -254,7 +257,7 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
     let finished = finished_seconds(&mut recorder);
     let ok: Vec<(usize, u64)> = finished
         .iter()
-        .map(|second| (second.second, second.counts[1].ok))
+        .map(|second| (second.second, second.counts[Kind::Read.index()].ok))
         .collect();
     assert_eq!(ok, [(0, 1), (1, 0), (2, 1)]);
     assert_eq!(finished[2].queued, 7);
@@ -270,7 +273,7 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
     let rest = finished_seconds(&mut recorder);
     let ok: Vec<(usize, u64)> = rest
         .iter()
-        .map(|second| (second.second, second.counts[1].ok))
+        .map(|second| (second.second, second.counts[Kind::Read.index()].ok))
         .collect();
     assert_eq!(
         ok,
@@ -294,7 +297,7 @@ fn counts_per_100ms_show_an_outage_that_counts_per_second_hide() {
     recorder.record(Kind::Send, late, Ending::Ok, &Tries::default());
     recorder.finish();
     let seconds = finished_seconds(&mut recorder);
-    let send = |second: usize| &seconds[second].counts[0];
+    let send = |second: usize| &seconds[second].counts[Kind::Send.index()];
     assert_eq!((send(0).ok, send(1).ok), (100, 101));
     assert_eq!(send(0).ok_per_100ms.0, [10, 1, 0, 0, 0, 0, 0, 0, 0, 89]);
     assert_eq!(

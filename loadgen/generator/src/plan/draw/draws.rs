@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_order_has_the_same_probability() {
+    fn shuffle_gives_every_order_the_same_probability() {
         let mut counts = std::collections::BTreeMap::new();
         for index in 0..6_000 {
             let mut list = ['a', 'b', 'c'];
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn units_stay_in_their_intervals() {
+    fn uniform_draws_stay_within_their_bounds() {
         // The largest results of `unit` and `open_unit`.
         assert_eq!((u64::MAX >> 11) as f64 * UNIT_SPACING, 1.0 - UNIT_SPACING);
         assert_eq!(((u64::MAX >> 11) + 1) as f64 * UNIT_SPACING, 1.0);

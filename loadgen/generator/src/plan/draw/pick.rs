@@ -235,9 +235,9 @@ mod tests {
 
     #[test]
     fn errors_name_the_parameter() {
-        let assert_error = |error: Result<(), String>, part: &str| {
-            let error = error.expect_err(part);
-            assert!(error.contains(part), "{error}");
+        let assert_error = |error: Result<(), String>, expected_text: &str| {
+            let error = error.expect_err(expected_text);
+            assert!(error.contains(expected_text), "{error}");
         };
         let weighted = |weights: &[f64]| Weighted::new(weights).map(drop);
         assert_error(weighted(&[]), "0 weights");
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ends_of_the_hot_share_are_exact() {
+    fn hot_shares_of_zero_and_one_are_exact() {
         let no_hot_items = Hot::new(4, 0, 0.0).expect("no hot items");
         let all_hot = Hot::new(4, 4, 1.0).expect("all hot");
         let never_hot = Hot::new(4, 1, 0.0).expect("all cold");

@@ -113,9 +113,9 @@ mod tests {
 
     #[test]
     fn errors_name_the_parameter() {
-        let assert_error = |sizes: Result<Sizes, DrawError>, part: &str| {
-            let error = sizes.expect_err(part).to_string();
-            assert!(error.contains(part), "{error}");
+        let assert_error = |sizes: Result<Sizes, DrawError>, expected_text: &str| {
+            let error = sizes.expect_err(expected_text).to_string();
+            assert!(error.contains(expected_text), "{error}");
         };
         assert_error(Sizes::uniform(9, 8), "from 9 to 8");
         assert_error(Sizes::log_normal(5.0, 1.0, 9, 8), "from 9 to 8");

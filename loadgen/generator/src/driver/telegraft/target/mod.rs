@@ -102,7 +102,7 @@ fn describe_failure(error: &AskError) -> String {
 pub struct TargetCluster {
     /// The replicas that are targets.
     pub endpoints: Vec<Endpoint>,
-    /// The system that answers there.
+    /// The system that the targets run.
     pub system: System,
     /// The number of replicas in the cluster; 0 for the null system.
     pub replicas: usize,
@@ -114,14 +114,20 @@ pub struct TargetCluster {
     clock_url: String,
 }
 
+/// A target, and the status that it reported.
+struct Target {
+    url: String,
+    status: NodeStatus,
+}
+
 impl TargetCluster {
     /// Asks the targets which replicas they are.
     ///
     /// # Errors
-    /// When one does not answer, or when they are not replicas of one cluster of that system.
+    /// When a target does not respond, or the targets are not replicas of one cluster of `system`.
     pub async fn identify(urls: &[String], system: System) -> Result<Self, TargetError> {
         let client = ReplicaClient::new(STATUS_TIMEOUT);
-        let mut statuses = Vec::new();
+        let mut targets = Vec::new();
         for url in urls {
             let status = status(&client, url).await;
             let status = status.map_err(|reason| TargetError::Unusable {
@@ -129,33 +135,36 @@ impl TargetCluster {
                 reason,
                 is_only_one: urls.len() == 1,
             })?;
-            statuses.push((url.clone(), status));
+            targets.push(Target {
+                url: url.clone(),
+                status,
+            });
         }
-        TargetCluster::new(&statuses, system)
+        TargetCluster::new(&targets, system)
     }
 
     /// Describes the cluster from what its replicas report.
-    fn new(statuses: &[(String, NodeStatus)], system: System) -> Result<Self, TargetError> {
-        let Some((_, first)) = statuses.first() else {
+    fn new(targets: &[Target], system: System) -> Result<Self, TargetError> {
+        let Some(Target { status: first, .. }) = targets.first() else {
             return Err(TargetError::Empty);
         };
-        for (url, status) in statuses {
+        for Target { url, status } in targets {
             check_system(system, url, status)?;
         }
-        if system == System::Null && statuses.len() > 1 {
+        if system == System::Null && targets.len() > 1 {
             return Err(TargetError::SeveralNulls);
         }
-        check_distinct(statuses)?;
-        let is_target = |id: u64| statuses.iter().any(|(_, status)| status.id == id);
-        let endpoints = statuses.iter().map(|(url, status)| Endpoint {
+        check_distinct(targets)?;
+        let is_target = |id: u64| targets.iter().any(|target| target.status.id == id);
+        let endpoints = targets.iter().map(|Target { url, status }| Endpoint {
             url: url.clone(),
-            advertised: advertised_url(statuses, status.id).unwrap_or_else(|| url.clone()),
+            advertised: advertised_url(targets, status.id).unwrap_or_else(|| url.clone()),
         });
-        let highest_term = statuses.iter().max_by_key(|(_, status)| status.term);
-        let leader = highest_term.and_then(|(_, status)| status.leader.clone());
+        let highest_term = targets.iter().max_by_key(|target| target.status.term);
+        let leader = highest_term.and_then(|target| target.status.leader.clone());
         let non_targets = first.members.iter().filter(|member| !is_target(member.id));
-        let lowest_id = statuses.iter().min_by_key(|(_, status)| status.id);
-        let (clock_url, _) = lowest_id.expect("there is a target");
+        let lowest_id = targets.iter().min_by_key(|target| target.status.id);
+        let clock_url = &lowest_id.expect("there is a target").url;
         Ok(TargetCluster {
             clock_url: clock_url.clone(),
             endpoints: endpoints.collect(),
@@ -166,7 +175,7 @@ impl TargetCluster {
                 0
             },
             non_targets: non_targets
-                .filter_map(|member| advertised_url(statuses, member.id))
+                .filter_map(|member| advertised_url(targets, member.id))
                 .collect(),
             outside_leader: leader.filter(|leader| !is_target(leader.id)),
         })
@@ -220,10 +229,10 @@ impl TargetCluster {
 
 /// Returns the address of replica `id`, if a target knows it. A replica knows its own address from
 /// the start, and another's once they have connected.
-fn advertised_url(statuses: &[(String, NodeStatus)], id: u64) -> Option<String> {
-    statuses
+fn advertised_url(targets: &[Target], id: u64) -> Option<String> {
+    targets
         .iter()
-        .flat_map(|(_, status)| &status.members)
+        .flat_map(|target| &target.status.members)
         .filter(|member| member.id == id)
         .find_map(|member| member.url.clone())
 }
@@ -235,21 +244,21 @@ async fn status(client: &ReplicaClient, url: &str) -> Result<NodeStatus, StatusE
 }
 
 /// Refuses targets of different clusters, and several addresses of one replica.
-fn check_distinct(statuses: &[(String, NodeStatus)]) -> Result<(), TargetError> {
-    for (index, (url, status)) in statuses.iter().enumerate() {
-        let (first_url, first) = &statuses[0];
-        if status.cluster_id != first.cluster_id {
+fn check_distinct(targets: &[Target]) -> Result<(), TargetError> {
+    for (index, Target { url, status }) in targets.iter().enumerate() {
+        let first = &targets[0];
+        if status.cluster_id != first.status.cluster_id {
             return Err(TargetError::DifferentClusters(Box::new([
-                (first_url.clone(), first.cluster_id.clone()),
+                (first.url.clone(), first.status.cluster_id.clone()),
                 (url.clone(), status.cluster_id.clone()),
             ])));
         }
-        let duplicate = statuses[..index]
+        let duplicate = targets[..index]
             .iter()
-            .find(|(_, other)| other.id == status.id);
-        if let Some((other, _)) = duplicate {
+            .find(|earlier| earlier.status.id == status.id);
+        if let Some(earlier) = duplicate {
             return Err(TargetError::SameReplica {
-                urls: Box::new([other.clone(), url.clone()]),
+                urls: Box::new([earlier.url.clone(), url.clone()]),
                 id: status.id,
                 cluster: status.cluster_id.clone(),
             });
@@ -283,7 +292,7 @@ mod tests {
     use super::*;
 
     /// The status of replica `id` in a cluster of three, which replica 3 leads.
-    fn target_status(url: &str, id: u64, cluster_id: &str) -> (String, NodeStatus) {
+    fn target_status(url: &str, id: u64, cluster_id: &str) -> Target {
         let address = |id| Some(format!("http://10.0.0.{id}:8351"));
         let status = NodeStatus {
             id,
@@ -309,7 +318,10 @@ mod tests {
             peers: Vec::new(),
             digest: String::new(),
         };
-        (url.to_owned(), status)
+        Target {
+            url: url.to_owned(),
+            status,
+        }
     }
 
     #[test]
@@ -326,11 +338,11 @@ mod tests {
         assert_eq!(cluster.reachable(Targets::Leader), Targets::Leader);
         assert_eq!(cluster.left_out(Targets::Leader, true), None);
 
-        let assert_refused = |statuses: &[(String, NodeStatus)], system, part: &str| {
-            let error = TargetCluster::new(statuses, system)
-                .expect_err(part)
+        let assert_refused = |targets: &[Target], system, expected_text: &str| {
+            let error = TargetCluster::new(targets, system)
+                .expect_err(expected_text)
                 .to_string();
-            assert!(error.contains(part), "{error}");
+            assert!(error.contains(expected_text), "{error}");
         };
         let twice = [target_status(one, 1, "c"), target_status(three, 1, "c")];
         assert_refused(
@@ -356,13 +368,13 @@ mod tests {
         let note = cluster
             .left_out(Targets::Leader, true)
             .expect("two replicas");
-        for part in [
+        for expected_text in [
             "1 of the cluster's 3 replicas",
             "not the leader (replica 3)",
             "The audit reads 1 of 3",
             "--target http://a:1,http://10.0.0.2:8351,http://10.0.0.3:8351",
         ] {
-            assert!(note.contains(part), "{note}");
+            assert!(note.contains(expected_text), "{note}");
         }
         let note = cluster.left_out(Targets::Any, false).expect("two replicas");
         assert!(
