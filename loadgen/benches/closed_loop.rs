@@ -1,4 +1,4 @@
-//! Compares the engine's closed loop with a bare loop on connections of hyper. The bare loop has
+//! Compares the engine's closed loop with a bare loop over hyper connections. The bare loop has
 //! the same threads, connections and requests, but draws nothing, checks nothing and records only a
 //! count.
 //!
@@ -51,7 +51,7 @@ const MAX_CPU_RATIO: f64 = 1.5;
 const WORKLOAD: &str = "send-only";
 /// The warm-up, in which the clients connect.
 const WARMUP: Duration = Duration::from_millis(200);
-/// How long each loop runs at a time. It does tens of thousands of operations.
+/// How long each loop runs at a time. A window has tens of thousands of operations.
 const WINDOW: Duration = Duration::from_secs(1);
 /// The number of measured pairs of windows. One pair before them is a warm-up.
 const SAMPLES: usize = 15;
@@ -176,9 +176,9 @@ impl Fixture {
         let window = run.window(Instant::now());
         let threads = thread_count(sends.len());
         thread::scope(|scope| {
-            let spawn_thread = |nth| {
+            let spawn_thread = |index| {
                 let thread_sends: Vec<SendRequest> =
-                    sends.iter().skip(nth).step_by(threads).cloned().collect();
+                    sends.iter().skip(index).step_by(threads).cloned().collect();
                 scope.spawn(move || runtime().block_on(bare_thread(thread_sends, window)))
             };
             let running: Vec<_> = (0..threads).map(spawn_thread).collect();
@@ -197,8 +197,8 @@ impl Fixture {
     fn send_requests(&self, clients: &[Client]) -> Vec<SendRequest> {
         let world = clients[0].world();
         let text = "b".repeat(128);
-        let send = |nth: usize| {
-            let room = nth % world.rooms.len();
+        let send = |index: usize| {
+            let room = index % world.rooms.len();
             let members = world.people.members_of(u32::try_from(room).unwrap());
             let author = world.users[members[0] as usize];
             let room_id = world.rooms[room];
@@ -206,7 +206,7 @@ impl Fixture {
                 host: self.server.url.trim_start_matches("http://").to_owned(),
                 path: format!("/v1/rooms/{room_id}/messages"),
                 body: format!(r#"{{"author":{author},"body":"{text}"}}"#).into(),
-                key: HeaderValue::try_from(format!("{}/1", nth + 1)).unwrap(),
+                key: HeaderValue::try_from(format!("{}/1", index + 1)).unwrap(),
             }
         };
         (0..clients.len()).map(send).collect()

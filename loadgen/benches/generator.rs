@@ -35,11 +35,11 @@ fn workload_timeline() -> Timeline {
 
 /// Writes a recording of the workload's first operations.
 fn write_recording(path: &Path) {
-    let (recording, mut parts) = Recording::begin(path, 1).unwrap();
+    let (recording, mut writers) = Recording::begin(path, 1).unwrap();
     for step in workload_timeline().take(OPERATIONS) {
-        parts[0].push(&step);
+        writers[0].push(&step);
     }
-    drop(parts);
+    drop(writers);
     let user = |user| format!("user-{user}").into();
     let room = |room| format!("room-{room}").into();
     recording.finish(&user, &room).unwrap();

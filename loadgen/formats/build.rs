@@ -1,4 +1,4 @@
-//! Says where the built-in workloads are.
+//! Passes the path of the built-in workloads to the compiler.
 //!
 //! In the repository, this crate's `workloads` is a symbolic link, from which `cargo package` makes a copy. Git for Windows
 //! writes such a link as a text file, so only a package reads that path.

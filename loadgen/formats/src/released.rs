@@ -104,7 +104,11 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     opened.suite.sweep.job_options = opened.options;
     Ok(Loaded {
         suite: opened.suite,
-        note: (!opened.notes.is_empty()).then(|| opened.notes.join("\n")),
+        note: if opened.notes.is_empty() {
+            None
+        } else {
+            Some(opened.notes.join("\n"))
+        },
         has_duration: opened.has_duration,
         precision,
     })

@@ -120,7 +120,10 @@ pub(crate) fn truncated(value: &str) -> String {
 
 /// Returns the beginning of a message about `column`, or nothing for a whole row.
 pub(crate) fn in_column(column: Option<&str>) -> String {
-    column.map_or_else(String::new, |column| format!("column {column}: "))
+    match column {
+        Some(column) => format!("column {column}: "),
+        None => String::new(),
+    }
 }
 
 impl From<Cause> for CsvError {

@@ -13,8 +13,15 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The most lines above the column names, such as a title and a date.
 const MAX_TITLE_LINES: usize = 10;
 
-/// Scores a line as a header. Returns the number of known names, and a tie-breaker.
-pub(crate) type Score<'a> = dyn Fn(&[String]) -> (usize, usize) + 'a;
+/// Scores a line as a header.
+pub(crate) type Scorer<'a> = dyn Fn(&[String]) -> HeaderScore + 'a;
+
+/// How much a line looks like a header. Scores compare field by field.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct HeaderScore {
+    pub(crate) known_names: usize,
+    pub(crate) tie_breaker: usize,
+}
 
 /// The line with the column names, and the format of the rows below it.
 pub(super) struct Header {
@@ -43,14 +50,14 @@ impl Header {
     ///
     /// # Errors
     /// The file has no text.
-    pub(crate) fn find(sample: &[u8], score: &Score<'_>) -> Result<Header, Cause> {
+    pub(crate) fn find(sample: &[u8], score: &Scorer<'_>) -> Result<Header, Cause> {
         let candidates = SEPARATORS
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
         let best = candidates.min_by_key(|candidate| Reverse(score(&candidate.names)));
         let mut best = best.ok_or(Cause::Empty)?;
-        let (known_names, _) = score(&best.names);
+        let known_names = score(&best.names).known_names;
         if known_names == 0 && sample.contains(&0) {
             return Err(Cause::NulBytes);
         }

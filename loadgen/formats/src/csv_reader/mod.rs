@@ -28,8 +28,8 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, truncated};
 use field::Fields;
 pub(crate) use field::is_formula_error;
-pub(crate) use head::normal_name;
-use head::{Header, Score};
+use head::{Header, Scorer};
+pub(crate) use head::{HeaderScore, normal_name};
 use records::Records;
 use serde::Deserialize;
 
@@ -101,13 +101,16 @@ pub(crate) fn open_any<R: Read>(
     input: R,
     known: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
-    open_by(input, &|names| (head::count_known_names(names, known), 0))
+    open_by(input, &|names| HeaderScore {
+        known_names: head::count_known_names(names, known),
+        tie_breaker: 0,
+    })
 }
 
 /// Does the same as [`open_any`]. The header is the line with the highest `score`.
 pub(crate) fn open_by<R: Read>(
     input: R,
-    score: &Score<'_>,
+    score: &Scorer<'_>,
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut input = decoded(input);
     let mut sample = Vec::new();

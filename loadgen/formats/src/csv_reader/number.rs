@@ -13,7 +13,7 @@ pub(crate) type DecimalMark = Option<char>;
 const MARKS: [char; 2] = ['.', ','];
 
 /// The separators between thousands: marks and spaces, some of them non-breaking.
-const SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
+const GROUP_SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
 
 /// Returns the decimal mark that a field reveals. `1,234` reveals none, because it may also
 /// mean 1234.
@@ -22,7 +22,7 @@ pub(crate) fn revealed_mark(field: &str) -> DecimalMark {
     let (whole, fraction) = field.split_once(MARKS)?;
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let whole = whole.trim_start_matches('-');
-    if !is_digits(whole) || !is_digits(fraction) || is_thousands(whole, fraction) {
+    if !is_digits(whole) || !is_digits(fraction) || may_group_thousands(whole, fraction) {
         return None;
     }
     field.chars().find(|c| MARKS.contains(c))
@@ -33,7 +33,7 @@ pub(crate) fn revealed_mark(field: &str) -> DecimalMark {
 pub(crate) fn required_mark(text: &str) -> DecimalMark {
     let last = text.bytes().rposition(|byte| matches!(byte, b'.' | b','))?;
     let before = text[..last].trim_start_matches('-');
-    if is_thousands(before, &text[last + 1..]) || real(text, None).is_err() {
+    if may_group_thousands(before, &text[last + 1..]) || real(text, None).is_err() {
         return None;
     }
     let mark = char::from(text.as_bytes()[last]);
@@ -45,7 +45,7 @@ pub(crate) fn required_mark(text: &str) -> DecimalMark {
 }
 
 /// Whether a point or comma between `whole` and `fraction` could be a thousands separator.
-fn is_thousands(whole: &str, fraction: &str) -> bool {
+fn may_group_thousands(whole: &str, fraction: &str) -> bool {
     (1..=3).contains(&whole.len()) && !whole.starts_with('0') && fraction.len() == 3
 }
 
@@ -63,7 +63,9 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
     };
     let is_decimal = if whole.contains(mark) {
         false
-    } else if whole.contains(SEPARATORS) || !is_thousands(whole.trim_start_matches('-'), fraction) {
+    } else if whole.contains(GROUP_SEPARATORS)
+        || !may_group_thousands(whole.trim_start_matches('-'), fraction)
+    {
         true
     } else {
         decimal.ok_or_else(|| Cause::Ambiguous(truncated(text)))? == mark
@@ -77,19 +79,20 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
 
 /// Returns the number with a decimal point and without separators between thousands.
 fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
-    if !text.contains(SEPARATORS) {
+    if !text.contains(GROUP_SEPARATORS) {
         return Ok(Cow::Borrowed(text));
     }
     let (whole, fraction) = split_fraction(text, decimal)?;
-    let mut groups = whole.split(SEPARATORS);
+    let mut groups = whole.split(GROUP_SEPARATORS);
     let first = groups.next().unwrap_or_default();
     let grouped = whole.len() > first.len();
     let first = first.trim_start_matches('-');
-    let has_valid_groups = is_thousands(first, "000") && groups.all(|group| group.len() == 3);
+    let has_valid_groups =
+        may_group_thousands(first, "000") && groups.all(|group| group.len() == 3);
     if grouped && !has_valid_groups {
         return Err(Cause::NoNumber(truncated(text)));
     }
-    let whole = whole.replace(SEPARATORS, "");
+    let whole = whole.replace(GROUP_SEPARATORS, "");
     Ok(Cow::Owned(format!("{whole}.{fraction}")))
 }
 

@@ -121,8 +121,8 @@ impl<R: Read> Records<R> {
         }
     }
 
-    /// Reads the line at `next` without the parser, which takes much longer. Returns its length, or
-    /// `None` unless it is in memory, within the limits, in UTF-8 and free of quotation marks.
+    /// Reads the line at `next` without the parser, which takes much longer. Returns the line's
+    /// length, if the line is in memory, within the limits, in UTF-8 and free of quotation marks.
     fn split_plain_line(&mut self) -> Option<usize> {
         let rest = &self.text[self.next..];
         let rest = &rest[..rest.len().min(MAX_RECORD_BYTES)];
@@ -162,7 +162,8 @@ impl<R: Read> Records<R> {
         if let Ok(text) = str::from_utf8(bytes)
             && ends.iter().all(|end| text.is_char_boundary(*end))
         {
-            return self.decoded.push_str(text);
+            self.decoded.push_str(text);
+            return;
         }
         let mut start = 0;
         for end in ends {

@@ -52,6 +52,11 @@ fn rows(bytes: impl AsRef<[u8]>) -> Vec<(u64, Row)> {
     rows
 }
 
+fn first_row(bytes: impl AsRef<[u8]>) -> Row {
+    let (_, row) = rows(bytes).remove(0);
+    row
+}
+
 /// Returns the error of the only bad row.
 fn only_error(text: &str) -> String {
     let (rows, errors) = read(text.as_bytes());
@@ -80,10 +85,11 @@ fn the_byte_order_mark_determines_the_encoding() {
         utf16(&text, u16::to_le_bytes),
         utf16(&text, u16::to_be_bytes),
     ] {
-        assert_eq!(rows(bytes)[0].1.name, "Zoë 🦀");
+        assert_eq!(first_row(bytes).name, "Zoë 🦀");
     }
     let unmarked: Vec<u8> = SAMPLE.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let message = read(&unmarked).1.concat();
+    let (_, errors) = read(&unmarked);
+    let message = errors.concat();
     assert!(message.starts_with("1: it has NUL bytes"), "{message}");
 }
 
@@ -103,7 +109,7 @@ fn a_field_that_is_not_utf8_is_windows_1252() {
 #[test]
 fn a_number_in_a_column_of_text_does_not_set_the_decimal_mark() {
     let text = "name,count,share,note\na,1,1.250,how much\nb,1,2,\"1,5\"\na,1,3,thanks\n";
-    assert_eq!(rows(text)[0].1, new_row("a", 1, 1.25, "how much"));
+    assert_eq!(first_row(text), new_row("a", 1, 1.25, "how much"));
 }
 
 #[test]
@@ -143,7 +149,7 @@ fn separators_and_decimal_marks_are_found() {
         ("name,count,share\nada,1,\"1,234\"\n", 1234.0),
     ] {
         assert_eq!(
-            rows(text)[0].1.share.to_bits(),
+            first_row(text).share.to_bits(),
             f64::to_bits(share),
             "{text}"
         );
@@ -263,7 +269,7 @@ fn a_last_line_without_a_line_break_is_read_if_it_has_all_fields() {
         "note,name,share,count,\nx,ada,0.5,120,",
         "name,count,share,more\nada,120,0.5,mo",
     ] {
-        assert_eq!(rows(text)[0].1.count, 120);
+        assert_eq!(first_row(text).count, 120);
     }
 }
 

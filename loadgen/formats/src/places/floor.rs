@@ -15,7 +15,7 @@ pub struct Even {
     pub rtt: Duration,
     /// The round trip between a client and a replica.
     pub client_rtt: Duration,
-    /// The time of one disk sync.
+    /// The time of one fsync.
     pub sync: Duration,
 }
 

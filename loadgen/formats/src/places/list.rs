@@ -104,7 +104,7 @@ fn round_trip_column(headings: &[&str]) -> Option<usize> {
     };
     let is_unit_clear = words(headings[column]).any(is_unit)
         || headings.iter().all(|heading| is_ignorable(heading));
-    is_unit_clear.then_some(column)
+    if is_unit_clear { Some(column) } else { None }
 }
 
 fn is_rtt_heading(heading: &str) -> bool {

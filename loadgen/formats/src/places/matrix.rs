@@ -257,7 +257,8 @@ impl<'a> Matrix<'a> {
 fn decimal_mark<'a>(cells: impl Iterator<Item = &'a str>) -> DecimalMark {
     let mut marks = cells.map(without_unit).filter_map(number::revealed_mark);
     let first = marks.next()?;
-    marks.all(|mark| mark == first).then_some(first)
+    let all_agree = marks.all(|mark| mark == first);
+    if all_agree { Some(first) } else { None }
 }
 
 /// Splits a line, except within quotation marks. The cells lose their padding and Markdown's

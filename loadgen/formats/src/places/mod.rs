@@ -342,7 +342,7 @@ impl Places {
         self.clients
     }
 
-    /// Returns the replica with the slow disk, and the shortest time of its syncs.
+    /// Returns the replica with the slow disk, and its minimum fsync latency.
     pub fn slow_disk(&self) -> Option<(NodeId, Duration)> {
         self.slow_disk
     }
@@ -350,9 +350,16 @@ impl Places {
     /// Returns the pairs of sites that the replicas and the clients use, with their round trips.
     pub fn pairs(&self) -> impl Iterator<Item = ([&'static str; 2], Duration)> {
         let mut seen = BTreeSet::new();
-        let pairs = self.round_trips.pairs.iter().map(|(sites, _)| *sites);
-        let distinct = pairs.filter(move |&[a, b]| seen.insert([a.min(b), a.max(b)]));
-        distinct.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
+        self.round_trips
+            .pairs
+            .iter()
+            .filter_map(move |&([a, b], _)| {
+                let is_new = seen.insert([a.min(b), a.max(b)]);
+                if !is_new {
+                    return None;
+                }
+                Some(([a, b], self.round_trips.between(a, b)?))
+            })
     }
 
     fn rtt_to_replica(&self, site: &str, id: NodeId) -> Duration {

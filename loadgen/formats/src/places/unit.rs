@@ -28,9 +28,10 @@ pub(crate) fn symbol(word: &str) -> Option<&'static str> {
         name if name.ends_with("micros") => Some("us"),
         "ns" | "nsec" | "nsecs" | "nanos" => Some("ns"),
         "sec" | "secs" | "seconds" | "secunden" | "secondes" | "segundos" => Some("s"),
-        long => [("millise", "ms"), ("microse", "us"), ("nanose", "ns")]
-            .into_iter()
-            .find_map(|(stem, symbol)| long.contains(stem).then_some(symbol)),
+        name if name.contains("millise") => Some("ms"),
+        name if name.contains("microse") => Some("us"),
+        name if name.contains("nanose") => Some("ns"),
+        _ => None,
     }
 }
 

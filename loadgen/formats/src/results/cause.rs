@@ -1,8 +1,8 @@
 //! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and
 //! `compare` all take their words from here.
 //!
-//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. It
-//! invalidates no run.
+//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. A
+//! cause never makes a run invalid.
 
 use std::fmt;
 use std::mem::discriminant;
@@ -35,7 +35,7 @@ pub const DELAYED_ACK: &str = "delays back-to-back responses by about 40 ms, bec
 pub const DELAYED_ACK_ADVICE: &str = "Set TCP_NODELAY: in Java with -Dsun.net.httpserver.nodelay=true, and in Python with \
     disable_nagle_algorithm = True in the handler's class. Or send the headers and the body in one write.";
 
-/// Something that limited or disturbed a run. Shares are from 0 to 1.
+/// Something that limited or disturbed a run. Fractions are from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd, serde::Serialize, serde::Deserialize)]
 pub enum Cause {
     /// The run kept completing less than it offered.
@@ -48,9 +48,9 @@ pub enum Cause {
     /// Operations waited this many microseconds (p99), because the generator had not opened all
     /// allowed connections yet.
     Opening(u64),
-    /// This many connections met a full listen queue.
+    /// A listen queue overflowed this many times.
     ListenQueue(f64),
-    /// A thread of the generator was busy for this share of the time.
+    /// A thread of the generator was busy for this fraction of the time.
     Generator(f64),
     /// Background load took this fraction of the CPU time.
     OtherPrograms(f64),
@@ -61,9 +61,9 @@ pub enum Cause {
     /// Operations waited as for `Connections`, but the generator had enough connections for a
     /// cluster that keeps up.
     Backlog(u64, usize),
-    /// The generator was late, and the CPUs were busy for this share of the time.
+    /// The generator was late, and the CPUs were busy for this fraction of the time.
     FullMachine(f64),
-    /// The generator was late, although the CPUs were idle for this share of the time.
+    /// The generator was late, although the CPUs were idle for this fraction of the time.
     Stall(f64),
 }
 
@@ -72,7 +72,7 @@ pub enum Cause {
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd, serde::Serialize, serde::Deserialize)]
 pub struct Overload {
     bottleneck: Bottleneck,
-    /// The share of the offered operations that was not completed.
+    /// The fraction of the offered operations that was not completed.
     shortfall: f64,
     offered_per_s: f64,
 }
@@ -115,31 +115,31 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     let measured = |measure| line.measures.value(measure).filter(|value| *value > 0.0);
     let may_have_reconnected =
         !matches!(line.response_max_us, LatencyUs::Known(us) if us < RECONNECT_US);
-    let is_contended = processors_used(line).is_some_and(|share| share >= SCARCE);
+    let is_contended = processors_used(line).is_some_and(|fraction| fraction >= SCARCE);
     let listen_queue = if may_have_reconnected {
         measured(Measurement::ListenOverflows).map(Cause::ListenQueue)
     } else {
         None
     };
-    let found = [
+    let candidates = [
         overload(line),
         measured(Measurement::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
         waits_for_connections(line),
         listen_queue,
         line.generator_busy
-            .filter(|share| *share > MAX_BUSY)
+            .filter(|fraction| *fraction > MAX_BUSY)
             .map(Cause::Generator),
         measured(Measurement::MachineOthers)
-            .filter(|share| is_contended && *share >= BACKGROUND_LOAD_THRESHOLD)
+            .filter(|fraction| is_contended && *fraction >= BACKGROUND_LOAD_THRESHOLD)
             .map(Cause::OtherPrograms),
         measured(Measurement::CpusExceeded)
             .filter(|excess| *excess > CPU_LIMIT_TOLERANCE)
             .map(Cause::OverShare),
         line.machine_stolen
-            .filter(|share| *share > STEAL_THRESHOLD)
+            .filter(|fraction| *fraction > STEAL_THRESHOLD)
             .map(Cause::Host),
     ];
-    let mut found: Vec<Cause> = found.into_iter().flatten().collect();
+    let mut found: Vec<Cause> = candidates.into_iter().flatten().collect();
     found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
     // A pause of the generator also makes operations wait. Blame the cluster's backlog only if
     // there is no other cause.
@@ -207,13 +207,14 @@ pub fn why_late(line: &RunLine) -> Option<Cause> {
             Cause::Pause(_) | Cause::Generator(_) | Cause::OtherPrograms(_) | Cause::Host(_)
         )
     };
-    causes.find(delays_generator).or_else(|| {
-        let used = processors_used(line)?.max(line.generator_busy?);
-        Some(if used >= SCARCE {
-            Cause::FullMachine(used.min(1.0))
-        } else {
-            Cause::Stall(1.0 - used)
-        })
+    if let Some(cause) = causes.find(delays_generator) {
+        return Some(cause);
+    }
+    let used = processors_used(line)?.max(line.generator_busy?);
+    Some(if used >= SCARCE {
+        Cause::FullMachine(used.min(1.0))
+    } else {
+        Cause::Stall(1.0 - used)
     })
 }
 
@@ -342,7 +343,7 @@ impl fmt::Display for Overload {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let up_to = if f.alternate() { "up to " } else { "" };
-        let percent = |share: f64| format!("{up_to}{:.0} %", share * 100.0);
+        let percent = |fraction: f64| format!("{up_to}{:.0} %", fraction * 100.0);
         let wait = |us: u64| format!("operations waited {up_to}{:.0} ms (p99)", us as f64 / 1e3);
         f.write_str(&match *self {
             Cause::Overload(overload) => return overload.fmt(f),
@@ -350,13 +351,13 @@ impl fmt::Display for Cause {
             Cause::Connections(us, count) => format!("{} for the load generator's connections ({count}), which counts as latency", wait(us)),
             Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),
             Cause::ListenQueue(count) => format!("a listen queue overflow delayed {up_to}{count} connections by 1 s or more"),
-            Cause::Generator(share) => format!("a load generator thread was {} busy", percent(share)),
-            Cause::OtherPrograms(share) => format!("background load took {} of the CPU time", percent(share)),
+            Cause::Generator(fraction) => format!("a load generator thread was {} busy", percent(fraction)),
+            Cause::OtherPrograms(fraction) => format!("background load took {} of the CPU time", percent(fraction)),
             Cause::OverShare(excess) => format!("a replica exceeded its CPU limit by {}", percent(excess)),
-            Cause::Host(share) => format!("CPU steal reached {}", percent(share)),
+            Cause::Host(fraction) => format!("CPU steal reached {}", percent(fraction)),
             Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
-            Cause::FullMachine(share) => format!("the load generator's CPUs were {} busy", percent(share)),
-            Cause::Stall(share) => format!("the machine stalled, although its CPUs were {} idle", percent(share)),
+            Cause::FullMachine(fraction) => format!("the load generator's CPUs were {} busy", percent(fraction)),
+            Cause::Stall(fraction) => format!("the machine stalled, although its CPUs were {} idle", percent(fraction)),
         })
     }
 }
@@ -479,13 +480,16 @@ mod tests {
     #[test]
     fn a_late_generator_gets_the_cause_that_was_measured() {
         let full = |row: &mut RunRow| row.machine_busy = Some(0.97);
-        let others = [(Measurement::MachineOthers, 0.72)];
+        let background_load = [(Measurement::MachineOthers, 0.72)];
         assert_eq!(
-            why_late(&line(full, &others)),
+            why_late(&line(full, &background_load)),
             Some(Cause::OtherPrograms(0.72))
         );
         assert_eq!(why_late(&line(full, &[])), Some(Cause::FullMachine(1.0)));
-        let paused = line(full, &[others[0], (Measurement::PausedMs, 3_000.0)]);
+        let paused = line(
+            full,
+            &[background_load[0], (Measurement::PausedMs, 3_000.0)],
+        );
         assert_eq!(why_late(&paused), Some(Cause::Pause(3.0)));
         let idle = why_late(&line(|_| {}, &[])).unwrap();
         assert!(matches!(idle, Cause::Stall(_)), "{idle:?}");

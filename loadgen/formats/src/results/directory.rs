@@ -20,7 +20,7 @@ use super::table::{self, Row, Rows};
 use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
 
 /// The most directories of one suite that can be created in one second.
-const MAX_SAME_SECOND: u32 = 100;
+const MAX_DIRECTORIES_PER_SECOND: u32 = 100;
 
 /// A result directory, which holds the results of one suite.
 ///
@@ -48,7 +48,7 @@ impl ResultDir {
         let suite = suite_name.replace(|c| !is_plain(c), "-");
         let name = format!("{}-{suite}", utc::compact(started_at));
         fs::create_dir_all(root).map_err(ResultsError::io("make", root))?;
-        for attempt in 1..=MAX_SAME_SECOND {
+        for attempt in 1..=MAX_DIRECTORIES_PER_SECOND {
             let path = root.join(match attempt {
                 1 => name.clone(),
                 n => format!("{name}-{n}"),

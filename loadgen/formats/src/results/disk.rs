@@ -25,14 +25,14 @@ pub const PROBE_FILE: &str = ".fdatasync-probe-";
 const MAX_SAMPLES: u64 = 200;
 
 /// The time after which a measurement stops sampling, which only a slow disk reaches.
-const MAX_SAMPLING: Duration = Duration::from_secs(1);
+const MAX_SAMPLING_TIME: Duration = Duration::from_secs(1);
 
 /// The probe watches for stalls during a twentieth of the job's length, so that short jobs stay
 /// short.
 const WATCH_DIVISOR: u32 = 20;
 
 /// The longest time that the probe watches for stalls.
-const MAX_WATCH: Duration = Duration::from_millis(1_500);
+const MAX_STALL_WATCH: Duration = Duration::from_millis(1_500);
 
 /// The most syncs that the probe times while it watches for stalls. Only a file system in memory
 /// reaches this number.
@@ -43,8 +43,8 @@ const MAX_WATCHED_SYNCS: u64 = 100_000;
 const SHORTEST_STALL: Duration = Duration::from_millis(5);
 const STALL_FACTOR: u32 = 10;
 
-/// The longest wait for a flush. If other programs keep writing, it may take much longer.
-const MAX_FLUSH: Duration = Duration::from_secs(20);
+/// The longest wait for a flush. If other programs keep writing, a flush can take much longer.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Writes out what other programs, such as a build, have left in the cache of the file system of
 /// `directory`. The kernel would otherwise do it during the first runs, and their syncs would wait.
@@ -54,7 +54,7 @@ pub(super) fn flush(directory: &Path) {
     let flushing = move || sender.send(File::open(directory).map(syncfs));
     // The runs can do without a flush, and the probe reports a directory that cannot be used.
     if thread::Builder::new().spawn(flushing).is_ok() {
-        let _ = receiver.recv_timeout(MAX_FLUSH);
+        let _ = receiver.recv_timeout(FLUSH_TIMEOUT);
     }
 }
 
@@ -125,7 +125,7 @@ impl SyncMeasurements {
             .sync_blocks(MAX_SAMPLES, 1, Duration::ZERO)
             .map_err(io_error)?;
         let written = new_blocks.len() as u64;
-        let watch = (job_length / WATCH_DIVISOR).min(MAX_WATCH);
+        let watch = (job_length / WATCH_DIVISOR).min(MAX_STALL_WATCH);
         let mut old_blocks = probe.sync_blocks(written, 2, watch).map_err(io_error)?;
         new_blocks.sort_unstable();
         old_blocks.sort_unstable();
@@ -201,7 +201,7 @@ impl ProbeFile {
             fdatasync(&self.file)?;
             times.push(sync_began.elapsed());
             let limit = if index + 1 < blocks {
-                MAX_SAMPLING.max(watch)
+                MAX_SAMPLING_TIME.max(watch)
             } else {
                 watch
             };

@@ -157,7 +157,7 @@ impl ResultDir {
     }
 
     /// Reads from `environment.json` how often the disk stalled before the first run; none if the
-    /// file does not say it.
+    /// file does not record stalls.
     ///
     /// # Errors
     /// See [`ResultDir::read_environment`].
@@ -323,13 +323,13 @@ const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
     (0xfe53_4d42, "smb2"),
 ];
 
-fn file_system_name(kind: impl TryInto<i64>) -> String {
+fn file_system_name(magic_number: impl TryInto<i64>) -> String {
     // The magic numbers of file systems have 32 bits, but some machines sign-extend them.
-    let kind = kind.try_into().unwrap_or_default() & 0xffff_ffff;
+    let magic_number = magic_number.try_into().unwrap_or_default() & 0xffff_ffff;
     let mut known = FILE_SYSTEMS.iter().chain(&SHARED_FILE_SYSTEMS);
-    match known.find(|(magic, _)| i64::from(*magic) == kind) {
+    match known.find(|(magic, _)| i64::from(*magic) == magic_number) {
         Some((_, name)) => (*name).to_owned(),
-        None => format!("unknown ({kind:#x})"),
+        None => format!("unknown ({magic_number:#x})"),
     }
 }
 

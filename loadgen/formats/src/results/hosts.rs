@@ -117,7 +117,7 @@ impl Testbed {
         }
     }
 
-    /// Returns the testbed as if `generator` were its only one.
+    /// Returns the testbed as if `generator` were the only load generator.
     pub fn seen_from(&self, generator: &TestbedGenerator) -> Testbed {
         Testbed::new(
             Some(generator.name.clone()),

@@ -410,7 +410,7 @@ impl RunVerdict {
     /// The prefix of every invalid verdict, before its reason.
     const INVALID: &str = "invalid:";
 
-    /// Returns in a word why the run is invalid; none if it is valid.
+    /// Returns the keyword after `invalid:`; none for a valid run.
     pub fn reason(self) -> Option<&'static str> {
         self.name().strip_prefix(RunVerdict::INVALID)
     }
@@ -443,7 +443,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_written_as_it_was_read() {
+    fn known_and_unknown_keywords_round_trip() {
         for text in ["telegraft", "null", "", "another system"] {
             let system: OrOther<System> = text.into();
             assert_eq!(system.as_str(), text);

@@ -54,7 +54,7 @@ impl DirectoryLock {
             }
             // The last holder may have removed the file after this process opened it. Then another
             // process can lock a new file.
-            if is_at(&file, &path).map_err(lock_error())? {
+            if is_same_file(&file, &path).map_err(lock_error())? {
                 // The holder's name serves only another process's error message, so a failed write
                 // is ignored.
                 let _ = file.set_len(0);
@@ -89,7 +89,7 @@ fn holder(path: &Path) -> String {
 }
 
 /// Whether `file` is the file at `path`.
-fn is_at(file: &File, path: &Path) -> io::Result<bool> {
+fn is_same_file(file: &File, path: &Path) -> io::Result<bool> {
     let opened = file.metadata()?;
     match fs::metadata(path) {
         Ok(current) => Ok((current.dev(), current.ino()) == (opened.dev(), opened.ino())),

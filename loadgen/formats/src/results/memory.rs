@@ -36,7 +36,11 @@ fn limits(root: &Path) -> Vec<u64> {
             let directory = Path::new(mount.point.trim_start_matches('/')).join(group);
             let limit = fs::read_to_string(root.join(directory).join(mount.version.limit_file()));
             // Without a limit, the file has `max` (version 2) or a number larger than any memory.
-            limits.extend(limit.ok().and_then(|text| text.trim().parse::<u64>().ok()));
+            if let Ok(text) = limit
+                && let Ok(bytes) = text.trim().parse::<u64>()
+            {
+                limits.push(bytes);
+            }
         }
     }
     limits
@@ -99,7 +103,7 @@ impl<'a> Mount<'a> {
             CgroupVersion::V1 => controllers.split(',').any(|name| name == "memory"),
             CgroupVersion::V2 => controllers.is_empty(),
         };
-        is_memory.then_some(group)
+        if is_memory { Some(group) } else { None }
     }
 }
 

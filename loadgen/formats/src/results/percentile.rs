@@ -54,7 +54,7 @@ impl Percentile {
     }
 }
 
-/// A bare number counts thousandths, as in [`LatencyUs::at`](super::LatencyUs::at).
+/// An integer is a per-mille value, as in [`LatencyUs::at`](super::LatencyUs::at).
 impl From<u64> for Percentile {
     fn from(per_mille: u64) -> Self {
         Percentile::per_mille(per_mille)

@@ -156,7 +156,7 @@ impl Recorded {
     /// Creates `before-resume/<n>` with the first free number.
     ///
     /// # Errors
-    /// It cannot be created.
+    /// The directory cannot be created.
     #[doc(hidden)]
     pub fn create_backup_directory(&self) -> Result<PathBuf, ResultsError> {
         let backups = self.directory.path().join(BACKUP_DIRECTORY);
@@ -210,7 +210,8 @@ impl RecordedReader<'_> {
             Err(error) if error.kind() == ErrorKind::NotFound => return,
             Err(error) => {
                 let error = ResultsError::io("read", &path)(error);
-                return self.problems.push(error.into());
+                self.problems.push(error.into());
+                return;
             }
         };
         let mut writer = csv::WriterBuilder::new()
@@ -227,7 +228,8 @@ impl RecordedReader<'_> {
                 if self.finished.contains(run) {
                     writer.serialize(&row).expect(infallible);
                 }
-                if !self.planned.contains(run) && unplanned.insert(run.to_owned()) {
+                if !self.planned.contains(run) && !unplanned.contains(run) {
+                    unplanned.insert(run.to_owned());
                     self.problems.push(Problem {
                         file: T::FILE.to_owned(),
                         line: Some(line),
@@ -266,7 +268,8 @@ fn ends_in_unfinished_run<T: Row>(bytes: &[u8], finished: &BTreeSet<String>) -> 
         .has_headers(false)
         .from_reader(line.unwrap_or_default());
     let mut record = csv::ByteRecord::new();
-    if !reader.read_byte_record(&mut record).is_ok_and(|read| read) {
+    let has_record = reader.read_byte_record(&mut record).unwrap_or(false);
+    if !has_record {
         return false;
     }
     let run_column = T::columns().iter().position(|column| *column == "run_id");

@@ -9,7 +9,7 @@ use std::path::Path;
 use super::ProbeRow;
 
 /// The highest number of probes in a search. At ten seconds each they take a quarter of an hour. A
-/// usual search needs about 25.
+/// typical search needs about 25.
 pub const MAX_PROBES: usize = 100;
 /// The number of probes at one rate if the generator cannot keep up. One failure may be the
 /// machine's fault.

@@ -59,7 +59,7 @@ impl fmt::Display for Miss {
             bound,
             factor,
         } = self;
-        if *what == DUE {
+        if *what == NOTHING_SCHEDULED {
             return write!(f, "{operation}: {measured}");
         }
         write!(f, "{operation}: {what} {measured}, bound {bound}")?;
@@ -74,7 +74,7 @@ impl fmt::Display for Miss {
 }
 
 /// [`Miss::what`] if no operation was scheduled.
-const DUE: &str = "due";
+const NOTHING_SCHEDULED: &str = "due";
 
 /// Returns the missed parts of the SLO, in the SLO's order.
 pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
@@ -90,7 +90,7 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     };
     if measured.due == 0 {
         let text = "nothing was measured".to_owned();
-        return vec![miss(DUE, text, "1".to_owned(), None)];
+        return vec![miss(NOTHING_SCHEDULED, text, "1".to_owned(), None)];
     }
     let latencies = [
         ("response_p50", measured.response_p50, slo.response_p50),
@@ -113,7 +113,7 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
         && failed_fraction > bound
     {
         let (text, bound_text) = distinct_texts(failed_fraction * 100.0, bound * 100.0);
-        let factor = (bound > 0.0).then(|| failed_fraction / bound);
+        let factor = ratio_to_bound(failed_fraction, bound);
         misses.push(miss("failed", text + " %", bound_text + " %", factor));
     }
     if let Some(bound) = slo.ok_per_s
@@ -125,6 +125,14 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
         misses.push(miss("ok_per_s", measured_text, bound_text, factor));
     }
     misses
+}
+
+fn ratio_to_bound(value: f64, bound: f64) -> Option<f64> {
+    if bound > 0.0 {
+        Some(value / bound)
+    } else {
+        None
+    }
 }
 
 /// Whether a throughput reaches its lower bound. NaN does not.
@@ -156,7 +164,7 @@ fn latency_excess(latency: LatencyUs, bound: Duration) -> Option<LatencyExcess> 
     let mut excess = LatencyExcess {
         measured: latency_text(us),
         bound: latency_text(bound_us),
-        factor: (bound_us > 0.0).then(|| us / bound_us),
+        factor: ratio_to_bound(us, bound_us),
     };
     if excess.measured == excess.bound {
         // Both round to the same text: show all microseconds.
@@ -252,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn every_missed_part_is_listed_with_its_bound() {
+    fn every_slo_miss_is_listed_with_its_bound() {
         let slo = Slo {
             response_p50: Some(Duration::from_micros(800)),
             response_p90: millis(1),

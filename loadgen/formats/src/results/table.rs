@@ -148,7 +148,7 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
     append_to(directory, T::FILE, T::columns(), rows)
 }
 
-/// Appends rows that have only the first of the file's `columns`, and leaves the others empty.
+/// Appends rows that have only a prefix of the file's `columns`, padded with empty cells.
 pub(super) fn append_padded<T: Row>(
     directory: &Path,
     columns: &[&str],

@@ -48,7 +48,7 @@ impl Setting {
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
             // A percentage, rounded to remove floating-point error.
-            Value::Rate(share) if self.is_share() => (share * 1e14).round() / 1e12,
+            Value::Rate(fraction) if self.is_share() => (fraction * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
@@ -69,7 +69,10 @@ impl Setting {
     fn recorded(self, row: &RunLine) -> Option<SettingValue> {
         let count = |count: usize| Some(SettingValue::Number(count as f64));
         let time = |us: Option<u64>| us.map(|us| SettingValue::Number(us as f64 / 1e3));
-        let word = |word: &str| (word != NOTHING).then(|| SettingValue::Word(word.to_owned()));
+        let word = |word: &str| match word {
+            NOTHING => None,
+            _ => Some(SettingValue::Word(word.to_owned())),
+        };
         match self {
             Setting::Part => word(row.configuration_name()),
             Setting::System => word(row.system.as_str()),
@@ -203,8 +206,10 @@ impl Setting {
 
     /// Returns a row's value with its unit, for a sentence that has named the setting: `20 ms`.
     pub fn amount(self, row: &RunLine) -> String {
-        let value = self.of(row);
-        value.map_or_else(String::new, |value| self.with_unit(&value))
+        match self.of(row) {
+            Some(value) => self.with_unit(&value),
+            None => String::new(),
+        }
     }
 
     /// Returns a row's value as it follows the setting's

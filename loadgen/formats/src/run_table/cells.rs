@@ -22,7 +22,7 @@ pub(super) const MAX_MIB: usize = 64;
 /// The most characters of a column's name or of a label. A command line has about 100.
 pub(super) const MAX_LABEL_CHARS: usize = 500;
 
-/// Begins the name of a column that has none in the file.
+/// The prefix of the generated name for a column with an empty header cell.
 pub(super) const UNNAMED: &str = "unnamed";
 
 /// Words for a total, if only the last row of a file has them. Elsewhere they are labels.
@@ -72,8 +72,10 @@ pub(super) fn read(
                 .any(|word| word.eq_ignore_ascii_case(cell))
         };
         let ends_with_total = |column: &Column| {
-            let total = column.texts[first_row..].iter().position(is_total);
-            total.is_some_and(|at| at > 0 && first_row + at + 1 == rows)
+            let in_file = &column.texts[first_row..rows];
+            let first_total = in_file.iter().position(is_total);
+            in_file.len() > 1
+                && first_total == Some(in_file.len() - 1)
                 && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
         };
         if cells.columns.iter().any(ends_with_total) {

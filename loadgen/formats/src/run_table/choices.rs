@@ -21,7 +21,7 @@ pub enum RowKind {
 pub struct Choices {
     /// Each meaning with its normalized column name. An empty name says that no column has it.
     pub(super) names: Vec<(Meaning, String)>,
-    /// The unit of the latencies that have none.
+    /// The default unit of latencies.
     pub(super) unit: Option<Unit>,
     /// If `None`, rows are trials, and a likely request log is refused.
     pub each_row: Option<RowKind>,
@@ -68,14 +68,19 @@ impl Choices {
             RowKind::Request => "request",
             RowKind::Trial => "trial",
         });
-        let pairs = self
+        let mut pairs: Vec<String> = self
             .names
             .iter()
-            .map(|(meaning, name)| format!("{meaning}={name}"));
-        let pairs: Vec<String> = pairs
-            .chain(self.unit.map(|unit| format!("unit={unit}")))
+            .map(|(meaning, name)| format!("{meaning}={name}"))
             .collect();
-        let columns = (!pairs.is_empty()).then(|| pairs.join(","));
+        if let Some(unit) = self.unit {
+            pairs.push(format!("unit={unit}"));
+        }
+        let columns = if pairs.is_empty() {
+            None
+        } else {
+            Some(pairs.join(","))
+        };
         let decimal = self
             .decimal
             .map(|mark| if mark == ',' { "comma" } else { "point" });
@@ -101,7 +106,7 @@ impl Choices {
     }
 
     /// Returns the chosen meaning of a column, or else the one that its name suggests, unless the
-    /// user has given that to another column.
+    /// user has given the suggested meaning to another column.
     pub(super) fn meaning(&self, name: &str) -> Option<Meaning> {
         let is_free = |inferred: &Meaning| self.names.iter().all(|(chosen, _)| chosen != inferred);
         self.explicit_meaning(name)

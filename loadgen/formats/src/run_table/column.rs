@@ -20,11 +20,11 @@ const TOO_LARGE: f64 = 1e18;
 /// Why a column has its meaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Basis {
-    /// Its name or its words suggest it.
+    /// The meaning is inferred from the column's name or text cells.
     ByName,
-    /// `--columns` names it.
+    /// The user has set the meaning with `--columns`.
     Chosen,
-    /// The cells or the name suggest it, but may mislead. The report says so.
+    /// The meaning is an uncertain inference, which the report points out.
     Guessed,
     /// It is a dependent setting: its values change only where other settings do.
     Follows,
@@ -47,7 +47,7 @@ pub struct Column {
     pub series: String,
     /// The text of each row.
     pub texts: Vec<String>,
-    /// The number of each row that has one. Latencies are in milliseconds.
+    /// The numeric value of each cell, if any. Latencies are in milliseconds.
     pub numbers: Vec<Option<f64>>,
     /// The line of each cell.
     pub lines: Vec<Line>,
@@ -55,9 +55,9 @@ pub struct Column {
     pub latencies: Vec<Arc<Latencies>>,
     /// Whether its labels are names that look like numbers.
     pub has_names: bool,
-    /// Whether the paths of the files have these values.
+    /// Whether the values come from the file paths.
     pub is_from_path: bool,
-    /// The unit of the cells that have none.
+    /// The default unit, for cells without a unit suffix.
     pub(super) unit: Option<Unit>,
     /// Whether the column comes from the rows of a `metric,value` table.
     pub(super) is_pivoted: bool,
@@ -134,12 +134,12 @@ impl Column {
             .collect()
     }
 
-    /// Whether its name, or `--columns`, says that it has results.
+    /// Whether the column's meaning is a measurement or the offered load.
     pub(super) fn is_result(&self) -> bool {
         self.meaning.is_measurement() || self.meaning == Meaning::Load
     }
 
-    /// Whether it has results or other measurements. The labels must have been found.
+    /// Whether the column has results or other measurements. Call `labels::find` first.
     pub(super) fn is_measured(&self) -> bool {
         let words = self.words();
         let is_statistic = self.is_unknown()
@@ -209,7 +209,7 @@ impl Column {
         zip(&self.texts, &self.numbers).any(|(text, number)| number.is_none() && !is_missing(text))
     }
 
-    /// Whether the column has no meaning, although the user has not said so.
+    /// Whether the column is ignored by inference, and not by the user's choice.
     pub fn is_unknown(&self) -> bool {
         self.meaning == Meaning::Ignore && self.basis != Basis::Chosen
     }
@@ -231,8 +231,9 @@ impl Column {
     pub fn says_failed(&self, row: usize) -> bool {
         let text = self.texts[row].to_lowercase();
         let words = self.words();
-        let counts_errors =
-            self.is_flag || [Some(self.meaning), words.meaning()].contains(&Some(Meaning::Errors));
+        let counts_errors = self.is_flag
+            || self.meaning == Meaning::Errors
+            || words.meaning() == Some(Meaning::Errors);
         let is_verdict = list_contains(
             "success successful ok passed valid",
             &self.name.to_lowercase(),
@@ -245,7 +246,7 @@ impl Column {
         is_failure_word || denies_success || confirms_error || is_http_error
     }
 
-    /// Whether it varies in multiples of 5.
+    /// Whether the column varies in multiples of 5.
     pub(super) fn has_round_steps(&self) -> bool {
         let is_step = |text: &String| {
             text.parse::<u64>()
@@ -283,7 +284,7 @@ impl Column {
         counts.into_values().collect()
     }
 
-    /// Returns the numbers that some rows have.
+    /// Returns the numeric values in `rows`.
     pub fn numbers_in(&self, rows: &[usize]) -> Vec<f64> {
         rows.iter().filter_map(|at| self.numbers[*at]).collect()
     }
@@ -313,7 +314,10 @@ impl Column {
         self.texts = zip(&self.texts, &self.lines)
             .map(|(text, line)| self.normalized_text(text, line.decimal).into_owned())
             .collect();
-        first_error.map_or(Ok(()), Err)
+        match first_error {
+            Some(error) => Err(error),
+            None => Ok(()),
+        }
     }
 
     /// Normalizes flags and counts: `3.0` replicas become `3`, but the label `1.10` stays.
@@ -362,7 +366,8 @@ impl Column {
     ) -> Result<Option<f64>, Refusal> {
         if !text.starts_with(|first: char| first.is_ascii_digit()) {
             // The sign does not depend on the decimal mark.
-            let is_negative = real(split_unit(text).0, Some('.')).is_ok_and(|number| number < 0.0);
+            let (digits, _) = split_unit(text);
+            let is_negative = real(digits, Some('.')).is_ok_and(|number| number < 0.0);
             if is_negative || !text.contains(char::is_numeric) || is_missing(text) {
                 return Ok(None);
             }
@@ -432,7 +437,7 @@ pub(super) fn groups<'c>(
     groups
 }
 
-/// Groups the rows that agree in the columns whose meaning `is_key`.
+/// Groups the rows that agree in all columns whose meaning satisfies `is_key`.
 pub(super) fn groups_by(columns: &[Column], is_key: impl Fn(Meaning) -> bool) -> Vec<Vec<usize>> {
     let keys = columns.iter().filter(|column| is_key(column.meaning));
     groups(columns[0].texts.len(), keys)

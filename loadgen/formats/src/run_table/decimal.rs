@@ -22,14 +22,14 @@ pub(super) struct MarkEvidence {
 
 impl MarkEvidence {
     pub(super) fn add(&mut self, cell: &str) {
-        // A mark for a failure, such as `-1.0` or `Timed out.`, is the same in every locale.
+        // A failure placeholder, such as `-1.0` or `Timed out.`, is the same in every locale.
         if !cell.starts_with(|first: char| first.is_ascii_digit()) {
             return;
         }
         let has_point = cell.as_bytes().contains(&b'.');
         let has_comma = cell.as_bytes().contains(&b',');
         self.has_point |= has_point;
-        // Nearly all cells of a long log only repeat what is known.
+        // Parse only cells that could add evidence, which few cells of a long log do.
         if has_point && !self.needs_point || has_comma && !self.needs_comma {
             let mark = required_mark(without_unit(cell));
             self.needs_point |= mark == Some('.');

@@ -16,11 +16,11 @@ use super::error::Refusal;
 use super::names::{Meaning, Words};
 use super::{long_form, paths};
 use crate::csv_reader::number::DecimalMark;
-use crate::csv_reader::{self, Cause, CsvFile, Failure, normal_name};
+use crate::csv_reader::{self, Cause, CsvFile, Failure, HeaderScore, normal_name};
 use crate::workload::printable;
 use crate::workload::trace::other_format::{OtherFormat, START_BYTES};
 
-/// Begins the name of a column from the paths, if a header has that name too.
+/// The prefix for a path-derived column whose name collides with a column in the files.
 pub(super) const PATH_PREFIX: &str = "path_";
 
 /// The most lines with totals and remarks. Their numbers stay in memory.
@@ -95,12 +95,19 @@ pub(super) fn open<'a>(
             .position(|column| normal_name(&column.name) == normal_name(name))
     };
     for path in paths {
-        if path.canonicalize().is_ok_and(|path| !seen.insert(path)) {
-            return Err(Refusal::DuplicateFile(path.clone()));
+        if let Ok(canonical) = path.canonicalize() {
+            let is_new = seen.insert(canonical);
+            if !is_new {
+                return Err(Refusal::DuplicateFile(path.clone()));
+            }
         }
         let mut header_line = Line {
             source: sources.len(),
-            file: (paths.len() > 1).then(|| printable(&path.to_string_lossy()).into()),
+            file: if paths.len() > 1 {
+                Some(printable(&path.to_string_lossy()).into())
+            } else {
+                None
+            },
             ..Line::default()
         };
         let file = open_file(path, &mut header_line, choices)?;
@@ -180,7 +187,8 @@ fn open_file(
             if choices.decimal == Some(',') {
                 file.keep_commas_in_single_column();
             }
-            line.number = file.header().0;
+            let (header_line, _) = file.header();
+            line.number = header_line;
             Ok(file)
         }
         Err(Failure::Io(error)) => Err(unreadable(error)),
@@ -203,11 +211,18 @@ fn names_metric(cell: &str, choices: &Choices) -> bool {
 
 /// Scores a line as a header: by its known names, and then by its width. A title may have a known
 /// name too, but has fewer cells. A row of data is recognized by its numbers.
-fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
+fn header_score(cells: &[String], choices: &Choices) -> HeaderScore {
+    HeaderScore {
+        known_names: count_header_names(cells, choices),
+        tie_breaker: cells.len(),
+    }
+}
+
+fn count_header_names(cells: &[String], choices: &Choices) -> usize {
     // With the wrong separator, a whole line is one cell.
     let is_unsplit = matches!(cells, [only] if only.contains([',', ';', '\t']));
     if is_unsplit || cells.iter().any(|cell| is_number(cell) || is_time(cell)) {
-        return (0, cells.len());
+        return 0;
     }
     let is_known = |cell: &&String| {
         !begins_number(cell) && (choices.meaning(cell).is_some() || long_form::is_value(cell))
@@ -215,7 +230,7 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     // A failed request such as `error,failed` has known words and no number.
     let names_values = |cell: &String| names_metric(cell, choices) || long_form::is_value(cell);
     if choices.each_row == Some(RowKind::Request) && !cells.iter().any(names_values) {
-        return (0, cells.len());
+        return 0;
     }
     // Below `metric,value`, a row without a value has no number, and all its other cells may be
     // known names.
@@ -224,10 +239,7 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     } else {
         0
     };
-    (
-        cells.iter().filter(is_known).count().max(min_known_names),
-        cells.len(),
-    )
+    cells.iter().filter(is_known).count().max(min_known_names)
 }
 
 impl Source<'_> {
@@ -237,7 +249,11 @@ impl Source<'_> {
 
     /// Returns the decimal mark of a setting, if no cell shows it.
     pub(super) fn default_mark(&self) -> DecimalMark {
-        self.is_comma_separated.then_some('.')
+        if self.is_comma_separated {
+            Some('.')
+        } else {
+            None
+        }
     }
 
     /// Calls `visit` for each row of data, with a cell for each column.
@@ -246,7 +262,8 @@ impl Source<'_> {
         skipped: &mut Skipped,
         visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        self.read_rows(true, skipped, visit)
+        let may_have_remarks = true;
+        self.read_rows(may_have_remarks, skipped, visit)
     }
 
     /// Like `for_each_row`, for the second pass. It looks for remarks only if the first pass has
@@ -269,7 +286,8 @@ impl Source<'_> {
     ) -> Result<(), Refusal> {
         let mut line = self.header_line.clone();
         let mut file = open_file(self.path, &mut line, self.choices)?;
-        let remarks = RemarkFinder::new(self, file.header().1);
+        let (_, header) = file.header();
+        let remarks = RemarkFinder::new(self, header);
         let blank_row: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
         let mut buffer: Vec<&'static str> = Vec::new();
         let mut has_rows = false;

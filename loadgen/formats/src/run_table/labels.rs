@@ -26,10 +26,10 @@ pub(super) const MAX_SETTINGS: usize = 32;
 /// The endings of the files from which scripts collect results.
 const FILE_ENDINGS: [&str; 6] = [".json", ".csv", ".txt", ".log", ".out", ".dat"];
 
-/// From this factor on, rates are not trials of one configuration.
+/// Rates that differ by this factor or more are not trials of one configuration.
 pub const RATES_APART: f64 = 2.0;
 
-/// From this factor on, latencies are not trials of one configuration. Tails vary more than rates.
+/// Like `RATES_APART`, for latencies. Tail latencies vary more than rates.
 pub const LATENCIES_APART: f64 = 3.0;
 
 /// Replaces `RATES_APART` if the latencies are far apart too.
@@ -42,9 +42,9 @@ const MIN_SETTING_SPREAD: f64 = 2.0;
 struct Candidate {
     position: usize,
     is_text: bool,
-    /// Whether it names the run, by a file name or by the values of other columns.
+    /// Whether the column names the run, by a file name or by the values of other columns.
     is_run_name: bool,
-    /// Whether its numbers may be a person's choice.
+    /// Whether the numbers look chosen by an experimenter rather than measured.
     looks_chosen: bool,
     distinct_values: usize,
 }
@@ -370,7 +370,7 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
     /// The number of rows to compare, spread evenly over the table.
     const SAMPLE: usize = 200;
     let rows = || (0..column.texts.len()).step_by(column.texts.len().div_ceil(SAMPLE).max(1));
-    let is_part = |other: &&Column| {
+    let is_component = |other: &&Column| {
         let is_inside = |row: usize| {
             let whole = &column.texts[row];
             let part = &other.texts[row];
@@ -378,7 +378,11 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
         };
         !other.meaning.is_measurement() && rows().all(is_inside) && other.varies()
     };
-    let parts: Vec<&Column> = columns.iter().filter(is_part).take(MAX_SETTINGS).collect();
+    let parts: Vec<&Column> = columns
+        .iter()
+        .filter(is_component)
+        .take(MAX_SETTINGS)
+        .collect();
     let remaining_letters = |row: usize| {
         let mut text = column.texts[row].clone();
         for part in &parts {
@@ -392,7 +396,7 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
     !parts.is_empty() && rows().all(|row| remaining_letters(row) == remaining_letters(0))
 }
 
-/// Whether the numbers may be a person's choice.
+/// Whether the numbers look chosen by an experimenter rather than measured.
 fn looks_chosen(column: &Column) -> bool {
     let is_short = |number: &f64| number.fract() == 0.0 || digits(*number).len() <= 3;
     is_round(column)
@@ -466,8 +470,8 @@ fn is_measured_text(column: &Column) -> bool {
     numbers.is_some_and(|all| !all.into_iter().all(is_round_number))
 }
 
-/// Whether each group of rows falls into equal parts, each with several rows. A counter hardly does
-/// that.
+/// Whether the column's values split each group into equal parts of several rows. A measured
+/// count rarely does so.
 fn splits_evenly(column: &Column, groups: &[Vec<usize>]) -> bool {
     groups.iter().all(|rows| {
         let mut texts: Vec<&String> = rows.iter().map(|row| &column.texts[*row]).collect();

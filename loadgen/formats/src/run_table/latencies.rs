@@ -21,13 +21,19 @@ impl Latencies {
     }
 
     pub(super) fn mean(&self) -> Option<f64> {
-        (self.count() > 0).then(|| self.0.iter().sum::<f64>() / self.count() as f64)
+        if self.0.is_empty() {
+            return None;
+        }
+        Some(self.0.iter().sum::<f64>() / self.count() as f64)
     }
 
     /// Returns the percentile by nearest rank; `None` if there are too few samples for it.
     pub fn percentile(&self, percentile: Percentile) -> Option<f64> {
         let count = self.count() as u64;
-        (count >= percentile.min_samples()).then(|| self.0[percentile.rank(count) as usize - 1])
+        if count < percentile.min_samples() {
+            return None;
+        }
+        Some(self.0[percentile.rank(count) as usize - 1])
     }
 
     /// Returns ascending latencies, each with the number of samples since the one before.

@@ -24,7 +24,11 @@ fn statistic(cell: &str) -> Option<Words> {
         return None;
     }
     let words = Words::split(cell);
-    words.is_statistic().then_some(words)
+    if words.is_statistic() {
+        Some(words)
+    } else {
+        None
+    }
 }
 
 pub(super) fn is_value(name: &str) -> bool {
@@ -52,8 +56,13 @@ pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usi
         // The column's name outweighs any number of cells.
         (is_named, metric_cells)
     };
-    let best = (0..columns.len()).max_by_key(evidence);
-    best.filter(|at| evidence(at) > (false, 0))
+    let best = (0..columns.len()).max_by_key(evidence)?;
+    let (is_named, metric_cells) = evidence(&best);
+    if is_named || metric_cells > 0 {
+        Some(best)
+    } else {
+        None
+    }
 }
 
 /// Whether a column identifies the run. Each metric of a run may have its own timestamp, remark,
@@ -94,9 +103,8 @@ pub(super) fn pivot(
     };
     let is_unit = |column: &Column| UNITS.contains(&&*normal_name(&column.name));
     let unit_position = columns.iter().position(is_unit);
-    let is_kept = |at: &usize| {
-        ![Some(value_position), Some(metric_position), unit_position].contains(&Some(*at))
-    };
+    let is_kept =
+        |at: &usize| *at != value_position && *at != metric_position && Some(*at) != unit_position;
     let kept: Vec<&Column> = (0..columns.len())
         .filter(is_kept)
         .map(|at| &columns[at])
@@ -139,7 +147,8 @@ pub(super) fn pivot(
             .collect();
         for (cell, has_statistics) in cells.iter_mut().zip(&has_statistics) {
             if *has_statistics && statistic(cell).is_some() {
-                name += &format!(" {}", std::mem::take(cell));
+                name += &format!(" {cell}");
+                *cell = "";
             }
         }
         let mut text = columns[value_position].texts[row].clone();

@@ -23,7 +23,8 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     let listed_names = list_names(columns);
     let mut names = HashSet::from([String::new()]);
     for column in columns.iter_mut() {
-        if !names.insert(normal_name(&column.name)) {
+        let is_new = names.insert(normal_name(&column.name));
+        if !is_new {
             return Err(Refusal::DuplicateName(column.name.clone()));
         } else if is_too_long(&column.name) {
             return Err(Refusal::TooLong(cells.header_line.clone(), MAX_LABEL_CHARS));
@@ -76,7 +77,7 @@ pub(super) fn list_names(columns: &[Column]) -> String {
     printable(&names.join(", "))
 }
 
-/// Gives a column the meaning that it has without regard to the others.
+/// Gives a column a provisional meaning, before conflicts between columns are resolved.
 fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
     let words = column.words();
     column.meaning = choices.meaning(&column.name).unwrap_or(Meaning::Ignore);
@@ -168,7 +169,7 @@ fn resolve_competing_counts(columns: &mut [Column]) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A plain name such as `tps` wins over `write_tps`, and that over `aborts_per_s`.
+/// A plain name such as `tps` wins over `write_tps`, which wins over `aborts_per_s`.
 fn resolve_competing_rates(columns: &mut [Column]) -> Result<(), Refusal> {
     let mut rates = with_meaning(columns, |meaning| meaning == Meaning::Rate);
     if rates.iter().any(|column| column.basis != Basis::Guessed) {
@@ -286,7 +287,9 @@ fn check_units(columns: &[Column]) -> Result<(), Refusal> {
     let contradicts = |cell: &&String| {
         let words = Words::split(cell);
         if unit(cell).is_some() || cell.ends_with("/op") {
-            has_rate && latencies.is_empty() || chosen_unit.is_some() && chosen_unit != words.unit()
+            let has_only_rates = has_rate && latencies.is_empty();
+            let differs_from_chosen = chosen_unit.is_some() && chosen_unit != words.unit();
+            has_only_rates || differs_from_chosen
         } else {
             has_rate && words.has_other_scale()
         }

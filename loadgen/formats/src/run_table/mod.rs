@@ -80,10 +80,11 @@ impl RunTable {
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
         let (sources, columns) = files::open(paths, choices)?;
-        Ok(match choices.each_row {
-            Some(RowKind::Request) => requests::read(&sources, &columns, choices),
-            _ => read_trials(&sources, columns, choices),
-        }?)
+        let table = match choices.each_row {
+            Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
+            _ => read_trials(&sources, columns, choices)?,
+        };
+        Ok(table)
     }
 
     fn new(
@@ -280,7 +281,12 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
 /// Refuses a time series. Its rows are not independent trials.
 fn refuse_time_series(columns: &[Column]) -> Result<(), Refusal> {
     let mut runs = groups_by(columns, Meaning::identifies_run);
-    let is_count = |column: &Column| (Meaning::Replicas..=Meaning::Trial).contains(&column.meaning);
+    let is_count = |column: &Column| {
+        matches!(
+            column.meaning,
+            Meaning::Replicas | Meaning::Clients | Meaning::Load | Meaning::Trial
+        )
+    };
     if !columns.iter().any(is_count) {
         // An unknown measurement may have become a label, and so have split a series.
         runs.push((0..columns[0].texts.len()).collect());

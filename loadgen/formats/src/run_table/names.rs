@@ -11,7 +11,7 @@ use crate::places::unit::symbol;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Display, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Meaning {
-    /// Anything else that tells configurations apart.
+    /// A setting other than the replicas, the clients and the offered load.
     Label,
     /// The number of replicas.
     Replicas,
@@ -175,7 +175,8 @@ impl Words {
     pub(super) fn unit(&self) -> Option<Unit> {
         let mut units = (0..self.0.len()).filter_map(|position| self.unit_at(position));
         let first = units.next()?;
-        units.all(|other| other == first).then_some(first)
+        let all_agree = units.all(|other| other == first);
+        if all_agree { Some(first) } else { None }
     }
 
     /// Reads one word as a unit. The `s` of `last_10s` and the `us` of `us_east` are not units.
@@ -193,7 +194,7 @@ impl Words {
         unit(&self.0[position])
     }
 
-    /// Whether the column may say when something happened.
+    /// Whether the column may hold timestamps or elapsed time.
     pub(super) fn is_clock(&self) -> bool {
         let clocks = "t ts time timestamp stamp start starttime date elapsed interval";
         !self.0.is_empty() && self.without(&[clocks]).is_empty()
@@ -201,7 +202,11 @@ impl Words {
 
     /// Whether a rate of this name counts something else than single operations in a second.
     pub(super) fn has_other_scale(&self) -> bool {
-        self.has(SCALES) || self.unit().map_or(self.has("per"), |unit| unit != Unit::S)
+        let has_other_denominator = match self.unit() {
+            Some(unit) => unit != Unit::S,
+            None => self.has("per"),
+        };
+        self.has(SCALES) || has_other_denominator
     }
 
     /// Whether the name is that of a well-known setting, such as `num_threads` or `target_rps`.
@@ -283,7 +288,7 @@ impl Words {
         self.0.windows(2).any(is_divided)
     }
 
-    /// Whether a word says that it counts operations. Any other `per_s` may count aborts or syncs.
+    /// Whether the name is a rate of operations. Any other `per_s` may count aborts or syncs.
     pub(super) fn is_rate(&self) -> bool {
         self.has(RATES) && !self.has_other_scale()
             || self.has(OPERATIONS) && self.has_per_second(RATE_NUMERATORS)
@@ -301,7 +306,8 @@ impl Words {
             _ if list_contains(TRIALS, &counted_noun) && self.unit().is_none() => {
                 Some(Meaning::Trial)
             }
-            "" => self.has(LATENCIES).then_some(Meaning::Latency),
+            "" if self.has(LATENCIES) => Some(Meaning::Latency),
+            "" => None,
             other if list_contains(MEANS, other) => Some(Meaning::Mean),
             other if list_contains(MEDIANS, other) => Some(Meaning::P50),
             // A bare number is not a name.
@@ -330,8 +336,10 @@ impl Words {
             None
         } else if self.has(ERROR_COUNTS) || self.has(FAILURE_WORDS) && is_of_operations {
             Some(Meaning::Errors)
+        } else if self.has("success") && self.has(RATIO_WORDS) {
+            Some(Meaning::Successes)
         } else {
-            (self.has("success") && self.has(RATIO_WORDS)).then_some(Meaning::Successes)
+            None
         }
     }
 
@@ -342,7 +350,11 @@ impl Words {
             let next = self.0.get(at + 1);
             let is_marked = digits.len() < word.len()
                 || next.is_some_and(|word| list_contains("th % percentile pct", word));
-            (is_marked && digits.parse::<u32>().is_ok()).then_some((at, digits))
+            if is_marked && digits.parse::<u32>().is_ok() {
+                Some((at, digits))
+            } else {
+                None
+            }
         })
     }
 
@@ -355,7 +367,10 @@ impl Words {
                 || self.has("time duration cpu ratio pct percent %")
                 || self.has(FAILURE_WORDS)
                 || self.percentile().is_some();
-            return (!is_other_quantity).then_some(Meaning::Rate);
+            if is_other_quantity {
+                return None;
+            }
+            return Some(Meaning::Rate);
         } else if self.has(RATES) || self.has(NON_LATENCIES) {
             return None;
         }
@@ -377,7 +392,8 @@ impl Words {
             _ if !is_time || self.has(INJECTED) => None,
             _ if self.has(MEDIANS) => Some(Meaning::P50),
             _ if self.has(MEANS) => Some(Meaning::Mean),
-            _ => (has_unit && self.has(LATENCIES)).then_some(Meaning::Latency),
+            _ if has_unit && self.has(LATENCIES) => Some(Meaning::Latency),
+            _ => None,
         }
     }
 }

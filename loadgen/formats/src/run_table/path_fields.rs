@@ -53,7 +53,7 @@ pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
                 fields.push(text_field(&rest[..=chain.len()]));
                 rest = &after_chain[1..];
                 continue;
-            } else if may_be_in_name && chain[0].is_word() && !chain[0].claims_next() {
+            } else if may_be_in_name && chain[0].is_word() && !chain[0].names_next_number() {
                 fields.push(text_field(chain));
             } else {
                 fields.extend(read_chain(chain, numbering));
@@ -81,7 +81,7 @@ fn may_have_fraction(chain: &[Token<'_>], after: &[Token<'_>]) -> bool {
 fn chain_length(tokens: &[Token<'_>]) -> usize {
     let continues = |at: usize| {
         let begins_pair =
-            tokens.get(at + 1).is_some_and(Token::is_number) && tokens[at].claims_next();
+            tokens.get(at + 1).is_some_and(Token::is_number) && tokens[at].names_next_number();
         let follows_pair = at == 2 && tokens[0].separator == "=";
         let number_follows_word = tokens[at - 1].is_word() && tokens[at].is_number();
         let word_follows_number = tokens[at - 1].is_number() && tokens[at].is_word();
@@ -153,14 +153,14 @@ fn setting_field(tokens: &[Token<'_>]) -> Field {
         .collect();
     let number = text.trim_matches(char::is_alphabetic);
     let name = text.replacen(number, "_", 1).trim_matches('_').to_owned();
-    let is_setting = is_plain_number(number) && !name.is_empty();
-    Field {
-        setting: is_setting.then(|| NamedNumber {
+    let mut field = text_field(tokens);
+    if is_plain_number(number) && !name.is_empty() {
+        field.setting = Some(NamedNumber {
             name,
             number: number.to_owned(),
-        }),
-        ..text_field(tokens)
+        });
     }
+    field
 }
 
 fn is_plain_number(text: &str) -> bool {
@@ -188,8 +188,8 @@ impl<'p> Token<'p> {
         Words::split(self.text).meaning() == Some(Meaning::Trial)
     }
 
-    /// Whether it names a number after it, and never one before it.
-    fn claims_next(&self) -> bool {
+    /// Whether this word can only name the following number, as in `run_1` and `w=10`.
+    fn names_next_number(&self) -> bool {
         self.is_trial() || self.separator == "="
     }
 

@@ -66,7 +66,7 @@ fn extract_settings(paths: &mut [Vec<Field>]) -> Vec<PathColumn> {
     columns
 }
 
-/// Joins the fields into the column `file`. If all paths end with a number, that gets a column too.
+/// Joins the fields into the column `file`. If all paths end with a number, adds `file_number`.
 fn file_columns(paths: &[Vec<Field>]) -> Vec<PathColumn> {
     let labels: Vec<String> = paths.iter().map(|fields| join_fields(fields)).collect();
     let mut words = Vec::new();
@@ -86,7 +86,10 @@ fn file_columns(paths: &[Vec<Field>]) -> Vec<PathColumn> {
 
 fn setting_value(field: &Field, name: &str) -> Option<String> {
     let setting = field.setting.as_ref()?;
-    (setting.name == name).then(|| setting.number.clone())
+    if setting.name != name {
+        return None;
+    }
+    Some(setting.number.clone())
 }
 
 /// Removes the common suffix, and then the common prefix. No path loses its last field.
@@ -121,7 +124,10 @@ fn join_fields(fields: &[Field]) -> String {
 fn split_trailing_number(text: &str) -> Option<(String, String)> {
     let (word, number) = text.rsplit_once('-')?;
     let is_numbered = !word.contains(char::is_numeric) && number.parse::<u64>().is_ok();
-    is_numbered.then(|| (word.to_owned(), number.to_owned()))
+    if !is_numbered {
+        return None;
+    }
+    Some((word.to_owned(), number.to_owned()))
 }
 
 /// Splits each path. `run_1_nodes_3` has 3 nodes only if the runs are numbered like trials.

@@ -33,8 +33,8 @@ pub(super) fn find(
         let has_failures = column.is_unknown()
             && column.texts.len() <= MAX_TRIALS
             && (0..column.texts.len()).any(|row| column.says_failed(row));
-        if has_failures || meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path
-        {
+        let is_outcome = meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path;
+        if has_failures || is_outcome {
             // Failed requests are often quick, so they get their own rows.
             column.is_flag = meaning_by_name == Some(Meaning::Errors)
                 && can_be_flag(column)

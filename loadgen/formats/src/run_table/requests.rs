@@ -102,7 +102,7 @@ pub(super) fn read(
 
     let mut grouping = Grouping::new(columns)?;
     for (source, file) in zip(sources, &survey.files) {
-        grouping.choose_marks(source, &file.evidence);
+        grouping.choose_decimal_marks(source, &file.evidence);
         source.for_each_row_again(&survey.cells.skipped, |row, line| {
             if line.number <= file.last_line && survey.is_selected(row) {
                 grouping.add(row, line)?;
@@ -146,7 +146,7 @@ impl Grouping {
         })
     }
 
-    fn choose_marks(&mut self, source: &Source<'_>, evidence: &[MarkEvidence]) {
+    fn choose_decimal_marks(&mut self, source: &Source<'_>, evidence: &[MarkEvidence]) {
         let in_latencies = self.latency_positions.iter().map(|at| evidence[*at]);
         let in_latencies = in_latencies.fold(MarkEvidence::default(), MarkEvidence::merge);
         self.decimal_marks = evidence
@@ -162,7 +162,7 @@ impl Grouping {
         let group_index = self.find_group(row, line)?;
         let group = &mut self.groups[group_index];
         let mut has_latency = false;
-        let mut has_failure_mark = false;
+        let mut has_failure_placeholder = false;
         for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
             match self.columns[at].request_latency(row[at], line, self.decimal_marks[at])? {
                 Some(latency) => {
@@ -171,11 +171,11 @@ impl Grouping {
                     has_latency = true;
                 }
                 // A read may leave the column of the writes empty.
-                None => has_failure_mark |= !is_missing(row[at]),
+                None => has_failure_placeholder |= !is_missing(row[at]),
             }
         }
         group.count += 1;
-        group.without_latency += usize::from(has_failure_mark || !has_latency);
+        group.without_latency += usize::from(has_failure_placeholder || !has_latency);
         if self.stored_latencies > MAX_LATENCIES {
             return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
         }

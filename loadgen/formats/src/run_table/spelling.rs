@@ -9,9 +9,11 @@ use super::column::Column;
 pub(super) fn has_number_like_names(column: &Column) -> bool {
     let mut spellings = HashMap::new();
     for (text, number) in zip(&column.texts, &column.numbers) {
-        if let Some(number) = number
-            && *spellings.entry(number.to_bits()).or_insert(text) != text
-        {
+        let Some(number) = number else {
+            continue;
+        };
+        let first_spelling = *spellings.entry(number.to_bits()).or_insert(text);
+        if first_spelling != text {
             return true;
         }
     }
@@ -43,7 +45,8 @@ fn has_bare_exponent(label: &str) -> bool {
 fn has_zero_beside_shorter_decimals(labels: &[&str], mark: char) -> bool {
     let mut fractions = labels
         .iter()
-        .filter_map(|label| Some(label.split_once(mark)?.1))
+        .filter_map(|label| label.split_once(mark))
+        .map(|(_, fraction)| fraction)
         .filter(|fraction| is_digits(fraction));
     let shortest = fractions.clone().map(str::len).min().unwrap_or(0);
     fractions.any(|fraction| fraction.ends_with('0') && fraction.len() > shortest)

@@ -13,8 +13,8 @@ use super::metric_rows::SelectedMetric;
 use super::names::Meaning;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
-/// Up to so many values, comparing with each is quicker than hashing.
-const FEW_VALUES: usize = 8;
+/// Up to this many values, a linear search is faster than hashing.
+const MAX_LINEAR_SEARCH: usize = 8;
 
 pub(super) struct Survey {
     /// Each column has its distinct values.
@@ -102,7 +102,9 @@ impl Survey {
                 }
                 Ok(())
             })?;
-            skipped.cut_off.extend(cut_off);
+            if let Some(line) = cut_off {
+                skipped.cut_off.push(line);
+            }
             survey.files.push(file);
         }
         if survey.files.iter().all(|file| file.last_line == 0) {
@@ -135,7 +137,7 @@ fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
 impl ValueCounts {
     /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
     fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
-        let known = if column.texts.len() <= FEW_VALUES {
+        let known = if column.texts.len() <= MAX_LINEAR_SEARCH {
             column.texts.iter().position(|known| known == text)
         } else {
             self.positions.get(text).copied()

@@ -77,24 +77,24 @@ impl Added {
         }
     }
 
-    /// Returns the share of reads, from 0 to 1; none if the workload keeps its own.
+    /// Returns the fraction of reads, from 0 to 1; none if the workload keeps its own.
     pub(crate) fn reads(&self) -> Option<f64> {
         match self.value(Setting::Reads)? {
-            Value::Rate(share) => Some(share),
+            Value::Rate(fraction) => Some(fraction),
             _ => None,
         }
     }
 
-    /// Returns the share of Raft messages that are dropped, from 0 to 1; none without loss.
+    /// Returns the fraction of Raft messages that are dropped, from 0 to 1; none without loss.
     #[doc(hidden)]
     pub fn loss(&self) -> Option<f64> {
         match self.value(Setting::Loss)? {
-            Value::Rate(share) if share > 0.0 => Some(share),
+            Value::Rate(fraction) if fraction > 0.0 => Some(fraction),
             _ => None,
         }
     }
 
-    /// Returns the number of operations to measure; none if the run measures a time.
+    /// Returns the number of operations to measure; none if the run has only a duration.
     #[doc(hidden)]
     pub fn operations(&self) -> Option<u64> {
         match self.value(Setting::Operations)? {
@@ -130,7 +130,10 @@ impl Added {
     pub fn unusual(&self) -> Option<Added> {
         let mut non_default = self.0.clone();
         non_default.retain(|setting, _| !self.is_default(*setting));
-        (!non_default.is_empty()).then_some(Added(non_default))
+        if non_default.is_empty() {
+            return None;
+        }
+        Some(Added(non_default))
     }
 }
 

@@ -80,7 +80,10 @@ impl EtcdTiming {
 /// If etcd does not support these values. Resolving a suite rejects them.
 pub fn etcd_flags(settings: &Added) -> Vec<String> {
     let timing = timing(settings).expect("the suite has checked it");
-    timing.into_iter().flat_map(EtcdTiming::flags).collect()
+    match timing {
+        Some(timing) => timing.flags().into(),
+        None => Vec::new(),
+    }
 }
 
 /// Returns the election timeout that etcd really has with these settings.

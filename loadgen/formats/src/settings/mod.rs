@@ -153,9 +153,12 @@ impl Setting {
             && row.usual != Some(value)
             && system.promises().has(Promise::Stores)
             && !(row.reaches)(system);
-        is_refused.then(|| {
-            format!("--{name} {value} does not apply to {system}: leave out {system} or --{name}")
-        })
+        if !is_refused {
+            return None;
+        }
+        Some(format!(
+            "--{name} {value} does not apply to {system}: leave out {system} or --{name}"
+        ))
     }
 
     /// Whether the setting describes the load. Each workload has its own value, so readers cannot
@@ -170,7 +173,7 @@ impl Setting {
         matches!(topic, Topic::Conditions | Topic::ClientNetwork)
     }
 
-    /// Whether the setting's value is a share, which reports show in percent.
+    /// Whether the setting's value is a fraction, which reports show in percent.
     pub fn is_share(self) -> bool {
         matches!(self.definition().kind, Kind::Count(_, PERCENT))
     }

@@ -87,7 +87,10 @@ impl Form {
                 let names: Result<Vec<_>, _> = names.map(site_name).collect();
                 names?.join("-")
             }
-            Form::RoundTrips => RoundTrips::parse(text).map(|_| text.to_owned())?,
+            Form::RoundTrips => {
+                RoundTrips::parse(text)?;
+                text.to_owned()
+            }
         };
         // The public API forces this leak: this function returns `&'static str`, and `Value::Word`
         // holds one. Interning limits it to one copy of each distinct text.
@@ -207,7 +210,8 @@ impl<'a> RoundTrips<'a> {
             let &[one, other, time] = pair else {
                 return Err(not_pairs());
             };
-            if !seen.insert([one, other]) {
+            let is_new = seen.insert([one, other]);
+            if !is_new {
                 return Err(BadText::SparePair(one.to_owned(), other.to_owned()));
             }
             let time = parse_duration(time).map_err(|_| not_pairs())?;

@@ -21,8 +21,8 @@ use crate::workload::bounds::{CONNECTIONS, MESSAGE_BYTES, REPLICAS};
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Setting {
-    /// The `[[also]]` table of a configuration that a suite has several times. Nothing else
-    /// differs, so every difference is a false alarm.
+    /// Which `[[also]]` table a repeated configuration comes from. Comparing by this setting is an
+    /// A/A test, so every significant difference is a false positive.
     Part,
     /// The system under test. Every cluster is compared with `null`, which has no replicas and no
     /// log.
@@ -39,9 +39,9 @@ pub enum Setting {
     Rtt,
     /// The largest random delay of a message between replicas.
     Jitter,
-    /// The limit of each connection between replicas.
+    /// The bandwidth limit of each connection between replicas.
     Bandwidth,
-    /// The shortest time of an fsync.
+    /// The minimum fsync latency.
     SyncTime,
     /// The added round trip between clients and replicas.
     ClientRtt,
@@ -79,7 +79,7 @@ pub enum Setting {
     LeaderSite,
     /// The site of the clients.
     ClientSite,
-    /// The shortest time of an fsync at one replica.
+    /// The minimum fsync latency of one replica.
     SlowSyncTime,
     /// The replica whose syncs take `SlowSyncTime`.
     SlowReplica,
@@ -237,7 +237,7 @@ impl Setting {
             },
             Setting::Mailbox => Definition {
                 sweeps: true,
-                reaches: |system| has_promise_or_file(system, Promise::Mailbox),
+                reaches: |system| has_capability_or_system_file(system, Promise::Mailbox),
                 value_name: "ORDER",
                 help: "Order in which a replica handles its messages",
                 about: "How replicas queue their messages: lanes, fifo",
@@ -245,7 +245,7 @@ impl Setting {
             },
             Setting::Transport => Definition {
                 sweeps: true,
-                reaches: |system| has_promise_or_file(system, Promise::Socket),
+                reaches: |system| has_capability_or_system_file(system, Promise::Socket),
                 help: "Client protocol for sends and reads",
                 about: "The client protocol: http, websocket",
                 ..row("transport", Topic::Requests, TRANSPORTS)
@@ -398,7 +398,7 @@ impl Setting {
             },
             Setting::HttpClient => Definition {
                 sweeps: true,
-                reaches: |system| has_promise_or_file(system, Promise::Socket),
+                reaches: |system| has_capability_or_system_file(system, Promise::Socket),
                 help: "HTTP library of the load generator",
                 about: "The load generator's HTTP library: hyper, reqwest",
                 label: "HTTP client",
@@ -573,8 +573,8 @@ fn has_replicas(system: System) -> bool {
     system.promises().has(Promise::Stores)
 }
 
-/// Whether the system has the promise or comes from a system file. A system file gets the setting
+/// Whether the system has the capability or a system file. A system file gets the setting
 /// so that an unsupported value causes an error instead of being ignored.
-fn has_promise_or_file(system: System, promise: Promise) -> bool {
+fn has_capability_or_system_file(system: System, promise: Promise) -> bool {
     system.promises().has(promise) || system.file().is_some()
 }

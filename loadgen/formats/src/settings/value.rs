@@ -24,13 +24,13 @@ pub(crate) const ALL_CPUS: &str = "all";
 /// pause, so it cannot enforce a much lower limit.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
-/// The unit that marks a count as a share.
+/// The unit that marks a [`Kind::Count`] as a percentage. [`SHARE`] says why it has no variant.
 pub(crate) const PERCENT: &str = " %";
 /// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other
 /// programs may match [`Kind`] and [`Value`] in full, so neither can gain a variant for it.
-pub(crate) const SHARE: Kind = Kind::Count(ANY_SHARE, PERCENT);
+pub(crate) const SHARE: Kind = Kind::Count(FULL_PERCENT_RANGE, PERCENT);
 /// The bounds of [`SHARE`], in percent. A share with other bounds has no value `default`.
-const ANY_SHARE: RangeInclusive<usize> = 0..=100;
+const FULL_PERCENT_RANGE: RangeInclusive<usize> = 0..=100;
 
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
@@ -64,7 +64,7 @@ pub enum Value {
     Count(usize),
     /// Bytes, or bytes per second.
     Bytes(usize),
-    /// Operations per second, or a share of all operations.
+    /// Operations per second, or a fraction from 0 to 1 if the setting is a percentage.
     Rate(f64),
     /// A CPU limit.
     Cpus(f64),
@@ -135,11 +135,11 @@ impl Kind {
     /// The text is not a value of this kind, or no cluster could work with it.
     pub fn parse(&self, text: &str) -> Result<Value, Refusal> {
         match self {
-            Kind::Count(bounds, PERCENT) if *bounds == ANY_SHARE && text == DEFAULT => {
+            Kind::Count(bounds, PERCENT) if *bounds == FULL_PERCENT_RANGE && text == DEFAULT => {
                 Ok(Value::Word(DEFAULT))
             }
             Kind::Count(bounds, PERCENT) => {
-                parse_bounded_share(text, *bounds.end()).map(Value::Rate)
+                parse_bounded_fraction(text, *bounds.end()).map(Value::Rate)
             }
             Kind::Count(bounds, _) if bounds.contains(&0) => {
                 Ok(Value::Count(saturating_usize(parse_count(text)?)))
@@ -232,7 +232,7 @@ pub fn within<T: PartialOrd>(
 }
 
 /// Parses a percentage or a fraction, and returns the fraction.
-fn parse_bounded_share(text: &str, max_percent: usize) -> Result<f64, Refusal> {
+fn parse_bounded_fraction(text: &str, max_percent: usize) -> Result<f64, Refusal> {
     match parse_share(text) {
         // `abs` turns -0 into 0.
         Some(share) if (0.0..=max_percent as f64 / 100.0).contains(&share) => Ok(share.abs()),

@@ -179,8 +179,10 @@ fn parse_seconds(text: &str) -> Option<i128> {
     // Java prints numbers from ten million on with an exponent. They are rounded to a microsecond,
     // because an `f64` of the seconds since the epoch has no more digits.
     let seconds: f64 = text.parse().ok()?;
-    let bounded = seconds.is_finite() && seconds.abs() <= u64::MAX as f64;
-    bounded.then(|| (seconds * 1e6).round() as i128 * 1000)
+    if !seconds.is_finite() || seconds.abs() > u64::MAX as f64 {
+        return None;
+    }
+    Some((seconds * 1e6).round() as i128 * 1000)
 }
 
 #[cfg(test)]

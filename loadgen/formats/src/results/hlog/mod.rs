@@ -30,7 +30,7 @@ pub const MAX_LATENCY_US: u64 = 3_600 * 1_000_000;
 
 /// Significant digits of a latency: errors stay below 0.1 %, which is less than the difference
 /// between two runs.
-const DIGITS: u8 = 3;
+const SIGNIFICANT_DIGITS: u8 = 3;
 
 /// The tag suffix for service times, which are measured from sending, not from the scheduled time.
 pub const SERVICE_SUFFIX: &str = "-service";
@@ -43,7 +43,8 @@ const LEGEND: &str =
 
 /// Returns an empty histogram for latencies in microseconds. Record them with `saturating_record`.
 pub fn latency_histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, MAX_LATENCY_US, DIGITS).expect("the bounds are in order")
+    Histogram::new_with_bounds(1, MAX_LATENCY_US, SIGNIFICANT_DIGITS)
+        .expect("the bounds are in order")
 }
 
 /// Writes a histogram log line by line. [`HlogWriter::finish`] syncs it.
@@ -117,7 +118,10 @@ impl HlogWriter {
             .flush()
             .and_then(|()| self.file.get_ref().sync_all())
             .map_err(ResultsError::io("write", &self.path))?;
-        self.path.parent().map_or(Ok(()), sync_directory)
+        if let Some(directory) = self.path.parent() {
+            sync_directory(directory)?;
+        }
+        Ok(())
     }
 }
 

@@ -170,12 +170,12 @@ impl Hlog {
 
 /// Whether a version like `1.3` or `1.01` is [`VERSION`] or an earlier one.
 fn is_supported_version(version: &str) -> bool {
-    let parts = |version: &str| {
+    let major_and_minor = |version: &str| {
         let (major, minor) = version.split_once('.')?;
         Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
     };
-    let version = parts(version);
-    version.is_some_and(|(major, _)| major == 1) && version <= parts(VERSION)
+    let version = major_and_minor(version);
+    version.is_some_and(|(major, _)| major == 1) && version <= major_and_minor(VERSION)
 }
 
 /// The times in a file's comments, in nanoseconds since the epoch.

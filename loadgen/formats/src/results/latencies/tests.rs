@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::results::{add, latency_histogram};
 
-fn recorded(values: &[(u64, u64)], mut histogram: Histogram<u64>) -> Histogram<u64> {
+fn record_all(values: &[(u64, u64)], mut histogram: Histogram<u64>) -> Histogram<u64> {
     for (value, count) in values {
         histogram.saturating_record_n(*value, *count);
     }
@@ -14,7 +14,7 @@ fn recorded(values: &[(u64, u64)], mut histogram: Histogram<u64>) -> Histogram<u
 }
 
 fn our_histogram(values: &[(u64, u64)]) -> Histogram<u64> {
-    recorded(values, latency_histogram())
+    record_all(values, latency_histogram())
 }
 
 /// Values of all sizes, each with a small or a very large count.
@@ -44,11 +44,11 @@ proptest! {
         }
         // The steps are the CDF.
         let mut last = 0.0;
-        for (share, value) in latencies.steps(missed) {
+        for (fraction, value) in latencies.steps(missed) {
             let below = histogram.count_between(0, value) as f64;
-            prop_assert!(is_close(share, below / (histogram.len() + missed) as f64));
-            prop_assert!(share > last);
-            last = share;
+            prop_assert!(is_close(fraction, below / (histogram.len() + missed) as f64));
+            prop_assert!(fraction > last);
+            last = fraction;
         }
         prop_assert_eq!(last == 0.0, histogram.is_empty());
     }
@@ -73,7 +73,7 @@ proptest! {
         let mut wide = Histogram::new_with_bounds(1, u64::MAX / 4, 3).expect("these are bounds");
         wide.auto(true);
         let coarse = Histogram::new_with_bounds(1, 100_000_000, 2).expect("these are bounds");
-        for (theirs, tolerance) in [(recorded(&other, wide), 0.0), (recorded(&other, coarse), 0.01)] {
+        for (theirs, tolerance) in [(record_all(&other, wide), 0.0), (record_all(&other, coarse), 0.01)] {
             let mut sum = our_histogram(&one);
             add(&mut sum, &theirs);
             let mut merged = Latencies::of(&our_histogram(&one));

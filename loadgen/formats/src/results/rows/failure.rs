@@ -26,11 +26,11 @@ pub struct FailureRow {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 pub enum FailureKind {
-    /// It ended without results. A resume repeats it.
+    /// The attempt ended without results. A resume repeats the run.
     Error,
-    /// It found a violation before it had results. ⚠ It is never repeated.
+    /// The attempt found a violation before it had results. ⚠ The run is never repeated.
     Violation,
-    /// Its audit was not possible, and the user had it repeated.
+    /// The audit was not possible, and the user chose to repeat the run.
     Unaudited,
 }
 

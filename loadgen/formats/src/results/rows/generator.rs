@@ -29,7 +29,7 @@ pub struct GeneratorRow {
     pub response_p50_us: LatencyUs,
     /// The 99th percentile of response times.
     pub response_p99_us: LatencyUs,
-    /// The most by which this generator's start may differ from the first generator's.
+    /// An upper bound on the skew between this generator's start and the first generator's.
     pub start_uncertainty_us: u64,
 }
 

@@ -12,7 +12,7 @@ use strum::VariantArray;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[non_exhaustive]
 pub enum Measurement {
-    /// The most connections of an open loop that were busy at a time.
+    /// The peak number of busy connections in an open loop.
     ConnectionsUsed,
     /// How many more connections an open loop needed than its fixed number or its upper bound
     /// allowed.

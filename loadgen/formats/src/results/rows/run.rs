@@ -185,7 +185,7 @@ impl RunRow {
         }
         match self.system.known() {
             // The versions without this column sent messages to NATS without ids, so NATS did not
-            // promise `Once`.
+            // deduplicate retries.
             Some(System::Nats) => Promises::of(&[Promise::Stores, Promise::Order]),
             Some(system) => system.promises(),
             None => Promises::of(&[Promise::Stores]),
@@ -297,7 +297,7 @@ impl Row for RunRow {
             }
         }
         if self.op == Operation::All && self.counts() {
-            let shards = self.shard.share().map_or(1.0, |share| share.of.into());
+            let shards = self.shard.share().map_or(1.0, |shard| shard.of.into());
             let scheduled = (self.due() + 1.0) * shards;
             checks.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(scheduled)));
         }

@@ -18,7 +18,7 @@ impl Shard {
         self.0.is_empty()
     }
 
-    /// Returns this generator's share of the load; none if the text is not like `2 of 4`.
+    /// Returns the shard's index and the shard count; none if the text is not like `2 of 4`.
     pub fn share(&self) -> Option<Share> {
         // Earlier versions wrote `2/4`, which spreadsheets read as a date.
         let (number, count) = self

@@ -12,7 +12,7 @@ pub struct Tally {
     /// The faults in the schedule.
     pub scheduled: u64,
     /// The faults that were carried out. A fault is skipped if no replica is left that it could
-    /// hit, or if the load has ended or the run was interrupted before its turn.
+    /// hit, or if the load has ended or the run was interrupted before its scheduled time.
     pub done: u64,
     /// The faults whose effect was observed: a process was killed or paused, frames were cut, lost,
     /// delayed, duplicated or reordered, or a replica reported its full disk.
