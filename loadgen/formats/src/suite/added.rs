@@ -6,23 +6,26 @@ use crate::settings::{Added, Setting};
 use crate::workload::{Tls, Transport, Workload};
 
 impl Added {
-    /// Checks that the settings suit the workload, and gives it its share of reads.
+    /// Checks that the settings suit the workload, and applies `--reads` to the workload.
     pub(super) fn apply_to(&self, workload: &mut Workload, tls: Tls) -> Result<(), SuiteError> {
         let name = workload.name.clone();
-        // The default is 0 too, but the user may not ask for it.
+        // 0 is the default and means no limit, but an explicit `--operations 0` is an error.
         let has_count = self.text(Setting::Operations).is_some();
-        let why = if has_count && self.is_default(Setting::Operations) {
-            "--operations: at least one is needed".to_owned()
-        } else if self.operations().is_some() && !workload.faults.is_empty() {
-            format!("workload {name} has scheduled faults: use --duration, not --operations")
-        } else if let Some(share) = self.reads()
-            && let Err(why) = workload.set_reads(share)
-        {
-            format!("--reads does not apply to workload {name}: {why}")
-        } else {
-            return self.check_http_client(workload, tls);
-        };
-        Err(SuiteError::Override(why))
+        if has_count && self.is_default(Setting::Operations) {
+            let why = "--operations: at least one is needed".to_owned();
+            return Err(SuiteError::Override(why));
+        }
+        if self.operations().is_some() && !workload.faults.is_empty() {
+            let why =
+                format!("workload {name} has scheduled faults: use --duration, not --operations");
+            return Err(SuiteError::Override(why));
+        }
+        if let Some(read_fraction) = self.reads() {
+            workload.set_reads(read_fraction).map_err(|why| {
+                SuiteError::Override(format!("--reads does not apply to workload {name}: {why}"))
+            })?;
+        }
+        self.check_http_client(workload, tls)
     }
 
     /// Refuses what the run's HTTP client cannot do.

@@ -66,7 +66,7 @@ impl Distance {
 /// Conditions that replace those of a suite. `None` keeps what the suite says.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ConditionOverrides {
-    /// The network between replicas as a whole. The next three change parts of it.
+    /// A preset for the network between replicas. `rtt`, `jitter` and `bandwidth` override it.
     pub network: Option<Distance>,
     /// The time of a round trip between replicas.
     pub rtt: Option<Duration>,

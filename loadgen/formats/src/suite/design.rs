@@ -85,7 +85,10 @@ pub fn configuration_name(
     } else {
         String::new()
     };
-    let part_suffix = part.map_or_else(String::new, |part| format!("-{part}"));
+    let part_suffix = match part {
+        Some(part) => format!("-{part}"),
+        None => String::new(),
+    };
     format!("{system}{replica_suffix}-{workload}{part_suffix}")
 }
 

@@ -183,8 +183,8 @@ impl<'a> Item<'a> {
 
     /// Returns the value as error messages show it: a long text is cut, a list or table only named.
     fn shown(&self) -> String {
-        const MAX_LETTERS: usize = 40;
-        let truncate = |text: &str| match text.char_indices().nth(MAX_LETTERS) {
+        const MAX_CHARS: usize = 40;
+        let truncate = |text: &str| match text.char_indices().nth(MAX_CHARS) {
             Some((end, _)) => format!("{}…", &text[..end]),
             None => text.to_owned(),
         };
@@ -354,7 +354,7 @@ impl<'a> Item<'a> {
         self.within(number, &bounds, note)
     }
 
-    /// Reads a share of a whole: a number from 0 to 1, or a percentage.
+    /// Reads a fraction: a number from 0 to 1, or a percentage.
     pub(super) fn share(&self) -> Result<f64, Invalid> {
         const NOTE: &str = ": a fraction, such as 0.9 for 90 %";
         let Some(text) = self.as_text().map(str::trim) else {

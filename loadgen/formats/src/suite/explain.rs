@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
-use super::forecast::{RoomSizes, arrivals, room_sizes, shares, spans};
+use super::forecast::{RoomSizes, arrivals, operation_mix, room_sizes, spans};
 use crate::workload::text::with_decimals;
 use crate::workload::units::duration_text;
 use crate::workload::{
@@ -35,7 +35,7 @@ pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> Str
     out.0
 }
 
-/// Formats a number: a whole one with all of its digits, another one with about three.
+/// Formats a number: an integer in full, any other with about three significant digits.
 fn number(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,
@@ -263,8 +263,10 @@ impl Explanation {
                 Arrival::Open { stages, .. } => stages.first().map(|stage| stage.rate),
                 _ => None,
             };
-            let at_rate =
-                initial_rate.map_or_else(String::new, |rate| format!(" at {} ops/s", number(rate)));
+            let at_rate = match initial_rate {
+                Some(rate) => format!(" at {} ops/s", number(rate)),
+                None => String::new(),
+            };
             self.line(format_args!(
                 "  Warm-up: {}{at_rate}, not measured.",
                 duration_text(warmup)
@@ -273,7 +275,7 @@ impl Explanation {
     }
 
     fn operations(&mut self, workload: &Workload, duration: Duration) {
-        let shares = shares(&workload.operations);
+        let shares = operation_mix(&workload.operations);
         let measured_s = duration.as_secs_f64();
         let stages = match &workload.arrival {
             Arrival::Trace { .. } => return,
@@ -381,8 +383,8 @@ impl Explanation {
             self.line("  Overload is intended, so the load generator may fall behind schedule.");
         }
         for (operation, slo) in &workload.slo {
-            let goals = goals(slo).join(", ");
-            self.line(format_args!("  SLO of {operation}: {goals}."));
+            let limits = goals(slo).join(", ");
+            self.line(format_args!("  SLO of {operation}: {limits}."));
         }
         if workload.slo.is_empty() {
             self.line("  No SLO.");

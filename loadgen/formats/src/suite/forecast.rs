@@ -69,7 +69,7 @@ pub(super) fn arrivals(stages: &[Stage], seconds: f64) -> f64 {
 }
 
 /// Returns each kind of operation with its share of the arrivals.
-pub(super) fn shares(operations: &Operations) -> Vec<(Kind, f64)> {
+pub(super) fn operation_mix(operations: &Operations) -> Vec<(Kind, f64)> {
     let weight = |kind| match operations.sequence.as_slice() {
         [] => weight_of(operations, kind).map_or(0.0, f64::from),
         sequence => sequence.iter().filter(|other| **other == kind).count() as f64,

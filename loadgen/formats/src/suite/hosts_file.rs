@@ -13,15 +13,16 @@ const HOST_KEYS: [&str; 4] = ["name", "address", "public_address", "generator"];
 const LAUNCHER_EXAMPLE: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
 /// The default launcher. It never prompts, has no escape character, and ends when its host stops
 /// answering. It takes no command and no port forwarding from the user's configuration. It may use
-/// the user's shared connection, but never becomes its master, because it is killed in the end.
+/// the user's shared connection, but never becomes its master, because the launcher is killed when
+/// the job ends.
 const SSH: &str = "ssh -T -e none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=5 \
                    -o RemoteCommand=none -o PermitLocalCommand=no -o ClearAllForwardings=yes \
                    -o ControlMaster=no -- {host}";
 const DEFAULT_DATA_DIR: &str = "/var/tmp";
 /// The most hosts, for replicas and generators together.
 const MAX_HOSTS: usize = 100;
-/// The most words of a launcher.
-const MAX_WORDS: usize = 100;
+/// The most arguments of a launcher, including the program.
+const MAX_LAUNCHER_ARGS: usize = 100;
 /// The longest name, in bytes.
 const MAX_NAME_BYTES: usize = 300;
 
@@ -75,8 +76,7 @@ impl HostList {
     /// # Errors
     /// The error, with its file and line.
     pub fn load(names_or_path: &str, insecure: bool) -> Result<HostList, SuiteError> {
-        let quoted =
-            shlex::try_quote(names_or_path).map_or_else(|_| names_or_path.into(), String::from);
+        let quoted = shlex::try_quote(names_or_path).unwrap_or_else(|_| names_or_path.into());
         let mut list = HostList {
             options: format!(
                 "--hosts {quoted}{}",
@@ -211,8 +211,8 @@ fn without_comment(line: &str) -> &str {
     line.split('#').next().unwrap_or_default().trim()
 }
 
-/// Whether a line begins a table or sets a key. `h1 slots=4` and `h[1-3]` do not: they are mistakes
-/// in a list of names.
+/// Whether a line begins a table or sets a key. `h1 slots=4` and `h[1-3]` do not: they are invalid
+/// entries in a list of names.
 fn is_toml(line: &str) -> bool {
     let line = without_comment(line);
     let key = line.split_once('=').map(|(key, _)| key.trim_end());
@@ -220,7 +220,7 @@ fn is_toml(line: &str) -> bool {
 }
 
 fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
-    let words = item.list(MAX_WORDS, LAUNCHER_EXAMPLE)?;
+    let words = item.list(MAX_LAUNCHER_ARGS, LAUNCHER_EXAMPLE)?;
     let words: Vec<&str> = words
         .iter()
         .map(|word| word.text("a string"))

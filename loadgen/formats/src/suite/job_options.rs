@@ -8,8 +8,8 @@ use super::document::{Invalid, Item, Table};
 use crate::results::Percentile;
 use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
 
-/// The options of a whole job. They are not settings of a run, so they never sweep and change no
-/// name.
+/// The options of a whole job. They are not settings of a run, so they cannot be swept and do not
+/// appear in configuration names.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JobOptions {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::document::{Invalid, Item, Table};
-use super::load::{is_suite, workload};
+use super::load::{is_suite, read_workload_file};
 use super::source::{Source, WORKLOADS};
 use super::{Overrides, SuiteError, read};
 use crate::systems::System;
@@ -13,7 +13,7 @@ use crate::workload::names::check_plain;
 
 /// The key of the workloads that a suite's file defines itself. They take precedence over files and
 /// built-in workloads of the same name.
-pub(super) const INLINE: &str = "workload";
+pub(super) const INLINE_KEY: &str = "workload";
 
 /// An example of a list of workloads, for error messages.
 pub(super) const EXAMPLE: &str = "[\"write-heavy\"]";
@@ -114,7 +114,7 @@ fn find_workload(
         let message = format!("this is a suite, not a workload: run telegraft bench {name}");
         return Err(source.error_at(0, message));
     }
-    workload(&source, &table)
+    read_workload_file(&source, &table)
 }
 
 /// Reads a list without duplicates.
@@ -137,8 +137,11 @@ pub(super) fn read_distinct<T: PartialEq>(
 }
 
 /// Reads the workloads that a suite's file defines itself, in alphabetical order.
-pub(super) fn inline(source: &Source, table: &Table<'_>) -> Result<Vec<Workload>, Invalid> {
-    let Some(item) = table.get(INLINE) else {
+pub(super) fn read_inline_workloads(
+    source: &Source,
+    table: &Table<'_>,
+) -> Result<Vec<Workload>, Invalid> {
+    let Some(item) = table.get(INLINE_KEY) else {
         return Ok(Vec::new());
     };
     let table = item.table("tables by name, such as [workload.mine]")?;

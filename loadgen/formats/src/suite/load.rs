@@ -8,7 +8,8 @@ use telegraft_cluster::node::Mailbox;
 
 use super::document::{Invalid, Table};
 use super::listed::{
-    INLINE, from_command_line, inline, listed_workloads, replicas, systems, trials,
+    INLINE_KEY, from_command_line, listed_workloads, read_inline_workloads, replicas, systems,
+    trials,
 };
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
@@ -42,7 +43,7 @@ const KEYS: [&str; 17] = [
     "network",
 ];
 /// The tables of a suite's file.
-const TABLES: [&str; 4] = [INLINE, parts::KEY, short::KEY, stress::KEY];
+const TABLES: [&str; 4] = [INLINE_KEY, parts::KEY, short::KEY, stress::KEY];
 /// The settings whose single values are fields of a [`Suite`].
 const FIELD_SETTINGS: [Setting; 4] = [
     Setting::Durability,
@@ -109,7 +110,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
         let why = "their CPU limits conflict with --rate, --cpus or --baseline-bin";
         notes.extend(suite.leave_out_parts(|setting| setting == Setting::Cpus, why));
     }
-    // A workload that the user has named keeps its load, and so does a suite in a file.
+    // Scale down only built-in suites, and only if the user has not chosen the workloads.
     let may_adapt = overrides.has_own_program() && is_built_in;
     if may_adapt && is_suite(&table) && overrides.workloads.is_none() {
         notes.extend(own_program::scale_down(&mut suite));
@@ -192,8 +193,8 @@ fn leave_out_incompatible_parts(suite: &mut Suite, overrides: &Overrides) -> Vec
 }
 
 impl Suite {
-    /// Removes the parts with a setting that `is_unwanted` accepts, unless the suite has one too.
-    /// Returns a note with their names.
+    /// Removes the parts with a setting that `is_unwanted` accepts, unless the suite itself has
+    /// such a setting. Returns a note that names the removed parts.
     #[doc(hidden)]
     pub fn leave_out_parts(
         &mut self,
@@ -268,7 +269,10 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
 #[doc(hidden)]
 pub fn inline_workloads(path: &str) -> Result<Vec<Workload>, SuiteError> {
     let source = Source::find("suite", path, None, &[])?;
-    source.located(inline(&source, &Table::root(&source.parse()?)))
+    source.located(read_inline_workloads(
+        &source,
+        &Table::root(&source.parse()?),
+    ))
 }
 
 /// Reads a workload, or the only workload of a suite.
@@ -277,7 +281,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     let document = source.parse()?;
     let table = Table::root(&document);
     if !is_suite(&table) {
-        return workload(&source, &table);
+        return read_workload_file(&source, &table);
     }
     let mut suite = read_suite(&source, &table, &Overrides::default())?.suite;
     if suite.workloads.len() > 1 {
@@ -329,7 +333,10 @@ pub(super) fn is_suite(table: &Table<'_>) -> bool {
 }
 
 /// Reads the file of a workload.
-pub(super) fn workload(source: &Source, table: &Table<'_>) -> Result<Workload, SuiteError> {
+pub(super) fn read_workload_file(
+    source: &Source,
+    table: &Table<'_>,
+) -> Result<Workload, SuiteError> {
     check_plain("workload", &source.name).map_err(|error| source.error_at(0, error.to_string()))?;
     let directory = source.directory.as_deref().unwrap_or(Path::new(""));
     source.located(read::workload(table, &source.name, directory))
@@ -359,7 +366,7 @@ fn workload_as_suite(
     table: &Table<'_>,
     overrides: &Overrides,
 ) -> Result<SuiteFile, SuiteError> {
-    let workload = workload(source, table)?;
+    let workload = read_workload_file(source, table)?;
     if overrides.workloads.is_some() {
         return Err(SuiteError::Override(format!(
             "{} is a workload already: use --workload with a suite, or leave one of them out",
@@ -409,7 +416,7 @@ fn read_suite(
     let mut suite = source.located(read_settings(source, table, overrides))?;
     let job_options = source.located(JobOptions::read(table))?;
     source.located(places::check(table, &suite.sweep, &suite.replicas))?;
-    let inline = source.located(inline(source, table))?;
+    let inline = source.located(read_inline_workloads(source, table))?;
     let list = source.located(table.required("workloads", "workloads = [\"write-heavy\"]"))?;
     let mut offsets = Offsets::default();
     if let Some(names) = &overrides.workloads {
@@ -419,9 +426,10 @@ fn read_suite(
     }
     let mut parts_left_out = 0;
     if overrides.reshaping_options().is_empty() {
-        (suite.also, offsets.parts) = parts::read(source, table, &suite, &inline, overrides)?
-            .into_iter()
-            .unzip();
+        for located in parts::read(source, table, &suite, &inline, overrides)? {
+            suite.also.push(located.part);
+            offsets.parts.push(located.workload_offsets);
+        }
     } else {
         parts_left_out = parts::count(table);
     }
@@ -535,14 +543,13 @@ fn check_workload_faults(
             "workload {name} has a fault at {last:?}, but its run measures only {duration:?}"
         )));
     }
-    let has_cluster = systems
+    let runs_workload = systems
         .iter()
         .any(|system| system.promises().missing_for(workload).is_none());
-    if has_cluster
-        && replicas
-            .iter()
-            .any(|replicas| *replicas < MIN_REPLICAS_WITH_FAULTS)
-    {
+    let has_too_few_replicas = replicas
+        .iter()
+        .any(|count| *count < MIN_REPLICAS_WITH_FAULTS);
+    if runs_workload && has_too_few_replicas {
         return Err(SuiteError::Override(format!(
             "workload {name} stops a replica: a cluster needs at least {MIN_REPLICAS_WITH_FAULTS} replicas to keep a majority"
         )));

@@ -1,4 +1,4 @@
-//! The list of a suite's runs, for people who want to know how long it takes.
+//! Lists a suite's runs and their total duration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

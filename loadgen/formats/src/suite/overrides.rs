@@ -35,13 +35,15 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     for (setting, list) in overrides.sweep.lists() {
         check_distinct(&format!("values of --{}", setting.name()), Some(list))?;
     }
-    let unswept =
-        Setting::further().filter_map(|setting| Some((setting, overrides.field(setting)?)));
-    let lists = overrides.sweep.lists();
-    let swept = lists.flat_map(|(setting, list)| list.iter().map(move |value| (setting, *value)));
-    for (setting, value) in unswept.chain(swept) {
-        let checked = setting.definition().kind.check(value);
-        checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
+    for setting in Setting::further() {
+        if let Some(value) = overrides.field(setting) {
+            check_value(setting, value)?;
+        }
+    }
+    for (setting, list) in overrides.sweep.lists() {
+        for &value in list {
+            check_value(setting, value)?;
+        }
     }
     let faults = &overrides.sweep.faults;
     check_bounds(
@@ -70,6 +72,11 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     check_bounds("the busiest window", overrides.busiest, BUSIEST, text)?;
     check_bounds("trials", overrides.trials, TRIALS, u32::to_string)?;
     check_bounds("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
+}
+
+fn check_value(setting: Setting, value: Value) -> Result<(), SuiteError> {
+    let checked = setting.definition().kind.check(value);
+    checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))
 }
 
 const TRACE_HAS_NO_RATE: &str =
@@ -149,8 +156,8 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         override_with(&mut part.mailbox, &overrides.mailbox);
         part.conditions = overrides.conditions.applied_to(part.conditions);
         part.sweep.apply(overrides);
-        // The part's workloads have these overrides now. Its own settings must not replace them
-        // again.
+        // The part's workloads have these overrides now. Clear the part's own settings, which would
+        // otherwise take precedence.
         if overrides.consistency.is_some() {
             part.consistency = None;
         }

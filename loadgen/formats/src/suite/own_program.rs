@@ -65,9 +65,11 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
     }
     for part in &mut suite.also {
         // The part's number of connections was meant for its old rate.
-        if let Some(rate) = &mut part.rate
-            && lower_rate(rate, &mut change_notes).is_some()
-        {
+        let Some(rate) = &mut part.rate else {
+            continue;
+        };
+        let was_lowered = lower_rate(rate, &mut change_notes).is_some();
+        if was_lowered {
             part.clients = part.clients.min(Some(MAX_CLIENTS));
         }
     }
@@ -75,8 +77,10 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
         workload.transport = Transport::Http;
         if let Arrival::Open { stages, .. } = &mut workload.arrival
             && let [stage] = &mut stages[..]
-            && let Some(rate_factor) = lower_rate(&mut stage.rate, &mut change_notes)
         {
+            let Some(rate_factor) = lower_rate(&mut stage.rate, &mut change_notes) else {
+                continue;
+            };
             // The description and the SLOs are those of the old rate.
             workload.description.clear();
             workload.slo.clear();
@@ -96,7 +100,9 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
             "The suite is scaled down for your program:\n  {change_notes}"
         ));
     }
-    notes.extend(cpu_note);
+    if let Some(note) = cpu_note {
+        notes.push(note);
+    }
     if notes.is_empty() {
         return None;
     }
@@ -131,7 +137,8 @@ fn scale_down_sweep(sweep: &mut Sweep, change_notes: &mut BTreeSet<String>) {
             }
             (Setting::Rate, Value::Rate(rate)) => {
                 // Scale all rates by the factor that turns the first one into `SCALED_RATE`.
-                *rate = *rate * SCALED_RATE / *first_rate.get_or_insert(*rate);
+                let reference_rate = *first_rate.get_or_insert(*rate);
+                *rate = *rate * SCALED_RATE / reference_rate;
                 return true;
             }
             _ => return true,
@@ -155,8 +162,9 @@ pub(super) fn replace_inboxes(suite: &mut Suite) -> Option<String> {
     let mut names = BTreeSet::new();
     for workload in workloads(suite).filter(|workload| workload.operations.sequence.is_empty()) {
         if let Some(read) = &mut workload.operations.read
-            && let Some(inbox) = workload.operations.inbox.take()
+            && let Some(inbox) = workload.operations.inbox
         {
+            workload.operations.inbox = None;
             read.weight = read.weight.saturating_add(inbox.weight);
             workload.name += "-rooms";
             names.insert(workload.name.as_str());

@@ -1,4 +1,4 @@
-//! The parts of a suite: `[[also]]`.
+//! Reads the parts of a suite: `[[also]]` tables, which add runs with settings of their own.
 
 use std::collections::BTreeSet;
 
@@ -53,17 +53,21 @@ pub(super) fn left_out_note(names: &[String], why: &str) -> String {
     format!("these parts are left out, because {why}: {names}")
 }
 
+/// A part, with the positions at which errors in its workloads are reported.
+pub(super) struct LocatedPart {
+    pub(super) part: Part,
+    /// The byte offset of each workload's name, or of the part if it inherits the workloads.
+    pub(super) workload_offsets: Vec<usize>,
+}
+
 /// Reads the parts of `suite`, whose other settings have been read already.
-///
-/// With each part it returns a byte offset for each of its workloads: that of the workload's name
-/// in the part, or that of the part if it takes the suite's workloads.
 pub(super) fn read(
     source: &Source,
     table: &Table<'_>,
     suite: &Suite,
     inline_workloads: &[Workload],
     overrides: &Overrides,
-) -> Result<Vec<(Part, Vec<usize>)>, SuiteError> {
+) -> Result<Vec<LocatedPart>, SuiteError> {
     let Some(item) = table.get(KEY) else {
         return Ok(Vec::new());
     };
@@ -94,7 +98,7 @@ struct PartReader<'a> {
     workloads: Vec<Workload>,
     /// The names of all configurations so far.
     configuration_names: BTreeSet<String>,
-    parts: Vec<(Part, Vec<usize>)>,
+    parts: Vec<LocatedPart>,
 }
 
 impl PartReader<'_> {
@@ -139,7 +143,10 @@ impl PartReader<'_> {
             self.configuration_names.insert(configuration.name);
         }
         self.workloads.extend(part.workloads.iter().cloned());
-        self.parts.push((part, offsets));
+        self.parts.push(LocatedPart {
+            part,
+            workload_offsets: offsets,
+        });
         Ok(())
     }
 
@@ -150,7 +157,7 @@ impl PartReader<'_> {
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("a string, such as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
-        if self.parts.iter().any(|(other, _)| other.name == name) {
+        if self.parts.iter().any(|other| other.part.name == name) {
             return Err(item.invalid(format!("two parts have the name {name}")));
         }
         let suite = self.suite;

@@ -1,4 +1,4 @@
-//! The key `precision` of a suite.
+//! A suite's `precision`: the target half-width of its confidence intervals.
 
 /// The most rounds of trials for `--precision`, unless the suite plans more. A very busy machine
 /// needed 170 for ±5 %.

@@ -126,11 +126,9 @@ pub fn interleave<T>(
             if trial.is_multiple_of(2) {
                 order.reverse();
             }
-            runs.extend(
-                order
-                    .into_iter()
-                    .map(|configuration| (trial, configuration)),
-            );
+            for configuration in order {
+                runs.push((trial, configuration));
+            }
         }
     }
     runs

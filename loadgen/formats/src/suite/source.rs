@@ -53,8 +53,10 @@ impl Source {
         directory: Option<&Path>,
         built_in: &[&[(&'static str, &'static str)]],
     ) -> Result<Source, SuiteError> {
-        let in_directory =
-            |name: &str| directory.map_or_else(|| PathBuf::from(name), |dir| dir.join(name));
+        let in_directory = |name: &str| match directory {
+            Some(directory) => directory.join(name),
+            None => PathBuf::from(name),
+        };
         let path = if name.contains('/') || name.to_ascii_lowercase().ends_with(".toml") {
             Some(in_directory(name))
         } else {
@@ -115,7 +117,7 @@ impl Source {
         Ok(Source {
             origin,
             name: names::of_file(&stem.to_string_lossy()),
-            directory: Some(path.parent().map_or_else(PathBuf::new, Path::to_owned)),
+            directory: Some(path.parent().unwrap_or(Path::new("")).to_owned()),
             text,
         })
     }

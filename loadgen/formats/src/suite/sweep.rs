@@ -72,13 +72,13 @@ impl Sweep {
         }
     }
 
-    /// Returns the number of combinations; it saturates.
+    /// Returns the number of combinations, saturating at `u64::MAX`.
     pub(super) fn size(&self) -> u64 {
         let lengths = self.lists().map(|(_, list)| list.len() as u64);
         lengths.fold(1, u64::saturating_mul)
     }
 
-    /// Returns the combinations for a system, without the lists that change nothing for it.
+    /// Returns the combinations for a system, ignoring settings that do not affect the system.
     pub(super) fn combinations(&self, system: System) -> Vec<Combination> {
         let mut combinations = vec![Combination::default()];
         for (setting, list) in self.lists() {
@@ -117,8 +117,11 @@ impl Sweep {
     /// If the rate is swept and the clients are not, fixes the number of connections to `clients`
     /// at every rate.
     pub(super) fn fix_connections(&mut self, clients: Option<usize>) {
-        if self.has(Setting::Rate) && !self.has(Setting::Clients) {
-            self.add(clients.map(Assignment::Clients));
+        if self.has(Setting::Rate)
+            && !self.has(Setting::Clients)
+            && let Some(clients) = clients
+        {
+            self.add([Assignment::Clients(clients)]);
         }
     }
 

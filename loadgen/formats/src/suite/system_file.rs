@@ -15,8 +15,8 @@ use crate::workload::names::{check_plain, did_you_mean};
 const KEYS: [&str; 5] = ["name", "command", "peer", "has", "files"];
 const COMMAND_EXAMPLE: &str = r#"["python3", "node.py", "{listen}", "{data_dir}"]"#;
 const DEFAULT_PEER: &str = "{id}={address}";
-/// The most words of a command.
-const MAX_WORDS: usize = 1000;
+/// The most items in `command`, `files` or `has`.
+const MAX_LIST_ITEMS: usize = 1000;
 
 /// Reads the file at `path`. Its content stays in memory until the process ends.
 ///
@@ -43,7 +43,7 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
             peer: table
                 .read("peer", read_peer)?
                 .unwrap_or_else(|| DEFAULT_PEER.to_owned()),
-            has: table.read("has", read_promises)?.unwrap_or_default(),
+            has: table.read("has", read_capabilities)?.unwrap_or_default(),
             path: path.to_owned(),
             directory: directory.to_owned(),
             text: source.text.clone(),
@@ -83,7 +83,7 @@ fn read_files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
         }
         Ok(text.to_owned())
     };
-    let items = item.list(MAX_WORDS, r#"["lib", "config.json"]"#)?;
+    let items = item.list(MAX_LIST_ITEMS, r#"["lib", "config.json"]"#)?;
     items.iter().map(read_path).collect()
 }
 
@@ -103,7 +103,7 @@ fn read_name(item: &Item<'_>) -> Result<String, Invalid> {
 }
 
 fn read_command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
-    let words = item.list(MAX_WORDS, COMMAND_EXAMPLE)?;
+    let words = item.list(MAX_LIST_ITEMS, COMMAND_EXAMPLE)?;
     let known = [&SystemFile::IN_COMMAND[..], &SystemFile::ADDRESS_PARTS].concat();
     let read_word = |word: &Item<'_>| read_template(word, &known);
     let words: Vec<String> = words.iter().map(read_word).collect::<Result<_, _>>()?;
@@ -148,20 +148,22 @@ fn read_template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
     )))
 }
 
-fn read_promises(item: &Item<'_>) -> Result<Vec<Promise>, Invalid> {
+fn read_capabilities(item: &Item<'_>) -> Result<Vec<Promise>, Invalid> {
     if item.is_empty_list() {
         return Ok(Vec::new());
     }
     let names = OPTIONAL_PARTS.map(|(name, _)| name);
     let mut listed = Vec::new();
-    for part in item.list(MAX_WORDS, "[\"sessions\"]")? {
-        listed.push(part.name_among("part", &names)?);
+    for capability in item.list(MAX_LIST_ITEMS, "[\"sessions\"]")? {
+        listed.push(capability.name_among("part", &names)?);
     }
     if listed.contains(&"inbox") && !listed.contains(&"accounts") {
         let why = "\"inbox\" needs \"accounts\": an inbox has the messages of the rooms that its user has joined";
         return Err(item.invalid(why));
     }
-    let parts = OPTIONAL_PARTS.into_iter();
-    let parts = parts.filter(|(name, _)| listed.contains(name));
-    Ok(parts.map(|(_, promise)| promise).collect())
+    Ok(OPTIONAL_PARTS
+        .into_iter()
+        .filter(|(name, _)| listed.contains(name))
+        .map(|(_, promise)| promise)
+        .collect())
 }

@@ -10,7 +10,7 @@ use telegraft_cluster::node::Mailbox;
 use super::{Promise, Promises};
 use crate::workload::{Transport, Workload};
 
-/// The words that a system file may list in `has`, each with the promise that it makes.
+/// The optional API features that a system file may list in `has`, each with its [`Promise`].
 pub const OPTIONAL_PARTS: [(&str, Promise); 6] = [
     ("accounts", Promise::Accounts),
     ("sessions", Promise::Once),
@@ -45,7 +45,7 @@ pub struct SystemFile {
     /// The template for one item of `{peers}`, which may contain the placeholders of
     /// [`IN_PEER`](Self::IN_PEER).
     pub peer: String,
-    /// The promises of the optional parts that the file lists in `has`.
+    /// The optional API features that the file lists in `has`.
     pub has: Vec<Promise>,
 }
 
@@ -90,13 +90,16 @@ impl SystemFile {
 
     /// Returns the part of an error message that explains why the program lacks this promise.
     pub fn lacks(&self, promise: Promise) -> String {
-        let part = OPTIONAL_PARTS
+        let entry = OPTIONAL_PARTS
             .iter()
             .find(|(_, provided)| *provided == promise);
-        let Some((part, _)) = part else {
+        let Some((feature, _)) = entry else {
             return "only Telegraft's own replicas can do that".to_owned();
         };
-        format!("`has` in {} does not list \"{part}\"", self.path.display())
+        format!(
+            "`has` in {} does not list \"{feature}\"",
+            self.path.display()
+        )
     }
 
     /// Returns why the program cannot run with this durability, mailbox or workload; none if it

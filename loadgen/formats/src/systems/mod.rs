@@ -70,8 +70,8 @@ impl System {
         System::ALL.into_iter().chain(without_variant)
     }
 
-    /// Returns the system's row; none for a user's program, which cannot have the name of a
-    /// built-in system.
+    /// Returns the system's entry in `BUILT_IN`; none for a user's program, which cannot have the
+    /// name of a built-in system.
     fn definition(self) -> Option<&'static Definition> {
         BUILT_IN.iter().find(|row| row.name == self.name())
     }
@@ -98,7 +98,10 @@ impl System {
     /// Returns how the system's replicas choose their election timeout.
     pub(crate) fn election_timer(self) -> ElectionTimer {
         let row = self.definition();
-        row.map_or(ElectionTimer::Unknown, |row| row.election_timer.clone())
+        match row {
+            Some(row) => row.election_timer.clone(),
+            None => ElectionTimer::Unknown,
+        }
     }
 
     /// Whether the system's election timeout and heartbeat can be set.

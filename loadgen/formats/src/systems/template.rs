@@ -6,7 +6,7 @@ use std::ffi::{OsStr, OsString};
 /// Returns the names of the placeholders in `text`.
 pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let (_, name, rest) = split_at_placeholder(text)?;
+        let Placeholder { name, rest, .. } = first_placeholder(text)?;
         text = rest;
         Some(name)
     })
@@ -18,7 +18,7 @@ pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
 /// If `values` lacks one of the placeholders.
 pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
     let mut filled = OsString::new();
-    while let Some((before, name, rest)) = split_at_placeholder(text) {
+    while let Some(Placeholder { before, name, rest }) = first_placeholder(text) {
         let entry = values.iter().find(|(known, _)| *known == name);
         let (_, value) = entry.expect("the file has only known placeholders");
         filled.push(before);
@@ -29,17 +29,23 @@ pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
     filled
 }
 
-/// Returns the text before the first placeholder, its name, and the text after it.
-fn split_at_placeholder(text: &str) -> Option<(&str, &str, &str)> {
+/// A placeholder's name, with the text on either side of its braces.
+struct Placeholder<'a> {
+    before: &'a str,
+    name: &'a str,
+    rest: &'a str,
+}
+
+fn first_placeholder(text: &str) -> Option<Placeholder<'_>> {
     text.match_indices('{').find_map(|(open, _)| {
         let (name, rest) = text[open + 1..].split_once('}')?;
-        let is_letter = |c: char| c.is_ascii_alphabetic() || matches!(c, '_' | '-');
-        let is_name = !name.is_empty() && name.chars().all(is_letter);
+        let is_name_char = |c: char| c.is_ascii_alphabetic() || matches!(c, '_' | '-');
+        let is_name = !name.is_empty() && name.chars().all(is_name_char);
         let before = &text[..open];
         if !is_name || before.ends_with('$') {
             return None;
         }
-        Some((before, name, rest))
+        Some(Placeholder { before, name, rest })
     })
 }
 

@@ -118,7 +118,11 @@ impl Workload {
         match self.arrival {
             Arrival::Closed { clients, .. } => Some(clients),
             Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => {
-                (connections != AS_NEEDED).then_some(connections)
+                if connections == AS_NEEDED {
+                    None
+                } else {
+                    Some(connections)
+                }
             }
         }
     }

@@ -2,13 +2,13 @@
 
 use strum::VariantNames;
 
-/// The longest name, so that a file name has room for what is added to it.
-const MAX_LETTERS: usize = 100;
+/// The longest name, so that a file name has room for the rest of a run's id.
+const MAX_NAME_CHARS: usize = 100;
 
 /// A name that cannot be part of a file name.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "the name of the {what}, {name:?}, becomes part of file names: 1 to {MAX_LETTERS} letters, digits, \
+    "the name of the {what}, {name:?}, becomes part of file names: 1 to {MAX_NAME_CHARS} letters, digits, \
      '_' and '-' only"
 )]
 pub struct NotPlain {
@@ -31,7 +31,7 @@ pub fn check_plain(what: &'static str, name: &str) -> Result<(), NotPlain> {
 
 fn is_plain(name: &str) -> bool {
     let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
-    !name.is_empty() && name.len() <= MAX_LETTERS && name.chars().all(allowed)
+    !name.is_empty() && name.len() <= MAX_NAME_CHARS && name.chars().all(allowed)
 }
 
 /// Returns the name of the suite or workload in a file: the file's name without its extension, made
@@ -72,7 +72,10 @@ impl UnknownName {
 
 /// Returns `, did you mean "…"?` if one of `known` is similar to `name`, or else an empty text.
 pub fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    nearest(name, known).map_or_else(String::new, |near| format!(", did you mean {near:?}?"))
+    match nearest(name, known) {
+        Some(similar) => format!(", did you mean {similar:?}?"),
+        None => String::new(),
+    }
 }
 
 /// Returns the name in `known` that is most similar to `name`. At most one letter in three may
@@ -89,7 +92,7 @@ pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) 
     let tolerance = (name.chars().count() / 3).max(1);
     known
         .into_iter()
-        // This distance counts two swapped neighbouring letters as one mistake.
+        // The optimal string alignment distance counts a transposition as one edit.
         .map(|known| (strsim::osa_distance(&name, &normalized(known)), known))
         .filter(|(distance, _)| *distance <= tolerance)
         .min_by_key(|(distance, _)| *distance)

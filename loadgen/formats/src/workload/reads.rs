@@ -3,7 +3,7 @@
 use super::bounds::MAX_WEIGHT;
 use super::{Arrival, Inbox, Kind, Operations, Read, ReadPage, Weight, Workload, weight_of};
 
-/// The read that a workload without reads gets. It is that of `write-heavy`.
+/// The read operation of `write-heavy`, which is added to a workload without reads.
 const DEFAULT_READ: Read = Read {
     weight: 1,
     page: ReadPage::Latest,
@@ -33,8 +33,8 @@ impl Workload {
             return Err(ReadShareError::NeedsWrites);
         }
         let mut old = self.operations.clone();
-        let read_weight = total_weight(&old, false);
-        let write_weight = total_weight(&old, true);
+        let read_weight = total_weight(&old, |kind| !kind.is_write());
+        let write_weight = total_weight(&old, Kind::is_write);
         if read_weight == 0 {
             old.read = Some(DEFAULT_READ);
         } else if write_weight == 0 {
@@ -70,7 +70,8 @@ fn scaled_weight(operations: &Operations, kind: Kind, read_share: f64) -> Option
     } else {
         read_share
     };
-    let group_weight = f64::from(total_weight(operations, kind.is_write()));
+    let is_in_group = |other: Kind| other.is_write() == kind.is_write();
+    let group_weight = f64::from(total_weight(operations, is_in_group));
     let share_in_group = f64::from(weight_of(operations, kind)?) / group_weight;
     let weight = (group_share * share_in_group * f64::from(MAX_WEIGHT)).round() as u32;
     if group_share > 0.0 {
@@ -80,8 +81,8 @@ fn scaled_weight(operations: &Operations, kind: Kind, read_share: f64) -> Option
     }
 }
 
-/// Returns the sum of the weights of the writes, or of the reads.
-fn total_weight(operations: &Operations, is_write: bool) -> u32 {
-    let kinds = Kind::ALL.iter().filter(|kind| kind.is_write() == is_write);
+/// Returns the sum of the weights of the selected kinds.
+fn total_weight(operations: &Operations, is_selected: impl Fn(Kind) -> bool) -> u32 {
+    let kinds = Kind::ALL.iter().filter(|kind| is_selected(**kind));
     kinds.filter_map(|kind| weight_of(operations, *kind)).sum()
 }

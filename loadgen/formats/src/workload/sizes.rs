@@ -28,7 +28,7 @@ impl Sizes {
 
     /// Returns the quantile `q` of the sizes, in bytes. `z` is the same quantile of the standard
     /// normal distribution.
-    fn percentile(&self, q: f64, z: f64) -> usize {
+    fn quantile(&self, q: f64, z: f64) -> usize {
         match self {
             Sizes::Fixed(bytes) => *bytes,
             Sizes::Uniform(from, to) => {
@@ -60,14 +60,14 @@ impl Sizes {
 impl Sizes {
     /// Returns the median size, in bytes.
     pub fn p50(&self) -> usize {
-        self.percentile(0.5, 0.0)
+        self.quantile(0.5, 0.0)
     }
 
     /// Returns the 99th percentile of the sizes, in bytes.
     pub fn p99(&self) -> usize {
         /// The 99th percentile of the normal distribution, in standard deviations.
         const Z99: f64 = 2.326_348;
-        self.percentile(0.99, Z99)
+        self.quantile(0.99, Z99)
     }
 
     /// Returns the smallest and the largest possible size, in bytes.

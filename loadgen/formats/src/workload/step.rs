@@ -1,4 +1,4 @@
-//! The operations of plans and recordings, and how threads and machines share them.
+//! The operations of plans and recordings, and their sharding over threads and machines.
 
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
@@ -84,20 +84,20 @@ pub struct Step {
     pub latest: bool,
 }
 
-/// One of several equal shares of a load, which one thread or one machine carries out.
+/// One of several equal shards of a load, which one thread or one machine carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Share {
-    /// The number of this share, from 0.
+    /// The index of this shard, from 0.
     pub nth: u32,
-    /// The number of shares.
+    /// The number of shards.
     pub of: u32,
 }
 
 impl Share {
-    /// The only share.
+    /// The whole load as a single shard.
     pub const WHOLE: Share = Share { nth: 0, of: 1 };
 
-    /// Whether the item with this number belongs to the share.
+    /// Whether the item with this number belongs to the shard.
     pub fn has(self, number: u64) -> bool {
         number % u64::from(self.of) == u64::from(self.nth)
     }

@@ -26,12 +26,12 @@ pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
 /// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces.
 /// Other control characters, which a terminal could interpret, become U+FFFD.
 pub fn printable(text: &str) -> String {
-    let letters = text.chars().map(|letter| match letter {
+    let characters = text.chars().map(|character| match character {
         '\t' | '\n' | '\r' => ' ',
-        _ if letter.is_control() => char::REPLACEMENT_CHARACTER,
-        _ => letter,
+        _ if character.is_control() => char::REPLACEMENT_CHARACTER,
+        _ => character,
     });
-    letters.collect()
+    characters.collect()
 }
 
 /// Returns the beginning of a response as one line that is safe to print.
@@ -54,16 +54,16 @@ pub fn look_alike(line: &str) -> Option<String> {
         return Some("``` belongs to Markdown: remove the line".to_owned());
     }
     let mut quote: Option<char> = None;
-    for letter in line.chars() {
+    for character in line.chars() {
         if quote.is_some() {
-            if quote == Some(letter) {
+            if quote == Some(character) {
                 quote = None;
             }
             continue;
         }
-        let (description, replacement) = match letter {
+        let (description, replacement) = match character {
             '"' | '\'' => {
-                quote = Some(letter);
+                quote = Some(character);
                 continue;
             }
             '#' => return None,
@@ -77,10 +77,10 @@ pub fn look_alike(line: &str) -> Option<String> {
             '–' | '—' | '−' => ("a dash", "-"),
             _ => continue,
         };
-        let shown = if letter.is_whitespace() {
-            format!("U+{:04X}", u32::from(letter))
+        let shown = if character.is_whitespace() {
+            format!("U+{:04X}", u32::from(character))
         } else {
-            letter.to_string()
+            character.to_string()
         };
         return Some(format!("{shown} is {description}: write {replacement}"));
     }

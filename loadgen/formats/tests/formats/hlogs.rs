@@ -105,14 +105,14 @@ fn timestamps_are_relative_to_the_base_time_or_the_start_time() {
     // milliseconds.
     for (case, header, timestamps, start, expected) in [
         (
-            "more than a year before the start: from the start",
+            "more than a year before StartTime: relative to StartTime",
             "#[StartTime: 1441812279.474 (seconds since epoch), Wed Sep 09 08:24:39 PDT 2015]\n",
             ["0.127", "1.134"],
             Some(EPOCH_MS),
             [127, 1134],
         ),
         (
-            "the same to the day: from the epoch, and before the file",
+            "exactly a year before StartTime: absolute, and clamped to the start",
             "#[StartTime: 31536000.5 (seconds since epoch)]\n",
             ["0.5", "31536001.000"],
             Some(31_536_000_500),
@@ -133,7 +133,7 @@ fn timestamps_are_relative_to_the_base_time_or_the_start_time() {
             [127, 1134],
         ),
         (
-            "by an exponent",
+            "scientific notation",
             "#[StartTime: 1.441812279474E9]\n",
             ["1.441812279601E9", "1.441812280608E9"],
             Some(EPOCH_MS),
@@ -154,15 +154,15 @@ fn timestamps_are_relative_to_the_base_time_or_the_start_time() {
             [0, 1000],
         ),
         (
-            "the base is the epoch, and only looks as if there were none",
+            "a BaseTime of 0 differs from a missing one",
             "#[StartTime: 1441812279.474 ]\n#[BaseTime: 0.0 ]\n",
             ["1.5", "1441812279.475"],
             Some(EPOCH_MS),
             [0, 1],
         ),
-        ("nothing said", "", ["5.0", "6.25"], None, [0, 1250]),
+        ("no header", "", ["5.0", "6.25"], None, [0, 1250]),
         (
-            "absolute, nothing said",
+            "absolute, no header",
             "\n# nothing\n",
             ["1441812279.474", "1441812279.974"],
             Some(EPOCH_MS),
@@ -181,7 +181,7 @@ fn timestamps_are_relative_to_the_base_time_or_the_start_time() {
 }
 
 #[test]
-fn a_repeated_or_late_time_is_a_problem() {
+fn duplicate_or_late_time_headers_and_huge_timestamps_are_reported() {
     let histogram = encoded(77);
     let log = read(format!(
         "#[StartTime: 1441812279.474 ]\n#[StartTime: 1441812279.474 ]\n#[StartTime: 7 ]\n\

@@ -58,11 +58,13 @@ struct RowCounts {
 /// Applies `edit_cell` to each cell of a committed file, and reads the changed rows.
 fn changed_and_refused<T: Row>(run: &str, edit_cell: fn(&str) -> String) -> RowCounts {
     let (names, rows) = table(&committed_results(run).join(T::FILE));
-    let save = |row: &Vec<String>| {
-        let new: Vec<String> = row.iter().map(|cell| edit_cell(cell)).collect();
-        (new != *row).then_some(new)
-    };
-    let changed: Vec<_> = rows.iter().filter_map(save).collect();
+    let mut changed = Vec::new();
+    for row in rows {
+        let edited: Vec<String> = row.iter().map(|cell| edit_cell(cell)).collect();
+        if edited != row {
+            changed.push(edited);
+        }
+    }
     let (accepted, _) = read::<T>(&names, &changed);
     RowCounts {
         changed: changed.len(),

@@ -11,7 +11,7 @@ use crate::workload::{Arrival, Kind, SEEN, Slo, Workload};
 const ALL: &str = "all";
 
 /// The shortest response time that results record.
-const MIN_RESPONSE: Duration = Duration::from_micros(1);
+const MIN_RESPONSE_TIME: Duration = Duration::from_micros(1);
 
 pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<String, Slo>, Invalid> {
     const FORM: &str = "tables by operation, such as [slo.send] with response_p99 = \"20ms\"";
@@ -58,7 +58,7 @@ fn read_limits(item: &Item<'_>) -> Result<Slo, Invalid> {
     let mut known: Vec<&str> = Slo::default().responses().map(|(name, _)| name).into();
     known.extend(["failed", "ok_per_s"]);
     table.allow_only(&known)?;
-    let response = |key| table.read(key, |item| item.duration(MIN_RESPONSE..=MAX_DURATION));
+    let response = |key| table.read(key, |item| item.duration(MIN_RESPONSE_TIME..=MAX_DURATION));
     let slo = Slo {
         response_p50: response("response_p50")?,
         response_p90: response("response_p90")?,
@@ -75,11 +75,15 @@ fn read_limits(item: &Item<'_>) -> Result<Slo, Invalid> {
         let known = known.join(", ");
         return Err(table.invalid(format!("an SLO names at least one of {known}")));
     }
-    let responses = slo.responses();
-    let limits = responses
-        .iter()
-        .filter_map(|(name, time)| Some((*name, (*time)?)));
-    for ((lower, lower_limit), (higher, higher_limit)) in limits.clone().zip(limits.skip(1)) {
+    let mut limits = Vec::new();
+    for (name, limit) in slo.responses() {
+        if let Some(limit) = limit {
+            limits.push((name, limit));
+        }
+    }
+    for pair in limits.windows(2) {
+        let (lower, lower_limit) = pair[0];
+        let (higher, higher_limit) = pair[1];
         if lower_limit > higher_limit {
             let item = table.get(lower).expect("its value was read");
             return Err(item.invalid(format!(

@@ -23,7 +23,11 @@ pub(super) fn keep(trace: &mut Trace, length: Duration) {
     steps.drain(..best.start);
     drop_unused(&mut trace.users, steps, |step| Some(&mut step.user));
     drop_unused(&mut trace.rooms, steps, |step| {
-        (step.room != NO_ROOM).then_some(&mut step.room)
+        if step.room == NO_ROOM {
+            None
+        } else {
+            Some(&mut step.room)
+        }
     });
 }
 
@@ -34,10 +38,10 @@ fn drop_unused(
     number_in: impl Fn(&mut Step) -> Option<&mut u32>,
 ) {
     let mut kept = Vec::new();
-    let mut numbers = vec![None; names.len()];
+    let mut new_numbers = vec![None; names.len()];
     for number in steps.iter_mut().filter_map(number_in) {
         let old = *number as usize;
-        *number = *numbers[old].get_or_insert_with(|| {
+        *number = *new_numbers[old].get_or_insert_with(|| {
             kept.push(std::mem::take(&mut names[old]));
             u32::try_from(kept.len() - 1).expect("names are bounded")
         });

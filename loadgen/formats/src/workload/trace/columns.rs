@@ -9,14 +9,17 @@ use crate::workload::{Kind, Step, nearest};
 pub(super) const COLUMNS: [&str; 5] = ["offset", "user", "operation", "room", "size"];
 
 /// An operation, as the column `operation` names it.
-struct NamedOperation {
+#[derive(Clone, Copy)]
+pub(super) struct NamedOperation {
     name: &'static str,
-    kind: Kind,
+    pub(super) kind: Kind,
     /// See [`Step::latest`].
-    latest: bool,
+    pub(super) latest: bool,
 }
 
 impl NamedOperation {
+    pub(super) const SEND: NamedOperation = NamedOperation::new("send", Kind::Send);
+
     const fn new(name: &'static str, kind: Kind) -> NamedOperation {
         NamedOperation {
             name,
@@ -27,7 +30,7 @@ impl NamedOperation {
 }
 
 const OPERATIONS: [NamedOperation; 6] = [
-    NamedOperation::new("send", Kind::Send),
+    NamedOperation::SEND,
     NamedOperation::new("read", Kind::Read),
     NamedOperation {
         name: "read-latest",
@@ -51,20 +54,21 @@ fn operation_names() -> [&'static str; 6] {
 }
 
 fn suggestion(text: &str) -> String {
-    nearest(text, operation_names())
-        .map_or_else(String::new, |name| format!(" (did you mean {name:?}?)"))
+    match nearest(text, operation_names()) {
+        Some(name) => format!(" (did you mean {name:?}?)"),
+        None => String::new(),
+    }
 }
 
-/// Reads the name of an operation, in any case. The boolean is [`Step::latest`].
-pub(super) fn operation(text: &str) -> Result<(Kind, bool), UnknownOperation> {
+/// Reads the name of an operation, in any case.
+pub(super) fn operation(text: &str) -> Result<NamedOperation, UnknownOperation> {
     let text = text.trim();
     let known = OPERATIONS
         .iter()
         .find(|operation| operation.name.eq_ignore_ascii_case(text));
-    let operation = known.ok_or_else(|| UnknownOperation {
+    known.copied().ok_or_else(|| UnknownOperation {
         text: truncated(text),
-    })?;
-    Ok((operation.kind, operation.latest))
+    })
 }
 
 /// Returns the name of a step's operation.

@@ -54,18 +54,18 @@ impl DateOrder {
 
 /// A set of [`DateOrder`]s, with one bit for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Orders(u8);
+pub(super) struct DateOrderSet(u8);
 
-impl Orders {
+impl DateOrderSet {
     /// Returns the set of date orders for which `test` is true.
-    pub(super) fn filter(test: impl Fn(DateOrder) -> bool) -> Orders {
+    pub(super) fn filter(test: impl Fn(DateOrder) -> bool) -> DateOrderSet {
         let mut bits = 0_u8;
         for &order in <DateOrder as VariantArray>::VARIANTS {
             if test(order) {
                 bits |= 1 << order as u8;
             }
         }
-        Orders(bits)
+        DateOrderSet(bits)
     }
 
     pub(super) fn has(self, order: DateOrder) -> bool {
@@ -78,9 +78,13 @@ impl Orders {
     }
 
     /// Returns the orders that both sets have; none if there is no such order.
-    fn intersection(self, other: Orders) -> Option<Orders> {
+    fn intersection(self, other: DateOrderSet) -> Option<DateOrderSet> {
         let bits = self.0 & other.0;
-        if bits == 0 { None } else { Some(Orders(bits)) }
+        if bits == 0 {
+            None
+        } else {
+            Some(DateOrderSet(bits))
+        }
     }
 
     /// Lists the options for these orders, for a message.
@@ -96,13 +100,13 @@ pub(super) struct WrittenDate {
     /// The date's numbers from left to right. The name of a month is replaced by its number.
     numbers: [i16; 3],
     /// The orders that give a valid calendar date. There is at least one.
-    orders: Orders,
+    orders: DateOrderSet,
 }
 
 impl WrittenDate {
     /// Returns `None` if none of the `orders` gives a valid calendar date.
-    pub(super) fn new(numbers: [i16; 3], orders: Orders) -> Option<WrittenDate> {
-        let exists = Orders::filter(|order| date(numbers, order).is_some());
+    pub(super) fn new(numbers: [i16; 3], orders: DateOrderSet) -> Option<WrittenDate> {
+        let exists = DateOrderSet::filter(|order| date(numbers, order).is_some());
         let orders = orders.intersection(exists)?;
         Some(WrittenDate { numbers, orders })
     }
@@ -154,12 +158,12 @@ struct FirstDate {
 pub(super) struct OrderSearch {
     requested: Option<DateOrder>,
     /// The date orders that fit the dates of all operations so far.
-    candidates: Orders,
+    candidates: DateOrderSet,
     /// The last line that has ruled out an order.
     deciding_line: u64,
     /// The date orders that fit the dates of all skipped rows; none if those dates contradict each
     /// other.
-    skipped_row_orders: Option<Orders>,
+    skipped_row_orders: Option<DateOrderSet>,
     first: Option<FirstDate>,
     /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
@@ -171,11 +175,11 @@ impl OrderSearch {
     pub(super) fn new(requested: Option<DateOrder>) -> Self {
         OrderSearch {
             requested,
-            candidates: Orders::filter(|order| {
+            candidates: DateOrderSet::filter(|order| {
                 requested.is_none_or(|requested| requested == order)
             }),
             deciding_line: 0,
-            skipped_row_orders: Some(Orders::filter(|_| true)),
+            skipped_row_orders: Some(DateOrderSet::filter(|_| true)),
             first: None,
             provisional: Vec::new(),
             seen_values: [0; 3],
@@ -253,7 +257,8 @@ impl OrderSearch {
         let is_one_day = distinct_values == [1; 3];
         let year_seems_last = distinct_values[0] > distinct_values[2];
         let excludes_year_first = is_one_day || year_seems_last;
-        let likely = Orders::filter(|order| !(excludes_year_first && order == DateOrder::Ymd));
+        let likely =
+            DateOrderSet::filter(|order| !(excludes_year_first && order == DateOrder::Ymd));
         let remaining = candidates.intersection(likely).unwrap_or(candidates);
         let order = remaining.iter().next().expect("an order fits");
         for (step, date) in self.provisional {

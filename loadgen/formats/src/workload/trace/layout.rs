@@ -175,7 +175,7 @@ impl Layout {
     }
 
     /// Lists the columns that are read, in the form of `--columns`.
-    pub(super) fn used(&self) -> String {
+    pub(super) fn used_columns(&self) -> String {
         let pairs = DEFAULT_NAMES.iter().filter_map(|(meaning, _)| {
             let name = &self.names[self.position(*meaning)?];
             Some(format!("{meaning}={}", printable(&truncated(name))))
@@ -184,7 +184,7 @@ impl Layout {
     }
 
     /// Lists the named columns that are not read; none if all are read.
-    pub(super) fn ignored(&self) -> Option<String> {
+    pub(super) fn ignored_columns(&self) -> Option<String> {
         let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
         let names: Vec<&String> = unused.map(|index| &self.names[index]).collect();
         if names.iter().all(|name| name.is_empty()) {

@@ -8,7 +8,7 @@ use jiff::civil::Time;
 use jiff::fmt::strtime;
 use jiff::tz::Offset;
 
-use super::date_order::{Orders, WrittenDate};
+use super::date_order::{DateOrderSet, WrittenDate};
 
 const MONTHS: [&str; 12] = [
     "january",
@@ -35,7 +35,7 @@ const WEEKDAYS: [&str; 7] = [
 ];
 /// What may stand between the date and the time: "at" in several languages, or a dash.
 const JOINERS: [&str; 7] = ["at", "à ", "às", "um", "klo", "kl.", "- "];
-/// The marks for the direction of text, which phones put around times.
+/// Unicode's left-to-right and right-to-left marks, which phones put around times.
 const DIRECTION_MARKS: [char; 2] = ['\u{200e}', '\u{200f}'];
 
 /// The date, the time of day and the zone that were parsed from a text.
@@ -187,10 +187,11 @@ impl<'a> Scanner<'a> {
         };
         let parts = [first, next(usize::MAX)?, next(max_digits)?];
         // In `3/25 12.10.45`, the year is missing, and the third part was the hour.
-        if self.skip(".") && self.rest.starts_with(|next: char| next.is_ascii_digit()) {
+        let ends_with_dot = self.skip(".");
+        if ends_with_dot && self.rest.starts_with(|next: char| next.is_ascii_digit()) {
             return None;
         }
-        let orders = Orders::filter(|order| is_year_month_day(order.year_month_day(parts)));
+        let orders = DateOrderSet::filter(|order| is_year_month_day(order.year_month_day(parts)));
         WrittenDate::new(parts.map(DatePart::value), orders)
     }
 
@@ -212,7 +213,7 @@ impl<'a> Scanner<'a> {
         self.skip(",");
         self.skip_one_of(&JOINERS);
         let time = self.clock()?;
-        // Read AM or PM, with or without points.
+        // Read AM or PM, with or without dots.
         let added_hours = if self.skip("a") {
             0
         } else if self.skip("p") {
@@ -221,7 +222,8 @@ impl<'a> Scanner<'a> {
             return Some(time);
         };
         self.skip(".");
-        if !self.skip("m") || !(1..=12).contains(&time.hour()) {
+        let is_am_or_pm = self.skip("m");
+        if !is_am_or_pm || !(1..=12).contains(&time.hour()) {
             return None;
         }
         self.skip(".");

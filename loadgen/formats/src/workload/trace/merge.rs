@@ -118,14 +118,20 @@ struct SortedRun {
     steps: std::vec::IntoIter<Step>,
 }
 
+/// The sort key of a run's next step. The run's index breaks ties, which keeps the sort stable.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RunHead {
+    due_ns: u64,
+    run_index: usize,
+}
+
 /// The runs of all parts, which are merged in order of time.
 struct Merger {
     spools: Vec<Spool>,
     runs: Vec<SortedRun>,
     read_steps: usize,
-    /// The time of each run's next step, with the index of the run. Steps with the same time come
-    /// in the order of the parts and of their runs.
-    next: BinaryHeap<Reverse<(u64, usize)>>,
+    /// A min-heap with one entry for each run that has steps left.
+    heads: BinaryHeap<Reverse<RunHead>>,
 }
 
 impl Merger {
@@ -157,7 +163,7 @@ impl Merger {
             spools,
             runs,
             read_steps,
-            next: BinaryHeap::new(),
+            heads: BinaryHeap::new(),
         };
         for run in 0..merger.runs.len() {
             merger.queue_next_of(run)?;
@@ -165,7 +171,7 @@ impl Merger {
         Ok(merger)
     }
 
-    /// Adds the next step of a run to `next`, and reads more steps from the disk if necessary.
+    /// Adds the next step of a run to `heads`, and reads more steps from the disk if necessary.
     fn queue_next_of(&mut self, index: usize) -> Result<(), RecordError> {
         let run = &mut self.runs[index];
         if run.steps.as_slice().is_empty() && !run.unread.is_empty() {
@@ -174,17 +180,20 @@ impl Merger {
             run.steps = steps.into_iter();
         }
         if let Some(step) = run.steps.as_slice().first() {
-            self.next.push(Reverse((step.due_ns, index)));
+            self.heads.push(Reverse(RunHead {
+                due_ns: step.due_ns,
+                run_index: index,
+            }));
         }
         Ok(())
     }
 
     fn next(&mut self) -> Result<Option<Step>, RecordError> {
-        let Some(Reverse((_, index))) = self.next.pop() else {
+        let Some(Reverse(head)) = self.heads.pop() else {
             return Ok(None);
         };
-        let step = self.runs[index].steps.next();
-        self.queue_next_of(index)?;
+        let step = self.runs[head.run_index].steps.next();
+        self.queue_next_of(head.run_index)?;
         Ok(step)
     }
 }

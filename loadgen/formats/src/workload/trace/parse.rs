@@ -5,6 +5,7 @@ use std::io::{self, Read};
 
 use xxhash_rust::xxh3::Xxh3;
 
+use super::columns::NamedOperation;
 use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
 use super::layout::{self, Layout};
@@ -114,7 +115,7 @@ impl ParsedRows {
             return Err(LineError::TooManyLines(max_lines));
         }
         let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
-        match values.long_number() {
+        match values.nanoseconds_or_ticks() {
             Some((number, text)) if TICKS.contains(&number) => {
                 self.ticks.get_or_insert_with(|| PossibleTicks {
                     line,
@@ -128,7 +129,7 @@ impl ParsedRows {
             .users
             .number(user)
             .map_err(layout.error_in(Meaning::User))?;
-        let (kind, latest) = values.operation()?;
+        let NamedOperation { kind, latest, .. } = values.operation()?;
         let room = match (kind, values.name(Meaning::Room)) {
             (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
             (_, Some(room)) => self.rooms.number(room),

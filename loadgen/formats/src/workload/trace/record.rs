@@ -277,17 +277,17 @@ impl Drop for RecordingPart {
     }
 }
 
-/// Gives a complete file its name, and syncs it to the disk.
+/// Fsyncs a complete file, renames it to `target`, and fsyncs the directory.
 fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<(), RecordError> {
     let failed = || RecordError::io("write", target);
     file.sync_all().map_err(failed())?;
     temporary
         .persist(target)
         .map_err(|failure| failed()(failure.error))?;
-    let directory = target
-        .parent()
-        .filter(|parent| !parent.as_os_str().is_empty());
-    let directory = directory.unwrap_or(Path::new("."));
+    let directory = match target.parent() {
+        Some(parent) if !parent.as_os_str().is_empty() => parent,
+        _ => Path::new("."),
+    };
     File::open(directory)
         .and_then(|directory| directory.sync_all())
         .map_err(RecordError::io("sync", directory))
@@ -351,16 +351,16 @@ mod tests {
         part.push(&step(17));
         assert_eq!(part.lost, 2);
         // As soon as the writer takes a buffer, the part can record again.
-        let mut seen = writer.recv().expect("a buffer").steps;
+        let mut recorded = writer.recv().expect("a buffer").steps;
         part.push(&step(18));
         assert_eq!(part.lost, 2);
         drop(part);
         let unsent = std::mem::take(&mut *lock(&unsent));
         assert_eq!(unsent.lost, 2);
         let buffers = writer.iter().chain(unsent.buffers);
-        seen.extend(buffers.flat_map(|buffer| buffer.steps));
+        recorded.extend(buffers.flat_map(|buffer| buffer.steps));
         let expected: Vec<Step> = (0..16).chain([18]).map(step).collect();
-        assert_eq!(seen, expected);
+        assert_eq!(recorded, expected);
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use telegraft_cluster::http::MAX_LIMIT;
 
+use super::columns::NamedOperation;
 use super::date_order::{OrderSearch, WrittenDate};
 use super::error::{FieldError, LineError};
 use super::layout::Layout;
@@ -32,7 +33,7 @@ impl<'a> RowValues<'a> {
         if !self.layout.is_recording {
             name = name.trim();
         }
-        (!name.is_empty()).then_some(name)
+        if name.is_empty() { None } else { Some(name) }
     }
 
     /// Returns the row's time in nanoseconds on the file's `clock`, which the first row sets. Also
@@ -61,7 +62,7 @@ impl<'a> RowValues<'a> {
 
     /// Returns the row's time and its text, if the time is a number of 18 digits or more, like Unix
     /// nanoseconds or .NET ticks.
-    pub(super) fn long_number(&self) -> Option<(f64, Cow<'a, str>)> {
+    pub(super) fn nanoseconds_or_ticks(&self) -> Option<(f64, Cow<'a, str>)> {
         let text = self.time_text(|column| self.row.text(column));
         if text.contains(':') {
             return None;
@@ -132,10 +133,10 @@ impl<'a> RowValues<'a> {
         Ok(moment?)
     }
 
-    /// Returns the kind of operation, and [`Step::latest`](crate::workload::Step::latest).
-    pub(super) fn operation(&self) -> Result<(Kind, bool), LineError> {
+    /// Returns the row's operation. Without a column for it, every row is a send.
+    pub(super) fn operation(&self) -> Result<NamedOperation, LineError> {
         let Some(text) = self.text(Meaning::Operation) else {
-            return Ok((Kind::Send, false));
+            return Ok(NamedOperation::SEND);
         };
         let operation = columns::operation(text).map_err(FieldError::from);
         operation.map_err(self.layout.error_in(Meaning::Operation))
@@ -146,12 +147,27 @@ impl<'a> RowValues<'a> {
     /// else `send_bytes`.
     pub(super) fn size(&self, kind: Kind, send_bytes: u32) -> Result<u32, LineError> {
         let max_page = u32::try_from(MAX_LIMIT).expect("a page is small");
-        let (what, default, min, max) = match kind {
+        let SizeRule {
+            what,
+            default,
+            min,
+            max,
+        } = match kind {
             Kind::Send => {
                 let bytes = self.text(Meaning::Text).map_or(send_bytes, text_bytes);
-                ("bytes per send", bytes, 0, MAX_SEND_BYTES)
+                SizeRule {
+                    what: "bytes per send",
+                    default: bytes,
+                    min: 0,
+                    max: MAX_SEND_BYTES,
+                }
             }
-            Kind::Read | Kind::Inbox => ("messages per page", DEFAULT_PAGE, 1, max_page),
+            Kind::Read | Kind::Inbox => SizeRule {
+                what: "messages per page",
+                default: DEFAULT_PAGE,
+                min: 1,
+                max: max_page,
+            },
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
         let column = match self.layout.position(Meaning::Size) {
@@ -173,6 +189,15 @@ impl<'a> RowValues<'a> {
             })),
         }
     }
+}
+
+/// The default and the bounds of the column `size` for one kind of operation.
+struct SizeRule {
+    /// What the size measures, for error messages.
+    what: &'static str,
+    default: u32,
+    min: u32,
+    max: u32,
 }
 
 /// Returns the length of a message in UTF-8. It does not depend on how the file ends lines or pads

@@ -6,7 +6,7 @@ use jiff::fmt::temporal::Pieces;
 use jiff::tz::Offset;
 
 use super::MAX_OFFSET_S;
-use super::date_order::{DateOrder, Orders, WrittenDate};
+use super::date_order::{DateOrder, DateOrderSet, WrittenDate};
 use super::local_time::{self, LocalTime};
 use crate::csv_reader::truncated;
 
@@ -15,7 +15,7 @@ use crate::csv_reader::truncated;
 /// unknown time.
 const UNIX_S: Range<f64> = 315_532_800.0..4_102_444_800.0;
 
-/// The units of Unix times, in parts of a second.
+/// The units of Unix times (s, ms, µs and ns), as units per second.
 const UNITS_PER_S: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
 
 /// The years 1980 to 2099 in .NET ticks (100 ns since the year 1). Read as Unix nanoseconds, this
@@ -82,7 +82,7 @@ pub(super) enum TimeError {
         "the date of {0:?} is ambiguous, and no other row shows the order: choose {options}",
         options = .1.options()
     )]
-    AmbiguousDate(String, Orders),
+    AmbiguousDate(String, DateOrderSet),
     /// The value's date order contradicts an earlier line, whose number is the second field.
     #[error("{0:?} has another order of day, month and year than line {1}: use one date format")]
     OtherOrder(String, u64),
@@ -190,7 +190,10 @@ fn iso_8601(text: &str) -> Result<Option<LocalTime>, TimeError> {
         return Err(TimeError::Year(truncated(text)));
     }
     let numbers = [date.year(), date.month().into(), date.day().into()];
-    let date = WrittenDate::new(numbers, Orders::filter(|order| order == DateOrder::Ymd));
+    let date = WrittenDate::new(
+        numbers,
+        DateOrderSet::filter(|order| order == DateOrder::Ymd),
+    );
     Ok(date.map(|date| LocalTime {
         date,
         time: pieces.time(),

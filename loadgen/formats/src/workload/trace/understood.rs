@@ -102,10 +102,11 @@ impl Understood {
         let last = trace.steps[trace.steps.len() - 1];
         self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.resolution;
         if !self.layout.is_recording {
-            self.lookalike_warnings
-                .extend(lookalike_warning(Meaning::User, &trace.users));
-            self.lookalike_warnings
-                .extend(lookalike_warning(Meaning::Room, &trace.rooms));
+            for (meaning, names) in [(Meaning::User, &trace.users), (Meaning::Room, &trace.rooms)] {
+                if let Some(warning) = lookalike_warning(meaning, names) {
+                    self.lookalike_warnings.push(warning);
+                }
+            }
         }
         self.record_contents("The recording", trace);
     }
@@ -161,8 +162,8 @@ impl Understood {
     /// Describes the columns, the contents and the skipped rows of the file that `trace` was read
     /// from.
     pub fn describe(&self, trace: &Trace) -> String {
-        let mut lines = vec![format!("Columns: {}.", self.layout.used())];
-        if let Some(ignored) = self.layout.ignored() {
+        let mut lines = vec![format!("Columns: {}.", self.layout.used_columns())];
+        if let Some(ignored) = self.layout.ignored_columns() {
             lines.push(format!("Ignored columns: {ignored}."));
         }
         if self.layout.position(Meaning::Operation).is_none() {
@@ -255,7 +256,7 @@ impl Understood {
     }
 
     fn missing_column_warning(&self, what: &str, meaning: Meaning) -> String {
-        match self.layout.ignored() {
+        match self.layout.ignored_columns() {
             None => format!("no column has {what}"),
             Some(ignored) => format!(
                 "no column has {what}. --columns {meaning}=NAME chooses one of the ignored columns: \
@@ -267,12 +268,14 @@ impl Understood {
 
 /// Returns a warning about the first two names that differ only in case, accents or punctuation.
 fn lookalike_warning(what: Meaning, names: &[String]) -> Option<String> {
-    let mut seen = HashMap::new();
+    let mut names_by_slug = HashMap::new();
     for name in names {
         let plain = slug::slugify(name);
-        if !plain.is_empty()
-            && let Some(earlier) = seen.insert(plain, name)
-        {
+        if plain.is_empty() {
+            continue;
+        }
+        let same_slug = names_by_slug.insert(plain, name);
+        if let Some(earlier) = same_slug {
             let one = truncated(earlier);
             let other = truncated(name);
             return Some(format!(

@@ -43,7 +43,7 @@ fn the_environment_is_probed_and_comes_back_as_it_was_written() {
 
 /// The probed file system has the type that `/proc/self/mounts` lists.
 #[test]
-fn the_file_system_is_named() {
+fn the_file_system_type_is_detected() {
     let data = tempfile::tempdir().unwrap();
     let path = data.path().canonicalize().unwrap();
     let mounts = fs::read_to_string("/proc/self/mounts").unwrap();

@@ -164,23 +164,23 @@ fn a_percentile_is_known_only_if_few_operations_failed() {
     for us in 1..=1000 {
         thousand.record(us).unwrap();
     }
-    let at = |per_mille, missed| LatencyUs::at(&thousand, per_mille, missed);
-    assert_eq!(at(500, 0), LatencyUs::Known(500));
-    assert_eq!(at(990, 0), LatencyUs::Known(990));
-    assert_eq!(at(999, 0), LatencyUs::Known(999));
-    assert_eq!(at(1000, 0), LatencyUs::Known(1000));
+    let percentile = |per_mille, failed| LatencyUs::at(&thousand, per_mille, failed);
+    assert_eq!(percentile(500, 0), LatencyUs::Known(500));
+    assert_eq!(percentile(990, 0), LatencyUs::Known(990));
+    assert_eq!(percentile(999, 0), LatencyUs::Known(999));
+    assert_eq!(percentile(1000, 0), LatencyUs::Known(1000));
     // One operation failed. It counts as the slowest, so the maximum is unknown.
-    assert_eq!(at(1000, 1), LatencyUs::BeyondTimeout);
-    assert_eq!(at(999, 1), LatencyUs::Known(1000));
-    assert_eq!(at(999, 2), LatencyUs::BeyondTimeout);
+    assert_eq!(percentile(1000, 1), LatencyUs::BeyondTimeout);
+    assert_eq!(percentile(999, 1), LatencyUs::Known(1000));
+    assert_eq!(percentile(999, 2), LatencyUs::BeyondTimeout);
     // 10 of 1,010 are less than 1 %, and 11 of 1,011 are more.
-    assert_eq!(at(990, 10), LatencyUs::Known(1000));
-    assert_eq!(at(990, 11), LatencyUs::BeyondTimeout);
+    assert_eq!(percentile(990, 10), LatencyUs::Known(1000));
+    assert_eq!(percentile(990, 11), LatencyUs::BeyondTimeout);
     // Failed operations count as slower than the others.
-    assert_eq!(at(500, 500), LatencyUs::Known(750));
-    assert_eq!(at(500, 999), LatencyUs::Known(1000));
+    assert_eq!(percentile(500, 500), LatencyUs::Known(750));
+    assert_eq!(percentile(500, 999), LatencyUs::Known(1000));
     // If the failed fraction is exactly 1 − q, the percentile is unknown.
-    assert_eq!(at(500, 1000), LatencyUs::BeyondTimeout);
+    assert_eq!(percentile(500, 1000), LatencyUs::BeyondTimeout);
 
     let nothing = latency_histogram();
     assert_eq!(LatencyUs::at(&nothing, 500, 0), LatencyUs::None);

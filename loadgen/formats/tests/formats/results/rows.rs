@@ -143,7 +143,7 @@ fn the_columns_are_the_documented_ones() {
 }
 
 #[test]
-fn a_resume_adds_the_column_of_messages_and_keeps_its_values() {
+fn a_resume_adds_the_raft_messages_per_s_column_and_keeps_its_values() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
     let row = cluster_row(3, "leader");

@@ -1,11 +1,11 @@
-//! Error messages for mistakes in files.
+//! Error messages for invalid suite and workload files.
 //!
 //! The directory `refused/` has valid TOML files. Next to each of them is a text file with
-//! mistakes, one after the other:
+//! edits that make it invalid:
 //!
 //! ```text
 //! - the text in the file (\n is a new line)
-//! + the mistake that replaces it
+//! + the invalid text that replaces it
 //! 4: the error message, after its line number
 //! ```
 //!
@@ -29,8 +29,8 @@ fn valid_toml(name: &str) -> String {
     fs::read_to_string(cases_directory().join(format!("{name}.toml"))).unwrap()
 }
 
-/// Makes every mistake in `<name>.txt`, and compares the errors with those in the file.
-fn check(name: &str, error_of: impl Fn(&str) -> String) {
+/// Applies each edit in `<name>.txt`, and compares the errors with those in the file.
+fn assert_golden_errors(name: &str, error_of: impl Fn(&str) -> String) {
     let valid_toml = valid_toml(name);
     let path = cases_directory().join(format!("{name}.txt"));
     let cases = fs::read_to_string(&path).unwrap();
@@ -45,6 +45,7 @@ fn check(name: &str, error_of: impl Fn(&str) -> String) {
         } else if let Some(text) = line.strip_prefix('+') {
             to = Some(unescaped(text));
         } else if let (Some(from), Some(to)) = (from.take(), to.take()) {
+            // This line is the expected error for the edit above it.
             let error = error_of(&replaced(&valid_toml, &from, &to));
             let file_prefix = format!("{name}.toml:");
             let start = error
@@ -73,18 +74,18 @@ fn workload_error(name: &str, bytes: &[u8]) -> String {
 }
 
 #[test]
-fn mistakes_in_an_open_loop_are_reported_with_their_line() {
-    check("open", |text| workload_error("open", text.as_bytes()));
+fn errors_in_an_open_loop_are_reported_with_their_line() {
+    assert_golden_errors("open", |text| workload_error("open", text.as_bytes()));
 }
 
 #[test]
-fn mistakes_in_a_closed_loop_are_reported_with_their_line() {
-    check("closed", |text| workload_error("closed", text.as_bytes()));
+fn errors_in_a_closed_loop_are_reported_with_their_line() {
+    assert_golden_errors("closed", |text| workload_error("closed", text.as_bytes()));
 }
 
 #[test]
-fn mistakes_in_a_trace_are_reported_with_their_line() {
-    check("trace", |text| workload_error("trace", text.as_bytes()));
+fn errors_in_a_trace_are_reported_with_their_line() {
+    assert_golden_errors("trace", |text| workload_error("trace", text.as_bytes()));
 }
 
 /// Returns the error for a suite file with this name and text, in a directory with the workload
@@ -98,17 +99,17 @@ fn suite_error(name: &str, text: &str) -> String {
 }
 
 #[test]
-fn mistakes_in_a_suite_are_reported_with_their_line() {
-    check("suite", |text| suite_error("suite", text));
+fn errors_in_a_suite_are_reported_with_their_line() {
+    assert_golden_errors("suite", |text| suite_error("suite", text));
 }
 
 #[test]
-fn mistakes_in_the_parts_of_a_suite_are_reported_with_their_line() {
-    check("parts", |text| suite_error("parts", text));
+fn errors_in_the_parts_of_a_suite_are_reported_with_their_line() {
+    assert_golden_errors("parts", |text| suite_error("parts", text));
 }
 
 #[test]
-fn the_files_without_mistakes_are_accepted() {
+fn the_unedited_files_are_accepted() {
     for name in ["open", "closed", "trace"] {
         let path = cases_directory().join(format!("{name}.toml"));
         suite::load_workload(path.to_str().unwrap(), &Overrides::default()).unwrap();
@@ -121,7 +122,7 @@ fn the_files_without_mistakes_are_accepted() {
 }
 
 #[test]
-fn an_open_loop_needs_something_to_do() {
+fn an_open_loop_needs_a_valid_rate_or_polling() {
     let base = "message_bytes = 64\n[arrival]\nmodel = \"open\"\nrate = 0\n\
                 [population]\nusers = 4\nrooms = 2\nrooms_per_user = 1\n";
     let assert_refused = |text: &str, expected: &str| {

@@ -1,4 +1,4 @@
-//! Files with random mistakes. Loading them succeeds or returns an error with a line, but never
+//! Files with random mutations. Loading them succeeds or returns an error with a line, but never
 //! panics.
 
 use std::fs;
@@ -72,7 +72,7 @@ fn mutate(text: &str, rng: &mut StdRng) -> String {
 }
 
 #[test]
-fn random_mistakes_are_errors_with_a_line() {
+fn a_mutated_file_loads_or_fails_with_a_line_number() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("broken.toml");
     let name = path.to_str().unwrap();

@@ -367,7 +367,7 @@ fn a_run_line_stores_only_the_rtts_in_use_and_the_name_of_their_table() {
     for (replicas, setting, pairs) in [
         (1, None, "own-b-1ms"),
         (2, None, "own-b-1ms"),
-        // Without its first pair, c would come after y.
+        // The unused pair c-x stays, because it keeps c before y in the order of sites.
         (
             3,
             Some((Setting::ClientSite, "y")),

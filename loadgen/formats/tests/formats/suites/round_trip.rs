@@ -11,7 +11,7 @@ use telegraft_formats::workload::Targets;
 
 use super::SUITES;
 
-/// Writes a suite to a new directory and loads it again.
+/// Writes a suite to a new directory and loads it again. Also returns the written text.
 fn reloaded(suite: &Suite) -> (String, Suite) {
     let dir = tempfile::tempdir().unwrap();
     let text = suite::resolved_text(suite, "0badcafe");

@@ -62,7 +62,7 @@ fn one_slow_configuration_gives_its_whole_workload_long_trials() {
 }
 
 #[test]
-fn lengths_from_the_user_replace_the_short_trials() {
+fn trials_and_duration_options_override_the_short_trials() {
     let mut overrides = Overrides {
         trials: Some(7),
         ..Overrides::default()

@@ -18,27 +18,27 @@ fn names_may_have_any_case() {
 }
 
 #[test]
-fn shares_may_be_percentages() {
-    let parse_failed_share = |value: &str| {
+fn fractions_may_be_percentages() {
+    let parse_failed_fraction = |value: &str| {
         let suite = load(&format!("{WORKLOAD}[slo.send]\nfailed = \"{value}\"\n"));
         let suite = suite.map_err(|error| error.to_string())?;
         Ok::<_, String>(suite.workloads[0].slo["send"].failed.unwrap())
     };
-    for (text, share) in [
+    for (text, fraction) in [
         ("0.1%", 0.001),
         ("0.7 %", 0.007),
         ("100%", 1.0),
         ("0.5", 0.5),
     ] {
-        assert_eq!(parse_failed_share(text), Ok(share), "{text}");
+        assert_eq!(parse_failed_fraction(text), Ok(fraction), "{text}");
     }
     assert!(
-        parse_failed_share("101%")
+        parse_failed_fraction("101%")
             .unwrap_err()
             .contains("out of bounds")
     );
     for text in ["0,1%", "%", "few"] {
-        let error = parse_failed_share(text).unwrap_err();
+        let error = parse_failed_fraction(text).unwrap_err();
         assert!(
             error.contains("takes a fraction, such as 0.001 or \"0.1%\""),
             "{error}"

@@ -50,7 +50,7 @@ fn sweeping(settings: impl IntoIterator<Item = Assignment>) -> Overrides {
 }
 
 #[test]
-fn lists_multiply_and_parts_inherit_those_that_they_do_not_replace() {
+fn sweeps_form_a_cartesian_product_and_parts_inherit_them() {
     let suite = load(SWEPT, &Overrides::default()).unwrap();
     assert_eq!(
         names(&suite),
@@ -152,7 +152,7 @@ fn invalid_lists_are_refused_with_their_line() {
 }
 
 #[test]
-fn a_huge_product_is_refused_before_it_is_built() {
+fn a_sweep_with_too_many_combinations_is_refused_before_it_is_expanded() {
     let clients = (1..=900).map(Assignment::Clients);
     let sizes = (101..=1000).map(Assignment::MessageBytes);
     let rates = (1..=900).map(|rate| Assignment::Rate(rate.into()));
