@@ -13,12 +13,12 @@ const FILES_PER_THREAD: usize = 12;
 /// Returns the most clients that can each have a connection, if `other_files` are open
 /// already and each of the `threads` needs its own. The replicas on this machine have the same
 /// limit. A client with an added round trip also needs a file for its timer.
-pub(super) fn max_clients(other_files: usize, threads: usize, have_timers: bool) -> usize {
+pub(super) fn max_clients(other_files: usize, threads: usize, clients_have_timers: bool) -> usize {
     let reserve =
         GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * FILES_PER_THREAD) as u64);
     let server = available_files(SERVER_RESERVE).saturating_sub(other_files);
     let generator = available_files(reserve).saturating_sub(other_files);
-    let files_per_client = if have_timers { 2 } else { 1 };
+    let files_per_client = if clients_have_timers { 2 } else { 1 };
     server.min(generator / files_per_client)
 }
 

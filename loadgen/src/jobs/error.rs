@@ -122,7 +122,7 @@ pub enum ResumeError {
     /// Measured rows would be lost.
     #[error(
         "measured rows would be lost, so nothing was changed:{}\nFix these files, or start over with `telegraft bench {}`.",
-        listed(problems),
+        indented_list(problems),
         suite.display()
     )]
     Rows {
@@ -172,7 +172,7 @@ pub enum ResumeError {
     RecordingChanged(PathBuf),
 }
 
-fn listed(problems: &[Problem]) -> String {
+fn indented_list(problems: &[Problem]) -> String {
     let lines = problems.iter().map(|problem| format!("\n  {problem}"));
     lines.collect()
 }

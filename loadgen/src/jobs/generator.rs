@@ -20,7 +20,7 @@ use telegraft_generator::engine::findings::Findings;
 use tokio::runtime::Handle;
 
 use super::run::RunError;
-use super::run::generators::{GeneratorWorker, prepare_remote_generators};
+use super::run::generators::{GeneratorWorker, RecordingUpload, prepare_remote_generators};
 use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::note_distances;
@@ -96,10 +96,10 @@ impl JobContext {
         let (hosts, generator) = self.generator().expect("the caller has asked for it");
         hosts.set_download_dir(self.results.path());
         let mut suite = suite.cloned();
-        let recordings = suite
-            .as_mut()
-            .map(use_remote_recording_paths)
-            .unwrap_or_default();
+        let recordings = match &mut suite {
+            Some(suite) => use_remote_recording_paths(suite),
+            None => Vec::new(),
+        };
         let systems = suite.iter().flat_map(|suite| &suite.systems);
         let task = Task {
             work,
@@ -115,7 +115,11 @@ impl JobContext {
         let interrupt_hosts = Arc::clone(hosts);
         let mut working = Box::pin(blocking(move || {
             prepare_remote_generators(&task_hosts, task.testbed.as_ref(), &recordings)?;
-            for (local_path, remote_path) in recordings {
+            for RecordingUpload {
+                local_path,
+                remote_path,
+            } in recordings
+            {
                 task_hosts.upload(generator, &local_path, &remote_path)?;
             }
             task_hosts.ask(generator, Request::Generate(json(task)))
@@ -148,19 +152,22 @@ impl JobContext {
 
 /// Points the suite's recordings to their paths on the generator's host. Returns the local and the
 /// remote path of each file.
-fn use_remote_recording_paths(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
-    let mut uploads: Vec<(PathBuf, PathBuf)> = Vec::new();
-    let part_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
-    for workload in suite.workloads.iter_mut().chain(part_workloads) {
+fn use_remote_recording_paths(suite: &mut Suite) -> Vec<RecordingUpload> {
+    let mut uploads: Vec<RecordingUpload> = Vec::new();
+    let also_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
+    for workload in suite.workloads.iter_mut().chain(also_workloads) {
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
-            let earlier_index = uploads.iter().position(|(local, _)| local == file);
+            let earlier_index = uploads.iter().position(|upload| upload.local_path == *file);
             let nth = earlier_index.unwrap_or(uploads.len());
             let path = Path::new("recordings")
                 .join(nth.to_string())
                 .join(file.file_name().unwrap_or_default());
             let file = std::mem::replace(file, path.clone());
             if earlier_index.is_none() {
-                uploads.push((file, path));
+                uploads.push(RecordingUpload {
+                    local_path: file,
+                    remote_path: path,
+                });
             }
         }
     }
@@ -170,7 +177,9 @@ fn use_remote_recording_paths(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
 /// Does a task on the generator's host, whose agent has this `directory`.
 fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Result<Value, String> {
     let task = Task::deserialize(task).map_err(|error| error.to_string())?;
-    task.testbed.iter().for_each(note_distances);
+    if let Some(testbed) = &task.testbed {
+        note_distances(testbed);
+    }
     let path = directory.join("results");
     let overrides = Overrides {
         systems: hosts.system_overrides(&task.systems)?,

@@ -64,7 +64,7 @@ pub(crate) fn judge(
             rows.entry(row.run_id.clone()).or_default().push(row);
         }
     })?;
-    let mut goal_outcome = GoalOutcome::Passed;
+    let mut slo_outcome = GoalOutcome::Passed;
     let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
@@ -75,7 +75,7 @@ pub(crate) fn judge(
                 Ok(trial) => trial,
                 Err(error) => {
                     notes.push(format!("{}: SLO not evaluated: {error}", rows[0].run_id));
-                    goal_outcome = goal_outcome.max(GoalOutcome::Unjudged);
+                    slo_outcome = slo_outcome.max(GoalOutcome::Unjudged);
                     continue;
                 }
             };
@@ -93,7 +93,7 @@ pub(crate) fn judge(
                 invalid.add(&trial);
             }
         }
-        goal_outcome = goal_outcome.max(configuration.judge(&valid, &invalid, notes));
+        slo_outcome = slo_outcome.max(configuration.judge(&valid, &invalid, notes));
     }
     for (system, runs) in systems.iter().filter(|(_, runs)| runs.valid == 0) {
         let is_measured = *system != System::Null.name() || systems.len() == 1;
@@ -105,9 +105,9 @@ pub(crate) fn judge(
             _ => "too many operations failed".to_owned(),
         };
         notes.push(format!("No run of {system} is valid: {why}."));
-        goal_outcome = GoalOutcome::NoValidRun;
+        slo_outcome = GoalOutcome::NoValidRun;
     }
-    Ok(goal_outcome)
+    Ok(slo_outcome)
 }
 
 /// The number of a system's valid runs, and of its invalid runs in which too many operations
@@ -262,19 +262,57 @@ mod tests {
 
     use super::*;
 
-    /// A verdict, and how many of 1,000 sends take a second and how many fail. The others take a
-    /// millisecond.
-    type Trial = (RunVerdict, u64, u64);
+    /// A trial of 1,000 sends. A slow send takes a second, and other successes a millisecond.
+    #[derive(Clone, Copy)]
+    struct Trial {
+        verdict: RunVerdict,
+        slow: u64,
+        failed: u64,
+    }
+
+    fn trial(verdict: RunVerdict) -> Trial {
+        Trial {
+            verdict,
+            slow: 0,
+            failed: 0,
+        }
+    }
+
+    impl Trial {
+        fn slow(self, slow: u64) -> Trial {
+            Trial { slow, ..self }
+        }
+
+        fn failed(self, failed: u64) -> Trial {
+            Trial { failed, ..self }
+        }
+    }
+
+    #[derive(Clone, Copy, PartialEq)]
+    enum Stalls {
+        Tolerated,
+        NotTolerated,
+    }
+
+    struct Judged {
+        outcome: GoalOutcome,
+        notes: String,
+    }
 
     /// Writes the trials and judges them. `chat` allows a p99 of 100 ms, and `send-only` has no
     /// SLOs.
-    fn judged(workload: &str, tolerates_stalls: bool, trials: &[Trial]) -> (GoalOutcome, String) {
+    fn judged(workload: &str, stalls: Stalls, trials: &[Trial]) -> Judged {
         let mut workload = load_workload(workload, &Overrides::default()).unwrap();
         workload.slo.remove("inbox");
         let directory = tempfile::tempdir().unwrap();
         let results = ResultDir::create_at(directory.path()).unwrap();
         let ids: Vec<String> = (1..=trials.len()).map(|nth| format!("t{nth}")).collect();
-        for (id, &(verdict, slow, failed)) in ids.iter().zip(trials) {
+        for (id, trial) in ids.iter().zip(trials) {
+            let Trial {
+                verdict,
+                slow,
+                failed,
+            } = *trial;
             let mut sends = Counts {
                 ok: 1_000 - failed,
                 completed: (1_000 - failed) as f64,
@@ -305,25 +343,33 @@ mod tests {
             name: "mine",
             workload: &workload,
             runs: ids.iter().map(String::as_str).collect(),
-            tolerates_stalls,
+            tolerates_stalls: stalls == Stalls::Tolerated,
         };
         let mut notes = Vec::new();
-        let goal_outcome = judge(&results, &[configuration], true, &mut notes).unwrap();
-        (goal_outcome, notes.join("\n"))
+        let is_suite = true;
+        let outcome = judge(&results, &[configuration], is_suite, &mut notes).unwrap();
+        Judged {
+            outcome,
+            notes: notes.join("\n"),
+        }
     }
 
-    fn goal_outcome(trials: &[Trial]) -> GoalOutcome {
-        judged("chat", false, trials).0
+    fn slo_outcome(trials: &[Trial]) -> GoalOutcome {
+        judged("chat", Stalls::NotTolerated, trials).outcome
     }
 
     #[test]
     fn valid_trials_are_pooled() {
         assert_eq!(
-            goal_outcome(&[(Valid, 15, 0), (Valid, 0, 0)]),
+            slo_outcome(&[trial(Valid).slow(15), trial(Valid)]),
             GoalOutcome::Passed
         );
-        let (goal_outcome, notes) = judged("chat", false, &[(NotSteady, 40, 0), (Valid, 0, 0)]);
-        assert_eq!(goal_outcome, GoalOutcome::Missed);
+        let Judged { outcome, notes } = judged(
+            "chat",
+            Stalls::NotTolerated,
+            &[trial(NotSteady).slow(40), trial(Valid)],
+        );
+        assert_eq!(outcome, GoalOutcome::Missed);
         assert!(
             notes.starts_with("mine: SLO missed: send: response_p99"),
             "{notes}"
@@ -334,11 +380,11 @@ mod tests {
     #[test]
     fn an_invalid_trial_misses_no_slo() {
         assert_eq!(
-            goal_outcome(&[(GeneratorSaturated, 500, 0), (Valid, 0, 0)]),
+            slo_outcome(&[trial(GeneratorSaturated).slow(500), trial(Valid)]),
             GoalOutcome::Passed
         );
         assert_eq!(
-            goal_outcome(&[(Interrupted, 500, 500)]),
+            slo_outcome(&[trial(Interrupted).slow(500).failed(500)]),
             GoalOutcome::Passed
         );
     }
@@ -346,54 +392,60 @@ mod tests {
     #[test]
     fn no_check_passes_because_a_trial_is_left_out() {
         assert_eq!(
-            goal_outcome(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            slo_outcome(&[trial(Errors).failed(500), trial(Valid)]),
             GoalOutcome::Unjudged
         );
-        let slow = (GeneratorSaturated, 500, 0);
+        let slow = trial(GeneratorSaturated).slow(500);
         assert_eq!(
-            goal_outcome(&[slow, slow, (Valid, 0, 0)]),
+            slo_outcome(&[slow, slow, trial(Valid)]),
             GoalOutcome::Unjudged
         );
         assert_eq!(
-            goal_outcome(&[(Errors, 0, 500), (Valid, 50, 0)]),
+            slo_outcome(&[trial(Errors).failed(500), trial(Valid).slow(50)]),
             GoalOutcome::Missed
         );
     }
 
     #[test]
     fn a_system_without_a_valid_run_fails() {
-        let goal_outcome = |trials: &[Trial]| judged("send-only", false, trials).0;
-        assert_eq!(goal_outcome(&[(Errors, 0, 500)]), GoalOutcome::NoValidRun);
+        let slo_outcome =
+            |trials: &[Trial]| judged("send-only", Stalls::NotTolerated, trials).outcome;
         assert_eq!(
-            goal_outcome(&[(GeneratorSaturated, 0, 500)]),
+            slo_outcome(&[trial(Errors).failed(500)]),
             GoalOutcome::NoValidRun
         );
-        let (found, notes) = judged("chat", false, &[(GeneratorSaturated, 0, 0)]);
-        assert_eq!(found, GoalOutcome::NoValidRun);
+        assert_eq!(
+            slo_outcome(&[trial(GeneratorSaturated).failed(500)]),
+            GoalOutcome::NoValidRun
+        );
+        let Judged { outcome, notes } =
+            judged("chat", Stalls::NotTolerated, &[trial(GeneratorSaturated)]);
+        assert_eq!(outcome, GoalOutcome::NoValidRun);
         assert_eq!(
             notes,
             "No run of telegraft is valid: invalid:generator-saturated."
         );
         assert_eq!(
-            goal_outcome(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            slo_outcome(&[trial(Errors).failed(500), trial(Valid)]),
             GoalOutcome::Passed
         );
     }
 
     #[test]
     fn tolerated_stalls_are_reported_and_a_slow_cluster_still_fails() {
-        let (goal_outcome, notes) = judged("chat", true, &[(Valid, 120, 0); 3]);
-        assert_eq!(goal_outcome, GoalOutcome::Passed);
+        let Judged { outcome, notes } =
+            judged("chat", Stalls::Tolerated, &[trial(Valid).slow(120); 3]);
+        assert_eq!(outcome, GoalOutcome::Passed);
         assert!(
             notes.contains("SLO missed") && notes.contains("bench chat"),
             "{notes}"
         );
         assert_eq!(
-            judged("chat", true, &[(Valid, 600, 0)]).0,
+            judged("chat", Stalls::Tolerated, &[trial(Valid).slow(600)]).outcome,
             GoalOutcome::Missed
         );
         assert_eq!(
-            judged("chat", true, &[(Valid, 0, 5)]).0,
+            judged("chat", Stalls::Tolerated, &[trial(Valid).failed(5)]).outcome,
             GoalOutcome::Missed
         );
     }

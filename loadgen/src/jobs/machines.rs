@@ -152,7 +152,7 @@ impl Machines {
         } else {
             None
         };
-        let Some((hosts, list)) = machines.hosts.clone().zip(list.cloned()) else {
+        let (Some(hosts), Some(list)) = (machines.hosts.clone(), list.cloned()) else {
             return Ok(Arc::new(machines));
         };
         machines.certs = None;

@@ -124,7 +124,9 @@ fn warn_if_cut_off(workload: &Workload, recording_length: Option<Duration>, leng
             suite::needed_for_stages(workload, lengths.duration),
         ),
     };
-    if let Some(needed) = needed.filter(|needed| *needed > lengths.duration) {
+    if let Some(needed) = needed
+        && needed > lengths.duration
+    {
         say!(
             "warning: the duration of {} cuts off the {what} of workload {}; a whole run takes {}",
             rounded_duration_text(lengths.duration),

@@ -74,9 +74,10 @@ impl Replayed {
         runs: impl Iterator<Item = (&'a Workload, Option<&'a Replay>)>,
     ) -> Self {
         let mut files = Vec::new();
-        for (file, replay) in
-            runs.filter_map(|(workload, replay)| replayed_file(workload).zip(replay))
-        {
+        for (workload, replay) in runs {
+            let (Some(file), Some(replay)) = (replayed_file(workload), replay) else {
+                continue;
+            };
             let hashed = HashedFile {
                 file: file.display().to_string(),
                 xxh3: format!("{:016x}", replay.trace.hash),

@@ -60,7 +60,7 @@ pub struct Job {
     /// The bound for the 99th percentile of response times. It replaces that of the workload's SLOs
     /// for every operation.
     pub slo_p99: Option<Duration>,
-    /// The same for the 95th percentile.
+    /// Like `slo_p99`, for the 95th percentile.
     pub slo_p95: Option<Duration>,
     /// The rate of the first probe, in operations per second.
     pub start_per_s: Option<f64>,
@@ -78,7 +78,7 @@ pub struct Job {
     pub replicas: usize,
     /// The `telegraft` binary that the replicas of fresh clusters run.
     pub binary: PathBuf,
-    /// The machines that they run on; by default this one.
+    /// The machines that the replicas run on; by default this one.
     pub hosts: Option<HostList>,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-find-max-<workload>`.
     pub out: Option<PathBuf>,
@@ -240,7 +240,9 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     check_delivery_support(&workload, job.system, Share::WHOLE, suite.duration)?;
     suite.replicas = vec![job.replicas];
     if suite.sweep.has(Setting::Cpus) {
-        suite.fit_cpus(job.hosts.is_some(), false)?;
+        let on_hosts = job.hosts.is_some();
+        let is_built_in = false;
+        suite.fit_cpus(on_hosts, is_built_in)?;
     }
     if let Some(file) = job.system.file() {
         if let Some(promise) = job.system.promises().missing_for(&workload) {
@@ -321,7 +323,8 @@ impl SearchConfiguration {
         } else {
             let cluster = TargetCluster::identify(&job.targets, job.system).await;
             let cluster = cluster.map_err(JobError::in_run(&suite.name))?;
-            if let Some(note) = cluster.left_out(workload.targets, true) {
+            let is_audited = true;
+            if let Some(note) = cluster.left_out(workload.targets, is_audited) {
                 say!("{note}");
             }
             Some(cluster)
@@ -413,8 +416,10 @@ impl SearchConfiguration {
         // If the data of a probe was kept, the directory is not empty and stays.
         let _ = fs::remove_dir(&context.data_dir);
         // A lost host explains any other error.
-        let (outcome, log) =
-            search_result.map_err(|error| context.machines.lost().map_or(error, JobError::from))?;
+        let (outcome, log) = search_result.map_err(|error| match context.machines.lost() {
+            Some(lost) => JobError::from(lost),
+            None => error,
+        })?;
         self.task.log = log;
         if outcome.found.is_some() && repeats < self.task.options.repeats {
             let finished = outcome.probes.len().to_string();

@@ -29,9 +29,9 @@ const MIN_COMPLETED_SHARE: f64 = 0.95;
 
 /// The cluster that probes run on.
 pub(super) enum ProbeCluster {
-    /// A fresh one for each probe.
+    /// A fresh cluster for each probe.
     Fresh(Box<Runner>),
-    /// One that is already up.
+    /// A cluster that is already up.
     Running(TargetCluster),
 }
 
@@ -132,10 +132,11 @@ impl Prober {
         }
         self.progress.done("pilot run, to calibrate the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
+        let may_be_cold = self.system.file().is_some();
         let settling = match &mut self.target {
-            ProbeCluster::Fresh(runner) if self.system.file().is_some() => {
+            ProbeCluster::Fresh(runner) if may_be_cold => {
                 planned.settings.workload = as_closed_loop(&self.workload);
-                let settling = runner.pilot(&planned, true).await?;
+                let settling = runner.pilot(&planned, may_be_cold).await?;
                 runner.options.preheat = match settling {
                     Some(settling) if settling.was_cold() => Some(settling.rounded_warmup()),
                     _ => None,
@@ -146,7 +147,7 @@ impl Prober {
                 }
                 settling
             }
-            ProbeCluster::Fresh(runner) => runner.pilot(&planned, false).await?,
+            ProbeCluster::Fresh(runner) => runner.pilot(&planned, may_be_cold).await?,
             ProbeCluster::Running(cluster) => {
                 let cluster = cluster.clone();
                 let mut run = self.build_run(&cluster, planned)?;
@@ -309,7 +310,9 @@ fn judge(rate: f64, nth: usize, result: &RunResult) -> ProbeRow {
         cause_besides_overload(result)
     };
     let was_paused = matches!(cause, Some(Cause::Pause(_)));
-    reasons.extend(cause.map(|cause| cause.to_string()));
+    if let Some(cause) = cause {
+        reasons.push(cause.to_string());
+    }
     ProbeRow {
         schema_version: SCHEMA_VERSION,
         nth,
@@ -414,10 +417,11 @@ mod tests {
         assert!(steady.unsteady.is_none() && judge(400.0, 1, &steady).meets);
         let warming = chat_result(|second| 20_000 - 500 * second);
         let growing = chat_result(|second| 1_000 + 500 * second);
-        for done in [&warming, &growing] {
-            assert_eq!(done.judgement.flaw, None);
+        for result in [&warming, &growing] {
+            assert_eq!(result.judgement.flaw, None);
             assert!(
-                done.line
+                result
+                    .line
                     .steady
                     .as_str()
                     .starts_with("the median response time")

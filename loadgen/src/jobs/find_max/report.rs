@@ -92,7 +92,7 @@ pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[Ru
         }
         lines.push(Line {
             numbers,
-            meets: meets(probe),
+            meets: meets_cell(probe),
             why: &probe.why,
         });
     }
@@ -139,7 +139,7 @@ fn latency_cell(latency: LatencyUs) -> String {
     }
 }
 
-fn meets(probe: &ProbeRow) -> &'static str {
+fn meets_cell(probe: &ProbeRow) -> &'static str {
     match (probe.valid, probe.meets) {
         (false, _) => "invalid",
         (true, true) => "yes",

@@ -49,7 +49,7 @@ pub struct Job {
     pub system: System,
     /// When the warm-up begins; by default as soon as everything is set up.
     pub start_at: Option<SystemTime>,
-    /// This machine's share of the workload.
+    /// This machine's shard of the workload.
     pub share: Share,
     /// The file that the operations are recorded in.
     pub record: Option<PathBuf>,
@@ -117,7 +117,7 @@ pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suit
 pub(crate) fn check_delivery_support(
     workload: &Workload,
     system: System,
-    share: Share,
+    shard: Share,
     duration: Duration,
 ) -> Result<(), suite::SuiteError> {
     if let Some(why) = workload.why_too_short_for_delivery(duration) {
@@ -128,7 +128,7 @@ pub(crate) fn check_delivery_support(
     }
     let why = if !system.promises().has(Promise::Subscriptions) {
         format!("{system} has no subscriptions")
-    } else if share != Share::WHOLE {
+    } else if shard != Share::WHOLE {
         "a shard does not know when other shards' sends were scheduled".to_owned()
     } else {
         return Ok(());
@@ -175,7 +175,7 @@ async fn load(
     }
     check_delivery_support(&workload, job.system, job.share, suite.duration)?;
     check_record(job.record.as_deref(), [&workload])?;
-    let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
+    let replay = Scenario::read_and_describe(&workload)?.map(|(replay, _description)| replay);
     let mut scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
     suite.warmup = lengths.warmup;
@@ -210,7 +210,8 @@ async fn load(
         shared_nonce(&workload, suite.seed, job.start_at)
     };
     let results = result_dir(job.out.as_deref(), &result_name(&suite, job.share))?;
-    // With `--start-at`, skip the flush before the disk probe, because it may take seconds.
+    // Without a job length, the disk probe skips its initial flush. The flush may take seconds,
+    // which could make the run miss `--start-at`.
     let job_length = if start_at.is_none() {
         Some(lengths.duration)
     } else {
@@ -264,7 +265,7 @@ async fn load(
         interrupted: stop.is_stopped(),
         notes: Vec::new(),
     };
-    let mut goal_outcome = GoalOutcome::Passed;
+    let mut slo_outcome = GoalOutcome::Passed;
     if let Some(result) = result.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(result.notes);
         if run.count().is_some() {
@@ -272,7 +273,9 @@ async fn load(
                 pilot_messages,
                 result.audited.measured.totals.warmup_messages,
             );
-            outcome.notes.extend(note);
+            if let Some(note) = note {
+                outcome.notes.push(note);
+            }
         }
         if job.share != Share::WHOLE && workload.slo.values().any(|slo| slo.ok_per_s.is_some()) {
             let note = "The ok_per_s SLO is checked only in the report on all shards, and affects no exit code.";
@@ -284,11 +287,12 @@ async fn load(
             runs: vec![&id],
             tolerates_stalls: false,
         };
-        goal_outcome = goals::judge(&results, &[configuration], false, &mut outcome.notes)?;
+        let is_suite = false;
+        slo_outcome = goals::judge(&results, &[configuration], is_suite, &mut outcome.notes)?;
         outcome.audit = Some(result.audited.audit);
         outcome.judgement = Some(result.judgement);
     }
-    Ok((outcome, goal_outcome))
+    Ok((outcome, slo_outcome))
 }
 
 /// Says how many messages came before the measured ones. A user who gives a count does not expect
@@ -332,7 +336,10 @@ fn start_by_cluster_clock(at: SystemTime, offset_s: Option<f64>) -> Result<Insta
             offset_s.abs()
         );
     }
-    start.map_or_else(|| to_instant(at), Ok)
+    match start {
+        Some(start) => Ok(start),
+        None => to_instant(at),
+    }
 }
 
 /// Converts a time of the system's clock into one of the monotonic clock.
@@ -359,10 +366,10 @@ fn shared_nonce(workload: &Workload, seed: u64, start_at: Option<SystemTime>) ->
 }
 
 /// Returns the name of the result directory, without its time.
-fn result_name(suite: &Suite, share: Share) -> String {
-    if share == Share::WHOLE {
+fn result_name(suite: &Suite, shard: Share) -> String {
+    if shard == Share::WHOLE {
         suite.name.clone()
     } else {
-        format!("{}-shard-{}-of-{}", suite.name, share.nth + 1, share.of)
+        format!("{}-shard-{}-of-{}", suite.name, shard.nth + 1, shard.of)
     }
 }

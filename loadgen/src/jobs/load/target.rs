@@ -28,8 +28,13 @@ pub(crate) async fn run_on_target(
     Ok(Some(result))
 }
 
-/// Makes the pilot of a run. It has users and rooms of its own, because the cluster keeps them.
+/// Executes the pilot of a run. The pilot gets its own users and rooms, which stay in the cluster.
 pub(crate) async fn pilot_on_target(mut run: Run) -> Result<Piloted, JobError> {
     run.options.nonce = new_nonce()?;
-    pilot::outcome(run.pilot(None, false).await, &run.planned.id, &run.stop)
+    let may_be_cold = false;
+    pilot::outcome(
+        run.pilot(None, may_be_cold).await,
+        &run.planned.id,
+        &run.stop,
+    )
 }

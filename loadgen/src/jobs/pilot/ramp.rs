@@ -13,8 +13,8 @@ use crate::jobs::RunDurations;
 
 /// The shortest pilot run of a user's program, in seconds.
 const MIN_SECONDS: usize = 10;
-/// The same for a program that began below [`COLD_THROUGHPUT_SHARE`] of its last rate. A JVM gets
-/// faster in steps, and may stay level for 10 s between them.
+/// The minimum for a program that began below [`COLD_THROUGHPUT_SHARE`] of its last rate. A JVM
+/// gets faster in steps, and may stay level for 10 s between them.
 const MIN_SECONDS_IF_COLD: usize = 30;
 const COLD_THROUGHPUT_SHARE: f64 = 0.5;
 /// The longest pilot run.
@@ -27,7 +27,7 @@ const ROUND_DURATIONS_MS: [u64; 11] = [
 /// A system is warm once it reaches this share of its final throughput. The noise of a shared
 /// machine is nearly as large.
 const WARM_THROUGHPUT_SHARE: f64 = 0.85;
-/// The same threshold for the inverse of the response time, which varies more. In an open loop,
+/// The warm threshold for the inverse of the response time, which varies more. In an open loop,
 /// only the response time shows a cold system.
 const WARM_RESPONSE_SHARE: f64 = 0.6;
 /// With a rise of this length, a cluster for each run would spend more time on warming up than on
@@ -50,7 +50,7 @@ const PAUSE_US: f64 = 100_000.0;
 pub(crate) struct Ramp {
     is_closed: bool,
     /// Whether the system may need to warm up. The built-in systems are compiled ahead of time, so
-    /// a rise of theirs is noise.
+    /// a rise in their throughput is noise.
     may_be_cold: bool,
     /// The successes in each second.
     rates: Vec<f64>,
@@ -63,7 +63,7 @@ pub(crate) struct Ramp {
 pub(crate) struct Settling {
     /// The time until the system reached its steady state.
     pub(crate) rise: Duration,
-    /// Its typical response time from then on.
+    /// The typical response time in the steady state.
     pub(crate) response: Duration,
 }
 
@@ -219,10 +219,24 @@ mod tests {
         duration: Duration::from_millis(350),
     };
 
-    /// Returns the length of a pilot run, and the warm-up and duration that replace 0.1 and 0.35 s.
-    /// `sample` gives the successes and the response time. All times are in seconds.
-    fn simulate_pilot(is_closed: bool, sample: impl Fn(u64) -> (u64, f64)) -> (usize, f64, f64) {
-        let mut ramp = Ramp::new(is_closed, true);
+    /// The length of a pilot run, and the warm-up and duration that replace those of [`SHORT`].
+    #[derive(Debug, PartialEq)]
+    struct Times {
+        pilot_s: usize,
+        warmup_s: f64,
+        duration_s: f64,
+    }
+
+    const WITHOUT_RISE: Times = Times {
+        pilot_s: 10,
+        warmup_s: 0.5,
+        duration_s: 0.35,
+    };
+
+    /// `sample` gives each second's successes, and their response time in seconds.
+    fn simulate_pilot(is_closed: bool, sample: impl Fn(u64) -> (u64, f64)) -> Times {
+        let may_be_cold = true;
+        let mut ramp = Ramp::new(is_closed, may_be_cold);
         for (ok, response) in (0..LONGEST_PILOT.as_secs()).map(sample) {
             ramp.add(ok, (ok > 0).then(|| Duration::from_secs_f64(response)));
             if ramp.is_over(SHORT) {
@@ -231,20 +245,20 @@ mod tests {
         }
         let found = ramp.settling().unwrap();
         let time = |planned, needed| at_least(planned, needed).as_secs_f64();
-        (
-            ramp.rates.len(),
-            time(SHORT.warmup, found.warmup()),
-            time(SHORT.duration, found.duration()),
-        )
+        Times {
+            pilot_s: ramp.rates.len(),
+            warmup_s: time(SHORT.warmup, found.warmup()),
+            duration_s: time(SHORT.duration, found.duration()),
+        }
     }
 
     /// A closed loop of 64 clients.
-    fn closed_loop(rate: impl Fn(u64) -> u64) -> (usize, f64, f64) {
+    fn closed_loop(rate: impl Fn(u64) -> u64) -> Times {
         simulate_pilot(true, |second| (rate(second), 64.0 / rate(second) as f64))
     }
 
     #[test]
-    fn slow_writes_count_among_quick_reads_and_short_pauses_do_not() {
+    fn typical_response_reflects_slow_writes_but_not_short_pauses() {
         let mut times = Histogram::new(3).unwrap();
         assert_eq!(typical_response(&times), None);
         times.record_n(1_000, 90).unwrap();
@@ -261,13 +275,13 @@ mod tests {
     fn a_stall_a_peak_and_a_falling_rate_are_no_rise() {
         assert_eq!(
             closed_loop(|second| if second == 6 { 0 } else { 5_000 }),
-            (10, 0.5, 0.35)
+            WITHOUT_RISE
         );
         assert_eq!(
             closed_loop(|second| if second == 9 { 9_000 } else { 5_000 }),
-            (10, 0.5, 0.35)
+            WITHOUT_RISE
         );
-        assert_eq!(closed_loop(|second| 9_000 - 500 * second), (10, 0.5, 0.35));
+        assert_eq!(closed_loop(|second| 9_000 - 500 * second), WITHOUT_RISE);
     }
 
     #[test]
@@ -277,38 +291,67 @@ mod tests {
             3..12 => 2_000,
             _ => 5_000,
         };
-        assert_eq!(closed_loop(steps), (37, 20.0, 7.0));
-        assert_eq!(closed_loop(|second| 1_000 * (second + 1)), (60, 30.0, 30.0));
+        assert_eq!(
+            closed_loop(steps),
+            Times {
+                pilot_s: 37,
+                warmup_s: 20.0,
+                duration_s: 7.0
+            }
+        );
+        assert_eq!(
+            closed_loop(|second| 1_000 * (second + 1)),
+            Times {
+                pilot_s: 60,
+                warmup_s: 30.0,
+                duration_s: 30.0
+            }
+        );
     }
 
     #[test]
-    fn a_slow_system_gets_several_response_times() {
-        assert_eq!(closed_loop(|_| 50), (10, 3.0, 7.0));
+    fn the_duration_for_a_slow_system_spans_several_response_times() {
+        assert_eq!(
+            closed_loop(|_| 50),
+            Times {
+                pilot_s: 10,
+                warmup_s: 3.0,
+                duration_s: 7.0
+            }
+        );
         let waves = |second| (if second > 0 && second % 3 == 0 { 64 } else { 0 }, 2.9);
-        let (_, warmup, duration) = simulate_pilot(true, waves);
-        assert_eq!((warmup, duration), (7.0, 15.0));
+        let times = simulate_pilot(true, waves);
+        assert_eq!((times.warmup_s, times.duration_s), (7.0, 15.0));
     }
 
     #[test]
     fn an_open_loop_waits_for_its_response_time_but_not_for_an_overload() {
         assert_eq!(
             simulate_pilot(false, |second| (20, if second < 3 { 0.04 } else { 0.004 })),
-            (10, 5.0, 2.0)
+            Times {
+                pilot_s: 10,
+                warmup_s: 5.0,
+                duration_s: 2.0
+            }
         );
         assert_eq!(
             simulate_pilot(false, |second| (50, 0.3 + 0.6 * second as f64)),
-            (10, 1.0, 2.0)
+            Times {
+                pilot_s: 10,
+                warmup_s: 1.0,
+                duration_s: 2.0
+            }
         );
     }
 
     #[test]
     fn the_pilot_of_a_built_in_system_ends_early_if_the_times_suit_it() {
         let after_a_second = |response_ms: Option<u64>| {
-            let mut ramp = Ramp::new(true, false);
-            ramp.add(
-                response_ms.map_or(0, |_| 50),
-                response_ms.map(Duration::from_millis),
-            );
+            let is_closed = true;
+            let may_be_cold = false;
+            let mut ramp = Ramp::new(is_closed, may_be_cold);
+            let successes = if response_ms.is_some() { 50 } else { 0 };
+            ramp.add(successes, response_ms.map(Duration::from_millis));
             ramp.is_over(SHORT)
         };
         assert_eq!(

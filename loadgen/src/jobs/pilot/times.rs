@@ -54,7 +54,9 @@ impl ExplicitOptions {
 
     /// Lengthens the times of a suite with one configuration, and tells the user.
     pub(crate) fn lengthen_single(self, suite: &mut Suite, settling: Settling, quiet: bool) {
-        if self.lengthen(suite, false, settling) && !quiet {
+        let is_short = false;
+        let has_changed = self.lengthen(suite, is_short, settling);
+        if has_changed && !quiet {
             let Suite {
                 warmup, duration, ..
             } = suite;
@@ -72,8 +74,8 @@ impl ExplicitOptions {
                 vec![&mut short.trials],
             ),
             _ => {
-                let part_trials = suite.also.iter_mut().map(|part| &mut part.trials);
-                let trials = part_trials.chain([&mut suite.trials]).collect();
+                let also_trials = suite.also.iter_mut().map(|part| &mut part.trials);
+                let trials = also_trials.chain([&mut suite.trials]).collect();
                 (&mut suite.warmup, &mut suite.duration, trials)
             }
         };

@@ -131,7 +131,10 @@ impl Status {
         let p50 = latency_at(500);
         let p99 = latency_at(990);
         let errors = counted(counts.troubles.values().sum::<u64>() as usize, "error");
-        let leader = leader.map_or_else(String::new, |id| format!(", leader {id}"));
+        let leader = match leader {
+            Some(id) => format!(", leader {id}"),
+            None => String::new(),
+        };
         let queued = match tick.queued {
             0 => String::new(),
             queued => format!(", {queued} queued"),
@@ -275,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_counts_down_to_that_of_the_later_runs() {
+    fn time_remaining_never_falls_below_the_length_of_later_runs() {
         let (status, at) = loading(Duration::from_secs(40), None);
         let left = [0, 30, 50].map(|second| status.time_remaining(at(second)).unwrap());
         assert_eq!(left, ["1:20 left", "0:50 left", "0:40 left"]);
@@ -286,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_fills_the_bar_and_gives_the_time_by_its_rate() {
+    fn a_fixed_count_run_estimates_progress_from_completed_operations() {
         let (mut status, at) = loading(MAX_DURATION, Some(400));
         assert_eq!(status.job_text(at(0)), "first");
         tick(&mut status, 0, 50);
@@ -297,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn the_chart_has_the_last_seconds_from_a_rate_of_zero() {
+    fn the_chart_shows_recent_rates_on_a_zero_based_axis() {
         let (mut status, _) = loading(Duration::from_secs(40), None);
         let rates = [9_000, 800, 800, 400, 0, 0, 1, 700, 800, 800, 800];
         for (second, rate) in rates.into_iter().enumerate() {

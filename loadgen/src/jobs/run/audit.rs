@@ -155,7 +155,10 @@ impl Run {
     /// Returns the rooms and the messages that every replica must have.
     fn expected(&self, loaded: &Loaded) -> Expected {
         let world = loaded.clients.first().map(Client::world);
-        let mut rooms = world.map_or_else(Vec::new, |world| world.rooms.clone());
+        let mut rooms = match world {
+            Some(world) => world.rooms.clone(),
+            None => Vec::new(),
+        };
         let mut clients = loaded.remote_clients.clone();
         clients.extend(loaded.clients.iter().map(ClientRecord::new));
         clients.sort_unstable_by_key(|client| client.number);

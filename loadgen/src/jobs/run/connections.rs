@@ -32,6 +32,12 @@ const MIN_RESPONSE: Duration = Duration::from_millis(10);
 /// Extra connections at the start of an open loop, because random arrivals come in bursts.
 const SPARE_CONNECTIONS: usize = 3;
 
+/// The replica that the placement assigns to all clients.
+struct EntryReplica {
+    id: u64,
+    client_rtt: Duration,
+}
+
 /// The clients of a run, ready for its load.
 #[derive(Debug)]
 pub struct Connected {
@@ -53,8 +59,10 @@ impl Connected {
 
     /// Returns the most clients that the load may have.
     pub(super) fn max_clients(&self) -> usize {
-        let growth = self.growth.as_ref();
-        growth.map_or(self.threads.clients().len(), |growth| growth.most_clients())
+        match &self.growth {
+            Some(growth) => growth.most_clients(),
+            None => self.threads.clients().len(),
+        }
     }
 }
 
@@ -88,7 +96,7 @@ impl Run {
         let scenario = &self.scenario;
         let workload = self.workload();
         let extra_settings = &self.settings().extra_settings;
-        let share = self.local_share();
+        let shard = self.local_share();
         // A running cluster shows only now whether it has TLS.
         extra_settings
             .check_http_client(workload, self.tls())
@@ -120,7 +128,7 @@ impl Run {
                 ));
             }
             let client_numbers =
-                (workload.connections()..).filter(|number| share.has(*number as u64));
+                (workload.connections()..).filter(|number| shard.has(*number as u64));
             let client_numbers = client_numbers
                 .take(max_connections.saturating_sub(clients.len()))
                 .collect();
@@ -133,12 +141,14 @@ impl Run {
             )
             .await?;
             let needed = scenario.most_due_within(slow_response.max(MIN_RESPONSE));
-            connected = (needed.div_ceil(share.of as usize) + SPARE_CONNECTIONS)
+            connected = (needed.div_ceil(shard.of as usize) + SPARE_CONNECTIONS)
                 .next_multiple_of(self.target_count());
             growth = Some(Arc::new(pool));
         }
-        let deadline =
-            start_at.map_or_else(|| Instant::now() + CONNECT_TIMEOUT, |at| at - START_DELAY);
+        let deadline = match start_at {
+            Some(at) => at - START_DELAY,
+            None => Instant::now() + CONNECT_TIMEOUT,
+        };
         sleep_until(deadline - CONNECT_TIMEOUT).await;
         let world = Arc::clone(clients[0].world());
         let threads = Threads::connect_first(clients, connected, threads, deadline).await?;
@@ -157,15 +167,14 @@ impl Run {
         files == workload.listeners() || driver::of(self.settings().system).package().is_some()
     }
 
-    /// Returns the id of the replica that the placement assigns to all clients, and their RTT to
-    /// it.
-    fn entry_replica(&self) -> Option<(u64, Duration)> {
-        self.settings().places()?.entry(self.workload().targets)
+    fn entry_replica(&self) -> Option<EntryReplica> {
+        let (id, client_rtt) = self.settings().places()?.entry(self.workload().targets)?;
+        Some(EntryReplica { id, client_rtt })
     }
 
     /// Returns the id of the only replica that the clients know, if the placement allows no other.
     pub(super) fn only_replica(&self) -> Option<usize> {
-        let (id, _) = self.entry_replica()?;
+        let id = self.entry_replica()?.id;
         if self.workload().targets == Targets::Leader {
             None
         } else {
@@ -175,7 +184,10 @@ impl Run {
 
     /// Returns the emulated RTT between clients and replicas.
     pub(super) fn client_round_trip(&self) -> Duration {
-        let (_, placement_rtt) = self.entry_replica().unwrap_or_default();
+        let placement_rtt = match self.entry_replica() {
+            Some(replica) => replica.client_rtt,
+            None => Duration::ZERO,
+        };
         self.settings().conditions.client_rtt + placement_rtt
     }
 

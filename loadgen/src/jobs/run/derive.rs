@@ -37,11 +37,11 @@ pub(super) struct Derived {
 
 pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Derived {
     let measured = &audited.measured;
-    let seen = deliveries(run, measured);
-    let judgement = judge(run, audited, &seen, is_interrupted);
+    let delivered = deliveries(run, measured);
+    let judgement = judge(run, audited, &delivered, is_interrupted);
     let mut extra_operations = Vec::new();
     if run.workload().measures_seen() {
-        extra_operations.push((SEEN, seen));
+        extra_operations.push((SEEN, delivered));
     }
     extra_operations.extend(elections::operations(&audited.facts.elections));
 
@@ -101,7 +101,11 @@ fn row(
     let (machine, busiest_host) = busiest_machine(audited);
     let seconds = measured.seconds();
     let p99 = |histogram: &Histogram<u64>| {
-        (!histogram.is_empty()).then(|| histogram.value_at_quantile(0.99))
+        if histogram.is_empty() {
+            None
+        } else {
+            Some(histogram.value_at_quantile(0.99))
+        }
     };
     RunRow {
         op,
@@ -160,9 +164,17 @@ fn row(
             .as_ref()
             .map(|range| micros(*range.end()) / 1000),
         attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
-        transport: speaks_http.then_some(workload.transport.into()),
+        transport: if speaks_http {
+            Some(workload.transport.into())
+        } else {
+            None
+        },
         tls: Some(run.tls().into()),
-        hosts: (!hosts.is_empty()).then(|| hosts.join(" ")),
+        hosts: if hosts.is_empty() {
+            None
+        } else {
+            Some(hosts.join(" "))
+        },
         busiest_host,
         clock_offset_ms: clock_offset_s.map(|seconds| (seconds * 1e6).round() / 1e3),
         ..counts.run_row(Operation::All, seconds)
@@ -171,20 +183,20 @@ fn row(
 
 fn generator_rows(run: &Run, measured: &Measured) -> Vec<GeneratorRow> {
     let seconds = measured.seconds();
-    let parts = measured.totals.parts.iter();
-    let rows = parts.filter_map(|part| {
-        let row = part.counts.run_row(Operation::All, seconds);
+    let generators = measured.totals.generators.iter();
+    let rows = generators.filter_map(|generator| {
+        let row = generator.counts.run_row(Operation::All, seconds);
         Some(GeneratorRow {
             schema_version: SCHEMA_VERSION,
             run_id: run.planned.id.clone(),
-            generator: part.name.clone()?,
+            generator: generator.name.clone()?,
             ok: row.ok,
-            missed: part.counts.missed(),
+            missed: generator.counts.missed(),
             duration_s: seconds,
             ok_per_s: row.ok_per_s,
             response_p50_us: row.response_p50_us,
             response_p99_us: row.response_p99_us,
-            start_uncertainty_us: micros(part.start_uncertainty),
+            start_uncertainty_us: micros(generator.start_uncertainty),
         })
     });
     rows.collect()
@@ -200,7 +212,13 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         measured, facts, ..
     } = audited;
     let totals = &measured.totals;
-    let if_open_loop = |count: usize| measured.backlog.is_open().then_some(count as f64);
+    let if_open_loop = |count: usize| {
+        if measured.backlog.is_open() {
+            Some(count as f64)
+        } else {
+            None
+        }
+    };
     let turn = run.planned.turn;
     let completed = sum_of_kinds(&measured.collected.total).completed;
     // Without a result of the sync check, other programs may have caused the flushes.
@@ -277,17 +295,17 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
 /// Returns the delivery counts. Their rate is derived from the send rate, and excludes the end of
 /// the run, when clients no longer poll.
 fn deliveries(run: &Run, measured: &Measured) -> Counts {
-    let mut seen = measured.totals.seen.clone();
+    let mut delivered = measured.totals.seen.clone();
     let sends = &measured.collected.total[Kind::Send.index()];
     let length = measured.window.length();
     let polled = length.saturating_sub(run.workload().unpolled_tail());
-    seen.completed = seen.ok as f64 * sends.completed / sends.ok.max(1) as f64
+    delivered.completed = delivered.ok as f64 * sends.completed / sends.ok.max(1) as f64
         * length.div_duration_f64(polled.max(Duration::from_millis(1)));
-    seen
+    delivered
 }
 
 /// Returns how many connections an open loop needed beyond those that it could have. If `measured`
-/// sums several generators, the share of `run` must be the whole load.
+/// sums several generators, the shard of `run` must be the whole load.
 fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
     let total = &measured.collected.total;
     let backlog = &measured.backlog;
@@ -344,8 +362,9 @@ fn busiest_machine(audited: &Audited) -> (Option<MachineUse>, Option<String>) {
         .iter()
         .flat_map(|injected| &injected.usage.hosts);
     let replica_hosts = replica_hosts.map(|(name, cpu_use)| (name, *cpu_use));
-    let parts = audited.measured.totals.parts.iter();
-    let generator_hosts = parts.filter_map(|part| part.name.as_ref().zip(part.machine));
+    let generators = audited.measured.totals.generators.iter();
+    let generator_hosts =
+        generators.filter_map(|generator| generator.name.as_ref().zip(generator.machine));
     for (name, cpu_use) in replica_hosts.chain(generator_hosts) {
         let highest = highest.get_or_insert(MachineUse {
             busy: 0.0,
@@ -361,7 +380,7 @@ fn busiest_machine(audited: &Audited) -> (Option<MachineUse>, Option<String>) {
 }
 
 /// Returns the faults and what the scrapes saw, in the order of time. If writes stopped for good,
-/// the last one is an event too.
+/// the last write is an event too.
 fn events(run: &Run, audited: &Audited) -> Vec<EventRow> {
     let fault_events = audited
         .facts
@@ -373,14 +392,16 @@ fn events(run: &Run, audited: &Audited) -> Vec<EventRow> {
         .cloned()
         .collect();
     let last_write_ms = Outage::find(audited).and_then(|outage| outage.permanent_from_ms);
-    events.extend(last_write_ms.map(|ms| EventRow {
-        schema_version: SCHEMA_VERSION,
-        run_id: run.planned.id.clone(),
-        at_s: ms as f64 / 1e3,
-        event: LAST_WRITE.into(),
-        replica: 0,
-        detail: String::new(),
-    }));
+    if let Some(ms) = last_write_ms {
+        events.push(EventRow {
+            schema_version: SCHEMA_VERSION,
+            run_id: run.planned.id.clone(),
+            at_s: ms as f64 / 1e3,
+            event: LAST_WRITE.into(),
+            replica: 0,
+            detail: String::new(),
+        });
+    }
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     events
 }

@@ -24,7 +24,7 @@ use crate::launch::pauses::Pauses;
 
 /// How often the replicas are asked who leads, during an election.
 const ELECTION_POLL: Duration = Duration::from_millis(1);
-/// How often they are asked whether they have caught up.
+/// How often the replicas are asked whether they have caught up.
 const CATCH_UP_POLL: Duration = Duration::from_millis(10);
 /// An election's time limit is this multiple of the longest election timeout.
 const TIMEOUTS_IN_LIMIT: u32 = 10;
@@ -159,7 +159,11 @@ impl ElectionRunner<'_> {
             && statuses
                 .values()
                 .all(|status| status.term == term && status.applied_index == last_index);
-        is_stable.then_some(Leadership { number, term })
+        if is_stable {
+            Some(Leadership { number, term })
+        } else {
+            None
+        }
     }
 
     /// Waits until all members have caught up, and then for a random point between two heartbeats.
@@ -238,8 +242,10 @@ impl ElectionRunner<'_> {
                 return row;
             }
             // A program without terms reports a constant one.
-            if let Some(leadership) = leader(&statuses).filter(|(_, term)| *term >= old_term) {
-                break leadership;
+            if let Some((number, term)) = leader(&statuses)
+                && term >= old_term
+            {
+                break (number, term);
             }
             let terms_begun = statuses
                 .values()
@@ -253,7 +259,9 @@ impl ElectionRunner<'_> {
         row.terms = new_term - old_term;
         self.writer.tries.clear();
         let sent = self.writer.send(self.user, 0, MESSAGE_BYTES).await;
-        row.first_write_ms = sent.ok().map(|()| millis(killed_at.elapsed()));
+        if sent.is_ok() {
+            row.first_write_ms = Some(millis(killed_at.elapsed()));
+        }
         row
     }
 }

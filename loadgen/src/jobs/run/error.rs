@@ -21,7 +21,7 @@ use crate::hosts::HostError;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RunError {
-    /// The text says why.
+    /// Any other failure, with its message.
     #[error("{0}")]
     Failed(String),
     /// The targets cannot be loaded.
@@ -37,7 +37,7 @@ pub enum RunError {
     /// The user ended the job before it had a result directory.
     #[error("interrupted before the load began")]
     Interrupted,
-    /// Answers in a pilot run broke a consistency guarantee.
+    /// Responses in a pilot run broke a consistency guarantee.
     #[doc(hidden)]
     #[error(
         "the pilot run got wrong responses, {} in total:\n  {}\nNothing was measured. To measure without pilot runs, give --warmup.",

@@ -73,7 +73,11 @@ pub(crate) fn config_hash(run: &Run) -> String {
         duration: settings.duration,
         durability: run.log_storage().name(),
         mailbox: run.mailbox().name(),
-        conditions: has_conditions.then_some(conditions),
+        conditions: if has_conditions {
+            Some(conditions)
+        } else {
+            None
+        },
         proxies: run.delay_by() == Some(DelayBy::Proxies),
         system_file: settings.system.file().map(|file| file.text.as_str()),
         tls: run.tls() == Tls::On,

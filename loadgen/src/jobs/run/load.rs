@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use super::prepare::Prepared;
-use super::send::cpu_use_in;
+use super::send::{CpuUse, cpu_use_in};
 use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, sum_of_kinds};
 use crate::faults::FaultError;
 use crate::faults::planned::{FaultTiming, Injected, inject};
@@ -89,7 +89,9 @@ impl Run {
         totals.warmup_messages =
             acknowledged(&loaded.clients).saturating_sub(prepared.prefilled + sends);
         totals.paused = totals.paused.max(pauses.since(start));
-        if let Some((mut limiter, cpus)) = limiter.zip(self.settings().extra_settings.cpus()) {
+        if let Some(mut limiter) = limiter
+            && let Some(cpus) = self.settings().extra_settings.cpus()
+        {
             loaded.facts.cpus_exceeded =
                 Some(limiter.finish() / cpus / start.elapsed().as_secs_f64());
         }
@@ -102,9 +104,9 @@ impl Run {
             self.check_proxies(launcher, sends)
                 .map_err(|error| self.error_with_findings(&loaded, error))?;
         }
-        loaded
-            .notes
-            .extend(injected.iter().flat_map(|injected| injected.notes.clone()));
+        if let Some(injected) = &injected {
+            loaded.notes.extend_from_slice(&injected.notes);
+        }
         loaded.facts.injected = injected;
         loaded.facts.flushes_per_write = prepared.flushes_per_write;
         loaded.facts.flushes = flushes;
@@ -174,7 +176,7 @@ impl Run {
         let collecting = collector.run(second_receiver, |tick| {
             on_tick(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
         });
-        let ((sent, remote_outcomes), collected, scraped, (cpu_s, machine)) = tokio::join!(
+        let ((sent, remote_outcomes), collected, scraped, CpuUse { cpu_s, machine }) = tokio::join!(
             sending,
             collecting,
             scrape(scraper, window, &self.stop, load_end),

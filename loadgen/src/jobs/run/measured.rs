@@ -120,12 +120,13 @@ pub struct GeneratorTotals {
     /// The address of a leader that the clients should have used, but did not know.
     pub unknown_leader: Option<String>,
     /// The measurements that are kept per generator. The first generator's come first.
-    pub(super) parts: Vec<GeneratorPart>,
+    #[serde(rename = "parts")]
+    pub(super) generators: Vec<GeneratorStats>,
 }
 
 /// The measurements of a single generator.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct GeneratorPart {
+pub(super) struct GeneratorStats {
     /// The name of its host; none unless the job has several generators.
     pub(super) name: Option<String>,
     /// Its operations of all kinds.
@@ -152,7 +153,7 @@ impl GeneratorTotals {
         self.paused = self.paused.max(other.paused);
         self.listen_overflows = self.listen_overflows.max(other.listen_overflows);
         self.unknown_leader = self.unknown_leader.take().or(other.unknown_leader);
-        self.parts.extend(other.parts);
+        self.generators.extend(other.generators);
     }
 }
 
@@ -182,9 +183,10 @@ impl ClusterFacts {
     /// Returns for each fault the time from its start to the next fault or to the window's end.
     /// The list is empty if any fault changes the membership.
     pub(super) fn fault_periods(&self) -> &[Range<Instant>] {
-        self.injected
-            .as_ref()
-            .map_or(&[], |injected| &injected.fault_periods)
+        match &self.injected {
+            Some(injected) => &injected.fault_periods,
+            None => &[],
+        }
     }
 }
 
@@ -201,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn generators_add_their_work_and_keep_the_worst_disturbance() {
+    fn totals_sum_clients_and_cpu_and_keep_the_highest_pause_and_overflows() {
         let totals = |clients, paused_ms, listen_overflows| GeneratorTotals {
             clients,
             cpu_s: 0.25,

@@ -95,9 +95,9 @@ pub struct RunOptions {
     pub nonce: String,
     /// How long operations may take to complete after the measured time.
     pub drain: Duration,
-    /// This machine's share of the load.
+    /// This machine's shard of the load.
     pub share: Share,
-    /// The generators that divide this share among them.
+    /// The generators that divide this shard among them.
     pub generators: Generators,
     /// When the warm-up begins; by default as soon as everything is set up.
     pub start_at: Option<Instant>,

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_pause_that_no_write_ends_is_an_unended_outage() {
+    fn the_final_pause_is_an_outage_if_longest_or_begun_by_the_last_fault() {
         assert!(is_outage(1_010..3_000, 1_990, 1_000));
         assert!(is_outage(2_500..3_000, 900, 2_500), "after a second fault");
         assert!(

@@ -36,7 +36,7 @@ pub struct PlannedRun {
 pub struct Turn {
     /// How long the cluster was loaded before its first run.
     pub(crate) preheat: Duration,
-    /// From 1. The preheat has 0.
+    /// The run's number on its cluster, from 1. The preheat has number 0.
     pub(crate) nth: u32,
     /// The earlier loads have used the room ids up to this one.
     pub(crate) used_rooms: u64,

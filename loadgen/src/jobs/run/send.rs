@@ -11,7 +11,7 @@ use telegraft_generator::plan::ScenarioError;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::measured::GeneratorPart;
+use super::measured::GeneratorStats;
 use super::{Connected, GeneratorTotals, Run, RunError, sum_of_kinds};
 use crate::launch::machine::{CpuReading, MachineUse, listen_overflows};
 
@@ -69,10 +69,10 @@ impl Run {
             clients_allowed,
             listen_overflows: overflows.map(|(now, before)| now.saturating_sub(before)),
             unknown_leader: unknown_leader.map(str::to_owned),
-            parts: vec![GeneratorPart {
+            generators: vec![GeneratorStats {
                 name: self.options.generators.first_host.clone(),
                 counts: sum_of_kinds(&total),
-                ..GeneratorPart::default()
+                ..GeneratorStats::default()
             }],
             ..GeneratorTotals::default()
         };
@@ -109,8 +109,14 @@ impl Run {
     }
 }
 
-/// Returns this process's CPU time within the window, in seconds, and how busy the machine was.
-pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>) {
+pub(super) struct CpuUse {
+    /// This process's CPU time, in seconds.
+    pub(super) cpu_s: f64,
+    pub(super) machine: Option<MachineUse>,
+}
+
+/// Measures the CPU use of this process and of the machine within the window.
+pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> CpuUse {
     // This fails only without /proc.
     let process_cpu_s = || cpu_seconds(std::process::id()).unwrap_or(0.0);
     let wait_until = |moment| stop.unless_stopped(sleep_until(moment));
@@ -119,8 +125,8 @@ pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> (f64, Option<Mach
     let machine_before = CpuReading::now();
     wait_until(window.to).await;
     let machine = CpuReading::now().zip(machine_before);
-    (
-        (process_cpu_s() - cpu_s_before).max(0.0),
-        machine.and_then(|(now, before)| now.since(&before)),
-    )
+    CpuUse {
+        cpu_s: (process_cpu_s() - cpu_s_before).max(0.0),
+        machine: machine.and_then(|(now, before)| now.since(&before)),
+    }
 }

@@ -32,13 +32,14 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
         line.push_str(": ");
         line.push_str(&judgement.reason);
     }
-    let seen = &measured.totals.seen;
-    if seen.ok + seen.unfinished > 0 {
-        let percentile = |per_mille| LatencyUs::at(&seen.response, per_mille, seen.missed());
+    let deliveries = &measured.totals.seen;
+    if deliveries.ok + deliveries.unfinished > 0 {
+        let percentile =
+            |per_mille| LatencyUs::at(&deliveries.response, per_mille, deliveries.missed());
         let [p50, p99] = [500, 990].map(percentile).map(latency_text);
         line.push_str(&format!(
             "; delivery: p50 {p50}, p99 {p99}, {} missed",
-            seen.unfinished
+            deliveries.unfinished
         ));
     }
     if let Some((_, times)) = elections::operations(&facts.elections).first() {
@@ -75,9 +76,15 @@ pub(super) fn notes(
     line: &RunLine,
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    notes.extend(invalid_note(workload, &audited.measured, judgement, line));
-    if judgement.flaw.is_none() && workload.is_closed() && !workload.overload {
-        notes.extend(delay_warning(line));
+    if let Some(note) = invalid_note(workload, &audited.measured, judgement, line) {
+        notes.push(note);
+    }
+    if judgement.flaw.is_none()
+        && workload.is_closed()
+        && !workload.overload
+        && let Some(warning) = delay_warning(line)
+    {
+        notes.push(warning);
     }
     notes
 }
@@ -125,10 +132,14 @@ fn delay_warning(line: &RunLine) -> Option<String> {
     let LatencyUs::Known(median_us) = line.response_p50_us else {
         return None;
     };
-    let delay = line
-        .generator_delay_p99_us
-        .filter(|us| *us > MAX_DELAY_US.max(median_us))?;
-    let cause_text = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
+    let delay = line.generator_delay_p99_us?;
+    if delay <= MAX_DELAY_US.max(median_us) {
+        return None;
+    }
+    let cause_text = match why_late(line) {
+        Some(cause) => format!("; {cause}"),
+        None => String::new(),
+    };
     let id = &line.run_id;
     let ms = delay as f64 / 1e3;
     Some(format!(

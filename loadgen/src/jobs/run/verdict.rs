@@ -96,7 +96,7 @@ pub struct Judgement {
     pub steady: OrOther<SteadyResult>,
     /// Whether the run met its SLOs.
     pub slo: OrOther<SloResult>,
-    /// The missed goals of the workload's SLOs.
+    /// The SLO bounds that the run missed.
     pub misses: Vec<Miss>,
 }
 
@@ -116,11 +116,11 @@ pub(crate) fn sum_of_kinds(total: &ByKind) -> Counts {
     all
 }
 
-/// Judges a run. `seen` has its deliveries.
+/// Decides whether a run is valid and steady, and whether it met its SLOs.
 pub(super) fn judge(
     run: &Run,
     audited: &Audited,
-    seen: &Counts,
+    deliveries: &Counts,
     is_interrupted: bool,
 ) -> Judgement {
     let workload = run.workload();
@@ -155,13 +155,17 @@ pub(super) fn judge(
     let is_complete = !is_interrupted;
     let slo_workload = run.workload_with_local_slos();
     let misses = if is_complete {
-        misses(&slo_workload, total, seen, measured.window.length())
+        misses(&slo_workload, total, deliveries, measured.window.length())
     } else {
         Vec::new()
     };
+    let (flaw, reason) = match flaw {
+        Some((flaw, reason)) => (Some(flaw), reason),
+        None => (None, String::new()),
+    };
     Judgement {
-        flaw: flaw.as_ref().map(|(flaw, _)| *flaw),
-        reason: flaw.map_or_else(String::new, |(_, reason)| reason),
+        flaw,
+        reason,
         steady: steady.into(),
         slo: if slo_workload.slo.is_empty() || !is_complete {
             SloResult::NotJudged.into()
@@ -193,12 +197,12 @@ impl Run {
 /// Says that a remote generator missed the beginning of the measured time.
 fn late_start_reason(measured: &Measured) -> Option<String> {
     let limit = measured.window.length().mul_f64(MAX_LATE_START);
-    let mut parts = measured.totals.parts.iter();
-    let part = parts.find(|part| part.late_start > limit)?;
-    let name = part.name.as_ref()?;
+    let mut generators = measured.totals.generators.iter();
+    let generator = generators.find(|generator| generator.late_start > limit)?;
+    let name = generator.name.as_ref()?;
     Some(format!(
         "generator {name} missed the first {:.1?} of the measured time, which a longer --warmup prevents",
-        part.late_start
+        generator.late_start
     ))
 }
 
@@ -229,7 +233,7 @@ fn nothing_due_reason(run: &Run) -> String {
 pub(crate) fn misses(
     workload: &Workload,
     total: &ByKind,
-    seen: &Counts,
+    deliveries: &Counts,
     length: Duration,
 ) -> Vec<Miss> {
     let seconds = length.as_secs_f64().max(1e-3);
@@ -238,7 +242,7 @@ pub(crate) fn misses(
         let kind = Kind::ALL.into_iter().find(|kind| kind.name() == operation);
         let counts = match kind {
             Some(kind) => total[kind.index()].clone(),
-            None if operation == SEEN => seen.clone(),
+            None if operation == SEEN => deliveries.clone(),
             None => sum_of_kinds(total),
         };
         let percentile = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
@@ -267,7 +271,9 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     } = audited;
     let first_fault = facts.fault_periods().first().map(|period| period.start);
     let mut window = measured.window;
-    window.to = window.to.min(first_fault.unwrap_or(window.to));
+    if let Some(first_fault) = first_fault {
+        window.to = window.to.min(first_fault);
+    }
     let is_evenly_spaced = matches!(
         run.workload().arrival,
         Arrival::Open {
@@ -402,7 +408,11 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
 /// Otherwise only the others would lose their slow trials on a busy machine, and would look better
 /// in comparison.
 fn saturation_reason(timing: &Timing) -> Option<String> {
-    (timing.busy > MAX_BUSY).then(|| Cause::Generator(timing.busy).to_string())
+    if timing.busy > MAX_BUSY {
+        Some(Cause::Generator(timing.busy).to_string())
+    } else {
+        None
+    }
 }
 
 /// Says that an open loop missed its schedule by a noticeable part of its response times.

@@ -398,7 +398,7 @@ impl StressClient {
             // leader.
             let routes = &self.caller.routes;
             let next_replica = routes.after_failure(replica_index, attempt.names_leader);
-            let trouble = attempt.failed.trouble;
+            let error_kind = attempt.failed.trouble;
             let may_have_applied = attempt.failed.maybe;
             let retry_may_duplicate = may_have_applied && !has_key;
             if matches!(mode, SendMode::Unkeyed | SendMode::Probe) || retry_may_duplicate {
@@ -416,7 +416,7 @@ impl StressClient {
                     &send.op,
                     &Completion::Fail,
                     replica,
-                    Some(trouble),
+                    Some(error_kind),
                 );
                 send = self.open_send(room, author, bytes);
             }
@@ -443,16 +443,16 @@ impl StressClient {
             Some(response) => pages::send_completion(response, room.id, &self.world.live),
             None => Completion::Unknown,
         };
-        let mut trouble = None;
+        let mut error_kind = None;
         if let Some(Err(failed)) = &finished.response {
             self.check_error_status(op, failed, mode);
-            trouble = Some(failed.trouble);
+            error_kind = Some(failed.trouble);
         }
         let journal = &self.world.journal;
-        journal.complete_send(self.process, op, &completion, finished.replica, trouble);
+        journal.complete_send(self.process, op, &completion, finished.replica, error_kind);
         // The cluster must reject a write below the window, so that is not measured as a failure.
         let is_expected_rejection = matches!(mode, SendMode::BelowWindow(_))
-            && trouble == Some(Trouble::Status(409))
+            && error_kind == Some(Trouble::Status(409))
             && completion == Completion::Fail;
         if !is_expected_rejection {
             self.record_outcome(Kind::Send, &completion, finished.began, &finished.tries);

@@ -33,7 +33,8 @@ struct Stress<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     disk_bytes: Option<u64>,
     skipped: &'a [String],
-    course: &'a [Situation],
+    #[serde(rename = "course")]
+    situations: &'a [Situation],
     command: String,
 }
 
@@ -61,7 +62,11 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
         name: "stress",
         nonce,
         stress: Stress {
-            system: plan.job.system.file().map(|_| plan.job.system.name()),
+            system: if plan.job.system.file().is_some() {
+                Some(plan.job.system.name())
+            } else {
+                None
+            },
             replicas: plan.job.replicas,
             duration: duration_text(plan.job.duration),
             seed: plan.seed,
@@ -74,7 +79,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             retain_messages: plan.job.retain_messages,
             disk_bytes: plan.disk_bytes(),
             skipped: &plan.skipped,
-            course: &plan.sequence.situations,
+            situations: &plan.sequence.situations,
             command: plan.command(),
         },
         fault: faults

@@ -85,9 +85,9 @@ impl Journal {
         op: &Op,
         completion: &Completion,
         replica: u64,
-        trouble: Option<Trouble>,
+        error_kind: Option<Trouble>,
     ) {
-        let detail = match trouble {
+        let detail = match error_kind {
             None => String::new(),
             Some(Trouble::Status(status)) => format!("status {status}"),
             Some(Trouble::Refused) => "no connection".to_owned(),
@@ -124,7 +124,10 @@ impl Journal {
     /// The first error of any write.
     pub(super) fn flush(&self) -> io::Result<()> {
         self.write(|writer, _| writer.flush());
-        lock(&self.file).first_error.take().map_or(Ok(()), Err)
+        match lock(&self.file).first_error.take() {
+            Some(error) => Err(error),
+            None => Ok(()),
+        }
     }
 
     /// Syncs the file to disk and closes it.

@@ -47,7 +47,7 @@ struct Claim {
 
 impl Leaders {
     /// Records a poll. Returns a violation the first time that two replicas have led one term.
-    pub(super) fn compare(&mut self, statuses: &Statuses, now: Instant) -> Option<String> {
+    pub(super) fn record_poll(&mut self, statuses: &Statuses, now: Instant) -> Option<String> {
         self.claims.retain(|id, claim| {
             let status = statuses.get(id);
             status.is_some_and(|status| status.leads() && status.term == claim.term)
@@ -80,7 +80,7 @@ impl Leaders {
     /// Records a replica's term, and returns a violation if it went down. The request must have
     /// begun after the previous response. ⚠ Only terms of one process are compared, because a
     /// correct program may show a term before it has stored it.
-    pub(super) fn compare_term(
+    pub(super) fn record_term(
         &mut self,
         id: NodeId,
         incarnation: u64,
@@ -115,9 +115,23 @@ mod tests {
 
     use super::*;
 
-    /// Polls every 100 ms. Each phase has its number of polls, and the replicas that lead with
-    /// their terms.
-    fn finds_two_leaders(phases: &[(u32, &[(NodeId, u64)])]) -> bool {
+    struct Leader {
+        id: NodeId,
+        term: u64,
+    }
+
+    /// Consecutive polls that show the same leaders.
+    struct Phase<'a> {
+        polls: u32,
+        leading: &'a [Leader],
+    }
+
+    fn polls(polls: u32, leading: &[Leader]) -> Phase<'_> {
+        Phase { polls, leading }
+    }
+
+    /// Polls every 100 ms.
+    fn finds_two_leaders(phases: &[Phase<'_>]) -> bool {
         let mut leaders = Leaders::default();
         let mut now = Instant::now();
         let status = |term| Status {
@@ -126,14 +140,14 @@ mod tests {
             applied_index: 0,
             last_index: 0,
         };
-        for (polls, leading) in phases {
+        for Phase { polls, leading } in phases {
             let statuses = leading
                 .iter()
-                .map(|(id, term)| (*id, status(*term)))
+                .map(|leader| (leader.id, status(leader.term)))
                 .collect();
             for _ in 0..*polls {
                 now += Duration::from_millis(100);
-                if leaders.compare(&statuses, now).is_some() {
+                if leaders.record_poll(&statuses, now).is_some() {
                     return true;
                 }
             }
@@ -142,30 +156,33 @@ mod tests {
     }
 
     #[test]
-    fn two_lasting_leaders_of_a_term_are_found_also_one_after_the_other() {
+    fn two_confirmed_leaders_of_a_term_are_found_even_without_overlap() {
         assert!(finds_two_leaders(&[
-            (1, &[(1, 1)]),
-            (11, &[(1, 2), (2, 2)])
+            polls(1, &[Leader { id: 1, term: 1 }]),
+            polls(11, &[Leader { id: 1, term: 2 }, Leader { id: 2, term: 2 }])
         ]));
         assert!(finds_two_leaders(&[
-            (1, &[(1, 1)]),
-            (11, &[(2, 2)]),
-            (11, &[(3, 2)])
+            polls(1, &[Leader { id: 1, term: 1 }]),
+            polls(11, &[Leader { id: 2, term: 2 }]),
+            polls(11, &[Leader { id: 3, term: 2 }])
         ]));
     }
 
     #[test]
     fn a_short_claim_an_old_leader_and_a_program_without_terms_are_not_accused() {
-        let old: &[_] = &[(1, 1), (2, 2)];
-        let new: &[_] = &[(2, 2)];
-        let both: &[_] = &[(1, 2), (2, 2)];
+        let old: &[_] = &[Leader { id: 1, term: 1 }, Leader { id: 2, term: 2 }];
+        let new: &[_] = &[Leader { id: 2, term: 2 }];
+        let both: &[_] = &[Leader { id: 1, term: 2 }, Leader { id: 2, term: 2 }];
         assert!(!finds_two_leaders(&[
-            (30, old),
-            (9, both),
-            (1, new),
-            (9, both),
-            (30, new)
+            polls(30, old),
+            polls(9, both),
+            polls(1, new),
+            polls(9, both),
+            polls(30, new)
         ]));
-        assert!(!finds_two_leaders(&[(30, &[(1, 1)]), (30, &[(2, 1)])]));
+        assert!(!finds_two_leaders(&[
+            polls(30, &[Leader { id: 1, term: 1 }]),
+            polls(30, &[Leader { id: 2, term: 1 }])
+        ]));
     }
 }

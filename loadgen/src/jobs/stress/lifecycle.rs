@@ -93,7 +93,7 @@ pub(super) async fn run(plan: Plan, mut context: JobContext) -> Result<StressRes
         execute(plan, &context).await
     };
     match (outcome, context.machines.lost()) {
-        // A host that is lost after a consistent verdict does not affect the result.
+        // A lost host is worth reporting only if the run did not end with a consistent verdict.
         (Ok(outcome), lost) if outcome.verdict.judgement != Judgement::Consistent => {
             Ok(StressResult {
                 lost_host: lost.map(|lost| lost.to_string()),
@@ -154,10 +154,14 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         || !output.nemesis.crashes.is_empty()
         || !output.failures.is_empty();
     let hosts = cluster.hosts();
-    let mut kept = hosts.is_empty().then(|| KeptDirectories {
-        logs: context.data_dir.clone(),
-        data: context.data_dir.clone(),
-    });
+    let mut kept = if hosts.is_empty() {
+        Some(KeptDirectories {
+            logs: context.data_dir.clone(),
+            data: context.data_dir.clone(),
+        })
+    } else {
+        None
+    };
     if is_data_wanted {
         match cluster.keep_data() {
             Ok(Some(data)) => {

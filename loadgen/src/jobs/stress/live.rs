@@ -126,8 +126,8 @@ impl LiveState {
     }
 
     /// Notes why a read has failed.
-    pub(super) fn read_failed(&self, kind: Kind, trouble: Trouble) {
-        if trouble == Trouble::Status(503) {
+    pub(super) fn read_failed(&self, kind: Kind, error_kind: Trouble) {
+        if error_kind == Trouble::Status(503) {
             *lock(&self.refused_reads).entry(kind).or_default() += 1;
         }
     }
@@ -150,14 +150,14 @@ impl LiveState {
         let incarnations = lock(&self.incarnations).restarts.clone();
         let statuses = poll.await;
         let mut leaders = lock(&self.leaders);
-        let two_leaders = leaders.compare(&statuses, Instant::now());
+        let two_leaders = leaders.record_poll(&statuses, Instant::now());
         let mut term_decrease = None;
         for (&id, status) in &statuses {
             let incarnation = incarnations.get(&id).copied().unwrap_or(0);
             // ⚠ After a restart during the poll, either process may have answered.
             if incarnation == self.incarnation(id) {
-                term_decrease =
-                    term_decrease.or(leaders.compare_term(id, incarnation, status.term));
+                let violation = leaders.record_term(id, incarnation, status.term);
+                term_decrease = term_decrease.or(violation);
             }
         }
         if let Some(text) = two_leaders {
@@ -274,11 +274,11 @@ mod tests {
             Statuses::from([(1, status)])
         };
         live.check_poll(async { response(7) }).await;
-        let last_answer_of_old_process = async {
+        let last_response_of_old_process = async {
             live.replica_starts(1);
             response(8)
         };
-        live.check_poll(last_answer_of_old_process).await;
+        live.check_poll(last_response_of_old_process).await;
         live.check_poll(async { response(6) }).await;
         assert!(live.violations().is_empty());
         live.check_poll(async { response(5) }).await;

@@ -183,7 +183,8 @@ impl ActiveRun<'_> {
         // Ends the tasks that watch the load, once the clients have ended.
         let clients_done = Stop::default();
         let observer = |event: EventKind, id, detail: &str| {
-            journal.nemesis(event.name(), (id > 0).then_some(id), detail);
+            let replica = if id > 0 { Some(id) } else { None };
+            journal.nemesis(event.name(), replica, detail);
             if event == EventKind::Start {
                 live.replica_starts(id);
             }
@@ -202,10 +203,14 @@ impl ActiveRun<'_> {
         let slowness = nemesis.slowness;
         let injecting = async {
             let mut failures = Vec::new();
-            failures.extend(nemesis.execute(plan).await.err());
+            if let Err(failure) = nemesis.execute(plan).await {
+                failures.push(failure);
+            }
             failures.append(&mut nemesis.state.stalls);
             world.load_ended.stop();
-            failures.extend(nemesis.heal().await.err());
+            if let Err(failure) = nemesis.heal().await {
+                failures.push(failure);
+            }
             let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
             // A client that waits for a replica that was down gets its response soon.
             let last_operations = async {
@@ -227,10 +232,13 @@ impl ActiveRun<'_> {
             };
             let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
             let (generator_cpu_s, healed) = tokio::join!(last_operations, healing);
-            let recovery_time = healed.unwrap_or_else(|failure| {
-                failures.push(failure);
-                None
-            });
+            let recovery_time = match healed {
+                Ok(time) => time,
+                Err(failure) => {
+                    failures.push(failure);
+                    None
+                }
+            };
             Recovery {
                 failures,
                 recovery_time,
@@ -291,7 +299,9 @@ impl ActiveRun<'_> {
                 ended.map_err(|_| RunFailure::ListenersBehind(LISTENER_DRAIN_TIMEOUT))
             };
             let reading = self.unless_crashed(&*nemesis.injector.cluster, reading);
-            failures.extend(reading.await.err());
+            if let Err(failure) = reading.await {
+                failures.push(failure);
+            }
         }
         let mut failures: Vec<_> = failures.iter().map(RunFailure::to_string).collect();
         if promises.has(Promise::Metrics) {

@@ -85,7 +85,7 @@ pub struct Job {
     pub faults: Option<Vec<FaultKind>>,
     /// The number of clients. Each has one operation open at a time.
     pub clients: usize,
-    /// The number of rooms that they write to.
+    /// The number of rooms that the clients write to.
     pub rooms: usize,
     /// The order in which the replicas' consensus actors take their messages.
     pub mailbox: Mailbox,
@@ -101,7 +101,7 @@ pub struct Job {
     /// The `telegraft` binary that the replicas run.
     #[serde(skip)]
     pub binary: PathBuf,
-    /// The machines that they run on; by default this one.
+    /// The machines that the replicas run on; by default this one.
     #[serde(skip)]
     pub hosts: Option<HostList>,
     /// The source that the binary was built from.

@@ -120,7 +120,7 @@ struct CounterReading {
 #[derive(Debug)]
 struct ActiveFault {
     target: Target,
-    /// When it is to end.
+    /// The scheduled end of the fault.
     until: Instant,
     /// The counts of all links when it began.
     link_counts_before: LinkCounts,

@@ -152,7 +152,7 @@ impl Plan {
         self.on_hosts.as_ref().is_some_and(|hosts| hosts.tls)
     }
 
-    /// Whether the system promises this.
+    /// Whether the system has this capability.
     pub(super) fn has(&self, promise: Promise) -> bool {
         self.job.system.promises().has(promise)
     }

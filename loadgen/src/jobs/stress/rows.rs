@@ -27,8 +27,11 @@ use crate::jobs::run::sum_of_kinds;
 
 /// Returns the kinds of operations that clients do.
 pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {
-    let inbox = plan.has(Promise::Inbox).then_some(Kind::Inbox);
-    [Kind::Send, Kind::Read].into_iter().chain(inbox).collect()
+    let mut kinds = vec![Kind::Send, Kind::Read];
+    if plan.has(Promise::Inbox) {
+        kinds.push(Kind::Inbox);
+    }
+    kinds
 }
 
 /// Sends the measurements of every second when it is over, until `stop`.
@@ -132,7 +135,11 @@ impl RunFacts<'_> {
             links: config::links(self.plan),
             kinds: &self.plan.kinds,
             system_file: self.plan.job.system.file().map(|file| file.text.as_str()),
-            on_hosts: (!self.hosts.is_empty()).then(|| self.plan.has_tls()),
+            on_hosts: if self.hosts.is_empty() {
+                None
+            } else {
+                Some(self.plan.has_tls())
+            },
         };
         let bytes = serde_json::to_vec(&configuration).expect("plain data has a JSON form");
         RunRow {
@@ -164,7 +171,11 @@ impl RunFacts<'_> {
             verdict: verdict.run_verdict().into(),
             steady: "not judged: faults".into(),
             tls: Some(super::files::spec(self.plan).tls.into()),
-            hosts: (!self.hosts.is_empty()).then(|| self.hosts.join(" ")),
+            hosts: if self.hosts.is_empty() {
+                None
+            } else {
+                Some(self.hosts.join(" "))
+            },
             ..counts.run_row(op, seconds)
         }
     }

@@ -157,7 +157,7 @@ impl Readers {
                 let has_read = self
                     .read_room_after(id, self.rooms[0], 1 << 30, COMMIT_READ_LIMITS)
                     .await;
-                stall_detector.last_read_term = has_read.then_some(term);
+                stall_detector.last_read_term = if has_read { Some(term) } else { None };
             }
             sleep(POLL).await;
         }
@@ -187,7 +187,7 @@ impl Readers {
                 tasks.spawn(async move {
                     // Only Telegraft specifies which failures an election causes.
                     let is_retryable = if readers.promises.has(Promise::Metrics) {
-                        |trouble| matches!(trouble, Trouble::Status(503 | 504))
+                        |error_kind| matches!(error_kind, Trouble::Status(503 | 504))
                     } else {
                         Trouble::is_transient
                     };
@@ -201,7 +201,7 @@ impl Readers {
             let inspector = inspector.clone();
             tasks.spawn(async move {
                 let read = || readers.read_from_leader(&inspector);
-                retry_during_elections(slowness, |trouble| trouble.is_transient(), read).await
+                retry_during_elections(slowness, Trouble::is_transient, read).await
             });
         }
         while let Some(read) = tasks.join_next().await {
@@ -226,7 +226,10 @@ impl Readers {
 
     /// Reads everything from the leader.
     async fn read_from_leader(&self, inspector: &Inspector) -> Result<(), RunFailure> {
-        let (number, _) = leader(&inspector.statuses().await).unwrap_or((1, 0));
+        let number = match leader(&inspector.statuses().await) {
+            Some((number, _term)) => number,
+            None => 1,
+        };
         let replica_index = usize::try_from(number - 1).expect("replicas are few");
         self.read_from_replica(replica_index, Consistency::Linearizable, 0)
             .await

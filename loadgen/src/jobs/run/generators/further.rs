@@ -1,4 +1,4 @@
-//! A remote generator, in its host's agent. It takes the steps of a [`Run`] for its share of the
+//! A remote generator, in its host's agent. It takes the steps of a [`Run`] for its shard of the
 //! clients, and writes no file.
 
 use std::path::{Path, PathBuf};
@@ -18,11 +18,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::orders::{Order, Outcome, RunPart};
+use super::orders::{Assignment, Order, Outcome};
 use crate::hosts::protocol::json;
 use crate::hosts::survey::note_distances;
 use crate::hosts::{Hosts, lock};
-use crate::jobs::run::send::cpu_use_in;
+use crate::jobs::run::send::{CpuUse, cpu_use_in};
 use crate::jobs::run::{ClientRecord, Cluster, Connected, PlannedRun, Run, RunError, RunOptions};
 use crate::launch::pauses::Pauses;
 
@@ -105,10 +105,10 @@ impl GeneratorWorker {
         directory: &Path,
     ) -> Result<(Stage, Value), RunError> {
         Ok(match (stage, order) {
-            (_, Order::SetUp(part)) => {
+            (_, Order::SetUp(assignment)) => {
                 lock(&self.stop).stop();
-                let run = Box::new(build_run(&part, hosts, directory)?);
-                let clients = run.set_up_local_clients(part.ids).await?;
+                let run = Box::new(build_run(&assignment, hosts, directory)?);
+                let clients = run.set_up_local_clients(assignment.ids).await?;
                 (Stage::SetUp { run, clients }, Value::Null)
             }
             (Stage::SetUp { run, clients }, Order::Connect(workload, seed)) => {
@@ -173,28 +173,28 @@ impl GeneratorWorker {
     }
 }
 
-fn build_run(part: &RunPart, hosts: &Hosts, directory: &Path) -> Result<Run, RunError> {
-    let mut settings = part.settings.clone();
-    settings.system = hosts.system(&part.system)?;
+fn build_run(assignment: &Assignment, hosts: &Hosts, directory: &Path) -> Result<Run, RunError> {
+    let mut settings = assignment.settings.clone();
+    settings.system = hosts.system(&assignment.system)?;
     let planned = PlannedRun {
         id: String::new(),
         replay: read_recording(&settings.workload, directory)?,
         settings,
         trial: 1,
-        seed: part.seed,
+        seed: assignment.seed,
         uses_proxies: false,
         turn: None,
     };
-    let endpoints = part.urls.iter().cloned().map(Endpoint::from);
+    let endpoints = assignment.urls.iter().cloned().map(Endpoint::from);
     Ok(Run {
         scenario: planned.scenario()?,
         planned,
         cluster: Cluster::running(endpoints.collect(), None),
         options: RunOptions {
-            drain: part.drain,
-            preheat: part.preheat,
-            share: part.share,
-            ..RunOptions::new("", &part.nonce)
+            drain: assignment.drain,
+            preheat: assignment.preheat,
+            share: assignment.share,
+            ..RunOptions::new("", &assignment.nonce)
         },
         results: ResultDir::open(directory)?,
         stop: Stop::default(),
@@ -223,16 +223,16 @@ async fn send(
     let window = run.window(start);
     let pauses = Pauses::watch().map_err(LoadError::Thread)?;
     let late_start = window.from.elapsed();
-    let (sent, (cpu_s, machine)) = tokio::join!(
+    let (sent, CpuUse { cpu_s, machine }) = tokio::join!(
         run.send(clients, start, Vec::new(), measurements),
         cpu_use_in(window, &run.stop)
     );
     let mut sent = sent?;
     sent.totals.cpu_s = cpu_s;
     sent.totals.paused = pauses.since(start);
-    let part = &mut sent.totals.parts[0];
-    part.machine = machine;
-    part.late_start = late_start;
+    let generator = &mut sent.totals.generators[0];
+    generator.machine = machine;
+    generator.late_start = late_start;
     let outcome = Outcome {
         clients: sent.clients.iter().map(ClientRecord::new).collect(),
         backlog: sent.backlog.into_part(),

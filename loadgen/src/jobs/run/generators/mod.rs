@@ -2,12 +2,12 @@
 //! additional threads of it. "Remote" is relative to the first generator; result files say
 //! "further".
 //!
-//! Each generator has a share of the clients. The remote ones send per-second measurements during
+//! Each generator has a shard of the clients. The remote ones send per-second measurements during
 //! the load, and their totals and ledgers after it. The first one merges them, so the audit and
 //! every later step see one run.
 //!
-//! This file has the first generator's side, and `further.rs` the other. `orders.rs` has their
-//! messages, which the user's command relays. `clock.rs` lets them start together, and
+//! This file has the first generator's side, and `further.rs` the remote side. `orders.rs` has
+//! their messages, which the user's command relays. `clock.rs` lets them start together, and
 //! `refusals.rs` names what they cannot measure.
 
 mod clock;
@@ -23,7 +23,7 @@ use std::time::Duration;
 pub(super) use clock::Clock;
 pub(crate) use further::GeneratorWorker;
 use futures_util::future::join_all;
-use orders::{Order, Outcome, RunPart, Start};
+use orders::{Assignment, Order, Outcome, Start};
 pub(crate) use refusals::check;
 use serde::de::DeserializeOwned;
 use telegraft_formats::results::Testbed;
@@ -44,7 +44,7 @@ const MAX_REPORT_DELAY: Duration = Duration::from_secs(20);
 /// The generators of a job. The default is this process alone.
 #[derive(Clone, Debug, Default)]
 pub struct Generators {
-    /// The name of the first one's host; none unless there are several.
+    /// The name of the first generator's host; none unless there are several.
     pub(super) first_host: Option<String>,
     remotes: Vec<RemoteGenerator>,
 }
@@ -58,8 +58,9 @@ pub(super) struct RemoteGenerator {
 
 impl Generators {
     pub(crate) fn on_hosts(hosts: Option<&Arc<Hosts>>) -> Generators {
-        let Some(hosts) = hosts.filter(|hosts| !hosts.roster.extra_generators.is_empty()) else {
-            return Generators::default();
+        let hosts = match hosts {
+            Some(hosts) if !hosts.roster.extra_generators.is_empty() => hosts,
+            _ => return Generators::default(),
         };
         let roster = &hosts.roster;
         let remote = |&host| RemoteGenerator {
@@ -83,19 +84,29 @@ impl RemoteGenerator {
     }
 }
 
+/// A recording's path on the user's machine, and its path on each generator's host.
+pub(crate) struct RecordingUpload {
+    pub(crate) local_path: PathBuf,
+    pub(crate) remote_path: PathBuf,
+}
+
 /// Sends each remote generator its RTTs to the replicas, and uploads the `recordings`, each from
 /// a local to a remote path. This runs on the user's machine.
 pub(crate) fn prepare_remote_generators(
     hosts: &Hosts,
     testbed: Option<&Testbed>,
-    recordings: &[(PathBuf, PathBuf)],
+    recordings: &[RecordingUpload],
 ) -> Result<(), HostError> {
     let testbed = testbed.expect("the command has surveyed its hosts");
     let remotes = &hosts.roster.extra_generators;
     for (host, generator) in remotes.iter().zip(&testbed.further_generators) {
         let order = Order::NoteDistances(Box::new(testbed.seen_from(generator)));
         hosts.ask::<()>(*host, Request::Order(json(order)))?;
-        for (local_path, remote_path) in recordings {
+        for RecordingUpload {
+            local_path,
+            remote_path,
+        } in recordings
+        {
             hosts.upload(*host, local_path, remote_path)?;
         }
     }
@@ -122,7 +133,7 @@ impl Run {
         &all[..all.len().min(max_generators.saturating_sub(1))]
     }
 
-    /// Returns the share of the clients that this process has. `options.share` is the share that
+    /// Returns the shard of the clients that this process has. `options.share` is the shard that
     /// its results cover.
     pub(super) fn local_share(&self) -> Share {
         match self.remote_generators().len() as u32 {
@@ -140,7 +151,7 @@ impl Run {
         settings.workload.clone_from(self.workload());
         let mut steps = Vec::new();
         for (nth, generator) in (1..).zip(self.remote_generators()) {
-            steps.push(generator.ask::<()>(Order::SetUp(Box::new(RunPart {
+            steps.push(generator.ask::<()>(Order::SetUp(Box::new(Assignment {
                 system: settings.system.name().to_owned(),
                 settings: settings.clone(),
                 seed: self.planned.seed,
@@ -192,9 +203,9 @@ impl Run {
             let loading = async move {
                 generator.ask::<()>(order).await?;
                 let mut outcome = self.fetch_results(generator, start, measurements).await?;
-                let part = &mut outcome.totals.parts[0];
-                part.name = Some(generator.hosts.roster.names[generator.host].clone());
-                part.start_uncertainty = clock.uncertainty();
+                let stats = &mut outcome.totals.generators[0];
+                stats.name = Some(generator.hosts.roster.names[generator.host].clone());
+                stats.start_uncertainty = clock.uncertainty();
                 Ok::<_, HostError>(outcome)
             };
             steps.push(async move { loading.await.inspect_err(|_| self.stop.stop()) });

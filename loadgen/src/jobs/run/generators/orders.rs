@@ -20,7 +20,7 @@ pub(super) enum Order {
     /// From the user's command: fits the time limits to the round trips of this testbed.
     NoteDistances(Box<Testbed>),
     /// Abandons the previous run, and opens the sessions of a new one.
-    SetUp(Box<RunPart>),
+    SetUp(Box<Assignment>),
     /// Opens the connections for a load with this workload and seed.
     Connect(Box<Workload>, u64),
     /// Reads the generator's monotonic clock. The response is a [`Duration`].
@@ -35,9 +35,9 @@ pub(super) enum Order {
     Finish,
 }
 
-/// A generator's part of a run.
+/// What a remote generator needs to set up its shard of a run.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct RunPart {
+pub(super) struct Assignment {
     /// The name of the system.
     pub(super) system: String,
     pub(super) settings: RunSettings,

@@ -35,7 +35,7 @@ impl StressClient {
     pub(in crate::jobs::stress) async fn probe(mut self, probe: Probe) {
         let world = Arc::clone(&self.world);
         self.is_probe = true;
-        // On a shared socket it would wait behind the other clients.
+        // On a shared socket, the probe would wait behind the other clients.
         self.caller.transport = Transport::Http;
         // With few clients, a short run may have no lease read, and the verdict needs one.
         let mut consistencies = vec![Consistency::Linearizable];

@@ -159,7 +159,7 @@ impl StressClient {
             }
             Some(Err(attempt)) => {
                 if let Some(through) = pages::dropped_through(&attempt) {
-                    // The check of the history decides whether the cluster may have dropped them.
+                    // The history checker decides whether the cluster may drop these messages.
                     world.journal.dropped(self.process, &op, through);
                     world.live.reads_of_dropped.fetch_add(1, Ordering::Relaxed);
                     self.record_outcome(kind, &Completion::Fail, began, &tries);

@@ -91,7 +91,8 @@ impl Nemesis<'_> {
             };
             // Without a known leader, the fault hits any replica.
             let has_intended_target = leader.is_some() || *situation == Situation::KilledCluster;
-            let is_tested = under_load.test(*situation).await? && has_intended_target;
+            let is_reached = under_load.test(*situation).await?;
+            let is_tested = is_reached && has_intended_target;
             self.state.tested.insert(*situation, is_tested);
         }
         let journal = &self.readers.journal;
@@ -142,9 +143,12 @@ impl Nemesis<'_> {
                 || !self.wait_until(Instant::now() + STATUS_POLL).await?
             {
                 // A replica with a higher term shows that this leader is deposed.
-                let elected = elected
-                    .filter(|(_, term)| statuses.values().all(|status| status.term <= *term));
-                return Ok(elected.map(|(id, _)| id));
+                if let Some((id, term)) = elected
+                    && statuses.values().all(|status| status.term <= term)
+                {
+                    return Ok(Some(id));
+                }
+                return Ok(None);
             }
         }
     }
@@ -177,7 +181,7 @@ impl Nemesis<'_> {
 struct SituationUnderLoad<'a, 'b> {
     nemesis: &'a mut Nemesis<'b>,
     picker: TargetPicker,
-    /// When its time is up.
+    /// When the situation times out.
     deadline: Instant,
     /// A time at which its last fault was in force.
     last_fault_at: Instant,

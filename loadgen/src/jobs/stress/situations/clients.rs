@@ -79,8 +79,8 @@ impl Clients {
                 .once(&request, replica_index, &mut Tries::default())
                 .await;
             let completion = pages::send_completion(&response, room, &readers.live);
-            let trouble = response.err().map(|failed| failed.trouble);
-            journal.complete_send(process, &op, &completion, id, trouble);
+            let error_kind = response.err().map(|failed| failed.trouble);
+            journal.complete_send(process, &op, &completion, id, error_kind);
             matches!(completion, Completion::Sent { .. })
         }
     }

@@ -221,7 +221,7 @@ impl Harness {
         Ok(())
     }
 
-    /// Waits for something that need not happen. Returns whether it has.
+    /// Polls until `has_happened` holds. Returns false if `limit` passes first.
     pub(super) async fn wait_up_to(
         &mut self,
         limit: Duration,
@@ -241,7 +241,7 @@ impl Harness {
         }
     }
 
-    /// Waits for something that must happen.
+    /// Polls until `has_happened` holds. Fails if the cluster stalls or violates a guarantee.
     pub(super) async fn wait_until(
         &mut self,
         awaited: &str,
@@ -254,7 +254,7 @@ impl Harness {
         Ok(())
     }
 
-    /// Waits for something that must happen while this replica leads.
+    /// Like [`wait_until`](Self::wait_until), but also fails if `leader` is deposed first.
     pub(super) async fn wait_while_leading(
         &mut self,
         leader: NodeId,
@@ -300,7 +300,8 @@ impl Harness {
     /// Commits a message on all these replicas, and returns their leader.
     pub(super) async fn commit_on_all(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
         let leader = self.serve(among).await?;
-        self.wait_for_catch_up(leader, among).await.map(|()| leader)
+        self.wait_for_catch_up(leader, among).await?;
+        Ok(leader)
     }
 
     /// Waits until these replicas have applied the leader's whole log.
@@ -441,7 +442,8 @@ impl Actions for Harness {
             if let Some(leader) = self.observed.leader(among) {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;
-                if self.clients.send(leader, limit).await && has_read {
+                let has_sent = self.clients.send(leader, limit).await;
+                if has_sent && has_read {
                     self.note(format!("{leader} serves a read, and acknowledges a send"));
                     return Ok(leader);
                 }
