@@ -336,7 +336,7 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
         quantities => quantities,
     };
     let styles = series_styles(input.series.iter().map(|&(_, colour)| colour));
-    let header = custom.header(legend_entries(input, &styles));
+    let header = custom.header(legend_entries(input, &styles, custom));
     let plot_width = header.width;
     let panels_top = header.height();
     let columns = if plot_width < WIDTH {
@@ -383,7 +383,18 @@ fn has_trials(input: &Sweep) -> bool {
     input.points().any(|point| point.trials.len() > 1)
 }
 
-fn legend_entries(input: &Sweep, styles: &[SeriesStyle]) -> Vec<(Symbol, String)> {
+/// Counts the trials that are not drawn, because they lie beyond the vertical axis of their panel.
+fn clipped_trials(input: &Sweep, custom: &Custom) -> usize {
+    let mut count = 0;
+    for quantity in &input.quantities {
+        let y = input.y_scale(&quantity.axis, custom);
+        let trials = quantity.all_points().flat_map(|point| &point.trials);
+        count += trials.filter(|trial| !y.contains(**trial)).count();
+    }
+    count
+}
+
+fn legend_entries(input: &Sweep, styles: &[SeriesStyle], custom: &Custom) -> Vec<(Symbol, String)> {
     let symbol = |style: &SeriesStyle| {
         if !input.bars {
             return Symbol::series(*style);
@@ -406,7 +417,11 @@ fn legend_entries(input: &Sweep, styles: &[SeriesStyle]) -> Vec<(Symbol, String)
             shape: Marker::Circle,
             hollow: false,
         };
-        entries.push((symbol, "individual trials".to_owned()));
+        let label = match clipped_trials(input, custom) {
+            0 => "individual trials".to_owned(),
+            count => format!("individual trials ({count} beyond the axis)"),
+        };
+        entries.push((symbol, label));
     }
     if input.points().any(Point::beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));

@@ -119,8 +119,14 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     let wanted = normalized(row);
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
     let rows = || table.preferred_rows.iter().copied().chain(0..keys.len());
+    let old_keys: Vec<String> = table
+        .rows
+        .iter()
+        .map(|row| old_row_key(table, row))
+        .collect();
     let find_row = |matches: fn(&str, &str) -> bool| {
-        rows().find(|at| matches(&normalized(&keys[*at]), &wanted))
+        let find_in = |keys: &[String]| rows().find(|at| matches(&normalized(&keys[*at]), &wanted));
+        find_in(&keys).or_else(|| find_in(&old_keys))
     };
     let found = find_row(begins_with).or_else(|| find_row(matches_with_extra_settings));
     let Some(row_index) = found else {
@@ -161,6 +167,15 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     let text = cells.take_while(|(column, _)| column.kind == ColumnKind::Text);
     let cells = text.map(|(_, cell)| cell.unmarked().shown().trim().to_owned());
     cells.collect::<Vec<String>>().join("/")
+}
+
+/// Returns a row's key in earlier releases, which dropped [`MARK`] from a user's labels too.
+fn old_row_key(table: &Table, row: &[Cell]) -> String {
+    let cells: Vec<Cell> = row
+        .iter()
+        .map(|cell| Cell::text(cell.shown().replace(MARK, "")))
+        .collect();
+    row_key(table, &cells)
 }
 
 /// Returns `key` with `x` instead of `×`, which is hard to type. Also translates `- clients`, the

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report;
+use telegraft_formats::results::{ArrivalModel, RunRow};
 
+use crate::fixtures::{Variant, sweep};
 use crate::{copy, files};
 
 fn read(directory: &Path, name: &str) -> String {
@@ -20,7 +22,24 @@ struct Pages {
 
 /// Writes the report of a fixture.
 fn pages(name: &str) -> Pages {
-    let dir = copy(name);
+    write_pages(copy(name))
+}
+
+/// Writes the report of a user's sweep with the steps 1 to 4.
+fn sweep_pages(set_step: fn(&mut RunRow, usize)) -> Pages {
+    let mut variants: Vec<Variant> = Vec::new();
+    for step in 1..=4 {
+        variants.push(Box::new(move |row| {
+            row.suite = "mine".to_owned();
+            set_step(row, step);
+        }));
+    }
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &variants);
+    write_pages(dir)
+}
+
+fn write_pages(dir: tempfile::TempDir) -> Pages {
     let markdown = report::write(dir.path()).unwrap().markdown;
     let html = read(dir.path(), "report.html");
     Pages {
@@ -178,4 +197,54 @@ fn captions_are_short_and_files_keep_the_definitions() {
     let definition = "Successful operations per second, pooled over trials.";
     assert!(markdown.contains(definition) && !visible_part(&markdown).contains(definition));
     assert!(read(dir.path(), "tables/throughput.tex").contains(definition));
+}
+
+#[test]
+fn a_repeated_plot_keeps_its_file_but_is_shown_once() {
+    let pages = sweep_pages(|row, step| {
+        row.arrival = ArrivalModel::Open.into();
+        row.target_rate_per_s = Some(step as f64 * 2_750.0);
+        row.ok = 930 * step as u64;
+    });
+    for page in [&pages.markdown, &pages.html] {
+        assert_eq!(page.matches("--x rate --y p50,p99").count(), 1);
+    }
+    assert!(pages.dir.path().join("plots/offered-load.svg").exists());
+}
+
+#[test]
+fn a_single_workload_is_not_plotted_by_workload() {
+    let Pages { dir, markdown, .. } = sweep_pages(|row, step| {
+        row.clients = 32 * step.div_ceil(2);
+        row.durability = ["none", "fsync"][step % 2].into();
+    });
+    assert!(!markdown.contains("--x workload"), "{markdown}");
+    assert!(dir.path().join("plots/throughput-workload.svg").exists());
+}
+
+#[test]
+fn a_single_point_is_no_ceiling_of_a_curve() {
+    let pages = sweep_pages(|row, step| {
+        row.clients = [16, 32, 64, 16][step - 1];
+        if step == 4 {
+            row.system = "null".into();
+            row.replicas = 0;
+        }
+    });
+    assert!(read(pages.dir.path(), "plots/throughput-workload.svg").contains(">null"));
+    assert!(!read(pages.dir.path(), "plots/throughput-clients.svg").contains(">null"));
+}
+
+#[test]
+fn the_legend_counts_trials_beyond_the_axis() {
+    let pages = sweep_pages(|row, step| {
+        row.clients = 8 * step;
+        row.ok = if step == 4 && row.trial == 2 {
+            9_300
+        } else {
+            930
+        };
+    });
+    let plot = read(pages.dir.path(), "plots/throughput-clients.svg");
+    assert!(plot.contains("individual trials (1 beyond the axis)"));
 }

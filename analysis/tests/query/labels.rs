@@ -96,3 +96,30 @@ fn columns_named_like_our_settings_keep_their_meaning() {
         "{drawn:?}"
     );
 }
+
+#[test]
+fn contradicting_filters_suggest_a_list() {
+    let query = filtered(&data("well"), "replicas=1 replicas=3");
+    let error = query
+        .table(&TableLayout::default())
+        .unwrap_err()
+        .to_string();
+    assert!(error.ends_with("write --where replicas=1,3"), "{error}");
+}
+
+#[test]
+fn a_missing_ratio_has_a_reason() {
+    let (_dir, path) = user_file("system,clients,throughput\na,1,10\nb,2,20\n");
+    let mut query = query(&path);
+    query.relative_to = "system=a".parse().ok();
+    let text = text(&query);
+    assert!(text.contains("also differs in clients."), "{text}");
+}
+
+#[test]
+fn a_rate_as_baseline_fits_its_sentence() {
+    let mut query = query(&data("search"));
+    query.relative_to = "rate=400".parse().ok();
+    let text = text(&query);
+    assert!(text.contains("relative to 400 ops/s."), "{text}");
+}

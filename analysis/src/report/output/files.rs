@@ -105,7 +105,7 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
         (MARKDOWN.to_owned(), Cow::Borrowed(markdown.as_bytes())),
         (
             PAGE.to_owned(),
-            Cow::Owned(html(&document.arranged()).into_bytes()),
+            Cow::Owned(html(&super::page::arrange(document)).into_bytes()),
         ),
     ];
     for figure in document.figures() {

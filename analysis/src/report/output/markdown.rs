@@ -8,7 +8,7 @@ use crate::report::document::{Block, Document, Figure, Link, Section, Text};
 /// Returns the contents of `report.md`, with links to `plots/NAME.svg`.
 pub(crate) fn markdown(document: &Document) -> String {
     page(
-        &document.arranged(),
+        &super::page::arrange(document),
         &format!("\n{MARKDOWN_MARK}\n"),
         "plots/",
     )

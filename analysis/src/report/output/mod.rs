@@ -2,7 +2,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `markdown.rs`, `html/`, `json.rs` | the whole report |
+//! | `markdown.rs`, `html/`, `page.rs`, `json.rs` | the whole report |
 //! | `summary.rs`, `terminal.rs` | the summary and the main tables, for a terminal |
 //! | `table/`, `values.rs` | single tables in each format, and numbers as LaTeX macros |
 //! | `files.rs`, `own_files.rs`, `earlier.rs` | writing the files, and which files a report may replace |
@@ -13,6 +13,7 @@ pub(crate) mod html;
 pub(crate) mod json;
 pub(crate) mod markdown;
 pub(crate) mod own_files;
+mod page;
 pub(crate) mod summary;
 pub(crate) mod table;
 pub(crate) mod terminal;

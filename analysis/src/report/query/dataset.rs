@@ -111,6 +111,8 @@ pub(crate) struct Level {
     pub(crate) spelled: String,
     /// As in a legend: `added rtt 20 ms`.
     pub(crate) phrase: String,
+    /// As in a sentence: `an added RTT of 20 ms`.
+    pub(crate) prose: String,
     /// The sort key. Values of equal rank keep their order.
     pub(crate) rank: f64,
     pub(crate) is_default: bool,
@@ -192,6 +194,8 @@ pub(crate) enum Flag {
 pub(crate) struct Annotations {
     /// What the rows are.
     pub(crate) caption: Text,
+    /// The dimensions whose common value the caption names.
+    pub(crate) named_dimensions: Vec<&'static str>,
     /// The number and length of the trials. It begins with a space.
     pub(crate) trials: Text,
     /// A sentence with the operation and the filters. It begins with a space.
@@ -199,8 +203,8 @@ pub(crate) struct Annotations {
     pub(crate) conditions: String,
     /// The notes below a table.
     pub(crate) notes: Vec<Text>,
-    /// Names the operation of all rows, if the user chose none.
-    pub(crate) operation: Option<String>,
+    /// The operation of all rows, if the user chose none.
+    pub(crate) operation: Option<Op>,
     pub(crate) has_violation: bool,
 }
 
@@ -226,6 +230,7 @@ impl Level {
             value: SettingValue::Word(text.to_owned()),
             spelled: text.to_owned(),
             phrase: text.to_owned(),
+            prose: text.to_owned(),
             rank: f64::INFINITY,
             is_default: false,
         }

@@ -4,7 +4,8 @@ use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, partition};
 use super::selection::Selection;
 use crate::groups::metric::Metric;
-use crate::lists::{distinct, grouped_by, join_filled};
+use crate::input::op::{ALL, Op};
+use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::wording::phrases::capitalized;
@@ -33,9 +34,56 @@ impl Selection<'_> {
     }
 
     /// Names the operation and the filters: `all operations; replicas=3,5`. May be empty.
-    pub(super) fn scope(&self, operation: Option<String>) -> String {
+    pub(super) fn scope(&self, operation: Option<Op>) -> String {
+        let operation = operation.map(|op| {
+            if op == *ALL {
+                "all operations".to_owned()
+            } else {
+                format!("op={op}")
+            }
+        });
         let filters = self.filters.iter().map(Filter::to_string);
         one_line(&join_filled(operation.into_iter().chain(filters), "; "))
+    }
+
+    /// Names the operation and the filters in a sentence that begins with a space. May be empty.
+    fn scope_in_words(&self, annotations: &Annotations) -> String {
+        let operation = match &annotations.operation {
+            Some(op) if op == ALL => "over all operations".to_owned(),
+            Some(op) => format!("over {op} operations"),
+            None => String::new(),
+        };
+        let values: Vec<String> = self
+            .filters
+            .iter()
+            .filter_map(|filter| self.dimension(&filter.setting).ok())
+            .filter(|dimension| {
+                !annotations
+                    .named_dimensions
+                    .contains(&dimension.name.as_str())
+            })
+            .filter_map(|dimension| self.common_value(dimension))
+            .collect();
+        let conditions = text_if(
+            !values.is_empty(),
+            format!("with {}", listed(&values, "and")),
+        );
+        let scope = one_line(&join_filled([operation, conditions], ", "));
+        text_if(!scope.is_empty(), format!(" Measured {scope}."))
+    }
+
+    /// Returns `None` for several values, which the rows, an axis or the legend name already.
+    fn common_value(&self, dimension: &Dimension) -> Option<String> {
+        let levels = self.rows.iter().flat_map(|row| &dimension.levels[*row]);
+        let is_lacking =
+            |row: &Row| dimension.value(*row).is_none() && !self.dataset.is_null_system(*row);
+        match distinct(levels.map(|level| level.prose.as_str()))[..] {
+            [only] if self.rows.iter().any(is_lacking) => {
+                Some(format!("{only} (where applicable)"))
+            }
+            [only] => Some(only.to_owned()),
+            _ => None,
+        }
     }
 
     /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
@@ -46,7 +94,9 @@ impl Selection<'_> {
             annotations.operation = None;
         }
         let scope = self.scope(annotations.operation.clone());
-        if !scope.is_empty() {
+        if self.is_for_report {
+            annotations.scope = Text::plain(self.scope_in_words(&annotations));
+        } else if !scope.is_empty() {
             annotations.scope = Text::plain(format!(" Selection: {scope}."));
         }
         for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
@@ -54,6 +104,7 @@ impl Selection<'_> {
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
         }
+        annotations.notes.extend(self.missing_reference_note());
         annotations
     }
 

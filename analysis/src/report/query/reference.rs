@@ -4,9 +4,10 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{Dimension, DimensionKind, Flag, MetricInfo, Reading, Row, label};
+use super::dataset::{Dimension, DimensionKind, Flag, MetricInfo, Reading, Row};
 use super::selection::Selection;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, listed};
+use crate::report::document::Text;
 
 /// The dimension of `--relative-to`, and the rows that have its value.
 #[derive(Clone)]
@@ -27,14 +28,35 @@ impl Selection<'_> {
     /// Names the value of `--relative-to`.
     pub(super) fn reference_label(&self) -> Option<String> {
         let References { dimension, rows } = self.references.as_ref()?;
-        Some(label(rows[0], &[dimension]))
+        let level = dimension.levels[rows[0]].as_ref();
+        Some(level.map(|level| level.prose.clone()).unwrap_or_default())
+    }
+
+    /// Names the settings that keep rows from having a reference.
+    pub(super) fn missing_reference_note(&self) -> Option<Text> {
+        let References { dimension, rows } = self.references.as_ref()?;
+        let mut names = Vec::new();
+        for &row in &self.rows {
+            let obstacles = rows
+                .iter()
+                .map(|other| self.obstacles(row, *other, dimension));
+            names.extend(obstacles.min_by_key(Vec::len)?);
+        }
+        if names.is_empty() {
+            return None;
+        }
+        Some(Text::plain(format!(
+            "A ratio needs a baseline that differs only in {}. The closest one also differs in {}.",
+            dimension.name,
+            listed(distinct(names), "and")
+        )))
     }
 
     /// Returns the closest counterpart of a row, unless several are equally close.
     pub(super) fn reference(&self, row: Row) -> Option<Row> {
         let References { dimension, rows } = self.references.as_ref()?;
         let mut candidates = rows.clone();
-        candidates.retain(|other| self.is_counterpart(row, *other, dimension));
+        candidates.retain(|other| self.obstacles(row, *other, dimension).is_empty());
         let by_distance = grouped_by(candidates, |other| self.distance(row, *other));
         let closest = by_distance
             .into_iter()
@@ -48,17 +70,21 @@ impl Selection<'_> {
             .filter(move |dimension| dimension.spelled(row) != dimension.spelled(other))
     }
 
-    /// Whether two rows differ only in the `changed` dimension. Two systems may also differ in
+    /// Names the dimensions besides `changed` in which two rows differ. Two systems may differ in
     /// settings that one of them lacks.
-    fn is_counterpart(&self, row: Row, other: Row, changed: &Dimension) -> bool {
+    fn obstacles(&self, row: Row, other: Row, changed: &Dimension) -> Vec<&str> {
         let is_by_system = changed.setting == Some(Setting::System);
-        self.differences(row, other).all(|dimension| {
+        let may_differ = |dimension: &Dimension| {
             let is_in_both = dimension.value(row).is_some() && dimension.value(other).is_some();
             let is_lacking = !is_in_both && dimension.kind != DimensionKind::Load;
             dimension == changed
                 || dimension.kind == DimensionKind::Tiebreak
                 || is_by_system && is_lacking
-        })
+        };
+        self.differences(row, other)
+            .filter(|dimension| !may_differ(dimension))
+            .map(|dimension| dimension.name.as_str())
+            .collect()
     }
 
     /// The closest row is in the same directory, is selected too, and has the default settings.

@@ -2,6 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::command::shell_word;
 use super::dataset::{
     Dataset, Dimension, DimensionKind, MetricInfo, Reading, Row, partition, same_name,
 };
@@ -22,6 +23,9 @@ pub(crate) struct Selection<'a> {
     pub(super) filters: Vec<Filter>,
     pub(super) references: Option<References<'a>>,
     pub(super) without_intervals: bool,
+    /// A report's captions name the filters in words. Its plots also have single trials, ceilings
+    /// and the labels of points.
+    pub(super) is_for_report: bool,
     /// Sentences on the rows and the metrics that the output lacks.
     pub(super) left_out: Vec<String>,
 }
@@ -62,6 +66,7 @@ impl<'a> Selection<'a> {
             filters: query.filters.clone(),
             references: None,
             without_intervals: query.without_intervals,
+            is_for_report: false,
             left_out: Vec::new(),
         };
         if selection.rows.is_empty() {
@@ -80,9 +85,7 @@ impl<'a> Selection<'a> {
             }
             selection.references = Some(References { dimension, rows });
         }
-        for filter in &query.filters {
-            selection.rows = selection.matching_rows(filter)?;
-        }
+        selection.apply(&query.filters)?;
         let all: Vec<&Dimension> = dimensions.iter().collect();
         if partition(&selection.rows, &all).len() < selection.rows.len() {
             return Err(QueryError::Conflict(
@@ -90,6 +93,24 @@ impl<'a> Selection<'a> {
             ));
         }
         Ok(selection)
+    }
+
+    /// Keeps the rows that match every filter.
+    fn apply(&mut self, filters: &[Filter]) -> Result<(), QueryError> {
+        for (nth, filter) in filters.iter().enumerate() {
+            let rows = self.matching_rows(filter);
+            let is_same_setting = |other: &&Filter| same_name(&other.setting, &filter.setting);
+            if rows.is_err()
+                && let Some(earlier) = filters[..nth].iter().find(is_same_setting)
+            {
+                let both = shell_word(&format!("{earlier},{}", filter.values));
+                return Err(QueryError::Conflict(format!(
+                    "a result must match every --where. For several values, write --where {both}"
+                )));
+            }
+            self.rows = rows?;
+        }
+        Ok(())
     }
 
     /// Splits a filter's values at commas, except for those within a user's label. The longest

@@ -79,7 +79,10 @@ impl<'a> View<'a> {
     }
 
     fn select(&self) -> Result<Selection<'_>, QueryError> {
-        Selection::new(self.dataset, &self.dimensions, &self.query)
+        Ok(Selection {
+            is_for_report: true,
+            ..Selection::new(self.dataset, &self.dimensions, &self.query)?
+        })
     }
 
     pub(crate) fn table_command(&self, layout: &TableLayout) -> String {
@@ -109,8 +112,7 @@ impl<'a> View<'a> {
     }
 
     fn figure(&self, layout: &PlotLayout, heading: Heading) -> Result<Figure, QueryError> {
-        let (mut input, annotations) =
-            Plotter::new(self.select()?, layout)?.for_report().build()?;
+        let (mut input, annotations) = Plotter::new(self.select()?, layout)?.build()?;
         input.heading = heading;
         let mut figure = Figure::from_plot(sweep::draw(&input), "").with_note(annotations.trials);
         figure.caption = annotations.caption.then(annotations.scope).trim_start();

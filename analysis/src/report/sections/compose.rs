@@ -96,8 +96,9 @@ const METHOD: [&str; 3] = [
 /// Where readers find what the report leaves out.
 const FILES: &str = "\
 These tables aggregate all operations. The files in `tables/` also have a row per operation type. \
-The command below a table or plot shows the same values. Run it in the result directory or, for a \
-report of several directories, in their parent.";
+The command below a table or plot shows the same values, without single trials and horizontal \
+ceiling lines. Run it in the result directory or, for a report of several directories, in their \
+parent.";
 
 /// Follows the name of the baseline.
 const NULL_SYSTEM: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \

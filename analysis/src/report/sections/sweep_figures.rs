@@ -9,7 +9,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
-use crate::lists::text_if;
+use crate::lists::{distinct, text_if};
 use crate::plots::Heading;
 use crate::plots::sweep::{self, Point};
 use crate::report::document::{Figure, Text};
@@ -81,9 +81,15 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
         !curve[0].is_open() || context.is_sweep() && curve.iter().any(|group| group.is_overloaded())
     });
     let mut groups = system_limited.concat();
-    // These settings change the ceiling too, so it is a curve.
+    // These settings change the ceiling too, so it is a curve. A single point would seem to bound
+    // the other lines as well.
     if varied.setting.is_load() || varied.setting == Setting::ClientRtt {
-        groups.extend(ceilings(context, &groups));
+        for curve in &system_limited {
+            let points = distinct(ceilings(context, curve));
+            if points.len() > 1 {
+                groups.extend(points);
+            }
+        }
     }
     figures.extend(by_setting(
         context,
@@ -286,12 +292,12 @@ pub(super) fn by_offered_load(context: &Context<'_>) -> Vec<Figure> {
         numbered("offered-load", searches),
         "Response time vs offered load",
     );
-    plot(
-        context,
-        &curves.concat(),
-        &layout(Setting::Rate.name(), LATENCY),
-        &heading,
-    )
+    let layout = layout(Setting::Rate.name(), LATENCY);
+    let mut figures = plot(context, &curves.concat(), &layout, &heading);
+    for (nth, figure) in figures.iter_mut().enumerate() {
+        figure.name = numbered("offered-load", searches + nth);
+    }
+    figures
 }
 
 /// Plots the throughput of each workload beside its ceiling, and beside that of a cluster without
@@ -309,16 +315,30 @@ pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
     if groups.len() < 2 {
         return Vec::new();
     }
+    let name = "throughput-workload";
+    let has_one_workload = distinct(groups.iter().map(|group| &group.config().workload)).len() == 1;
+    let mut by_durability = context.curves_of(Setting::Durability).concat();
+    by_durability.retain(|group| !group.is_open());
+    if has_one_workload && context.is_sweep() && !by_durability.is_empty() {
+        // A sweep has no usual configuration that could stand for the others.
+        let layout = layout(Setting::Durability.name(), &[Metric::AchievedPerS]);
+        return plot(
+            context,
+            &by_durability,
+            &layout,
+            &heading(name, "Throughput by durability"),
+        );
+    }
+    let title = if has_one_workload {
+        format!("Throughput of {}", groups[0].config().workload)
+    } else {
+        "Throughput by workload".to_owned()
+    };
     let layout = PlotLayout {
         series: vec![Setting::System.name().to_owned()],
         ..layout(Key::Workload.name(), &[Metric::AchievedPerS])
     };
-    plot(
-        context,
-        &groups,
-        &layout,
-        &heading("throughput-workload", "Throughput by workload"),
-    )
+    plot(context, &groups, &layout, &heading(name, title))
 }
 
 pub(crate) fn throughput(group: &Group<'_>) -> Point {

@@ -137,6 +137,7 @@ fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
     // Digits alone say nothing in a legend.
     if column.numbers[row].is_some() || !text.contains(char::is_alphabetic) {
         level.phrase = phrase(&[column], &[row]);
+        level.prose.clone_from(&level.phrase);
     }
     Some(level)
 }

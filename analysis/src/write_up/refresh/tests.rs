@@ -209,3 +209,17 @@ fn errors_name_the_line_and_the_known_names() {
     let two = "<!-- /telegraft -->\n<!-- telegraft:table no --><!-- /telegraft -->";
     assert_eq!(refreshed(two).expect_err("two are wrong").len(), 2);
 }
+
+#[test]
+fn a_label_with_a_warning_sign_has_a_key_with_and_without_it() {
+    let columns = [Column::text("label", "label"), Column::number("n", "n", "")];
+    let mut table = Table::new("t", Text::default(), &columns);
+    table.row(vec![Cell::text("⚠ old"), Cell::number(Some(123.0))]);
+    let mut document = document();
+    document.sections[0].table(table);
+    for key in ["t/old/n", "t/⚠ old/n"] {
+        let kind = crate::write_up::markers::MarkerKind::Value;
+        let value = content(&document, kind, key, &|_| Ok(String::new()));
+        assert_eq!(value.ok().as_deref(), Some("123"), "{key}");
+    }
+}

@@ -16,6 +16,9 @@ const GAP: usize = 2;
 /// Cells up to this width are never wrapped.
 const MAX_UNWRAPPED_CELL: usize = 24;
 
+/// Words up to this width are never broken, even if the table then exceeds the terminal.
+const MAX_UNBROKEN_WORD: usize = 12;
+
 /// The only line is below the heads.
 const STYLE: TableStyle =
     TableStyle::new().header_separator(LineStyle::none().fill('─').junction('─'));
@@ -103,7 +106,6 @@ impl Table {
         table
             .load_style(STYLE)
             .set_content_arrangement(ContentArrangement::Dynamic)
-            .set_width(u16::try_from(width).unwrap_or(u16::MAX))
             .set_header(
                 shown_columns
                     .iter()
@@ -139,12 +141,18 @@ impl Table {
                 ColumnKind::Text => CellAlignment::Left,
                 ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
             });
-            // If the table is too wide anyway, comfy-table chooses where to break words.
-            if fits && let Ok(width) = u16::try_from(widths[nth] + 1) {
+            // If the table is too wide, long words are broken, but numbers never are.
+            if !fits && self.columns[shown_columns[nth]].kind == ColumnKind::Text {
+                widths[nth] = widths[nth].min(MAX_UNBROKEN_WORD);
+            }
+            if let Ok(width) = u16::try_from(widths[nth] + 1) {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
+        let least: usize = widths.iter().map(|width| width + GAP).sum();
+        let width = width.max(least.saturating_sub(1));
         table
+            .set_width(u16::try_from(width).unwrap_or(u16::MAX))
             .lines()
             .map(|line| line.trim_end().to_owned())
             .collect()
@@ -190,6 +198,18 @@ mod tests {
         let terminal = table.terminal();
         assert_eq!(terminal.lines().count(), 3, "{terminal}");
         assert!(!terminal.contains('\u{1b}'));
+    }
+
+    #[test]
+    fn numbers_stay_whole_in_a_table_that_is_too_wide() {
+        let mut columns = vec![Column::text("key", "workload"); 15];
+        columns.push(Column::number("n", "ops/s", ""));
+        let mut cells = vec![Cell::text("write-heavy"); 15];
+        cells.push(Cell::number(Some(123_000.0)));
+        let mut table = Table::new("t", Text::default(), &columns);
+        table.row(cells);
+        let [_, rows] = &table.narrow_parts()[0];
+        assert_eq!(rows, &["write-heavy  ".repeat(15) + "123,000"]);
     }
 
     #[test]

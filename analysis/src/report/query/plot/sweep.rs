@@ -44,7 +44,6 @@ pub(crate) struct Plotter<'a> {
     x: XAxis<'a>,
     metrics: Vec<MetricInfo>,
     series: Vec<&'a Dimension>,
-    is_for_report: bool,
 }
 
 pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Output, QueryError> {
@@ -165,14 +164,7 @@ impl<'a> Plotter<'a> {
             x,
             metrics,
             series,
-            is_for_report: false,
         })
-    }
-
-    /// Adds what a report's notes explain: single trials, ceilings and the labels of points.
-    pub(crate) fn for_report(mut self) -> Self {
-        self.is_for_report = true;
-        self
     }
 
     pub(crate) fn build(&mut self) -> Result<(Sweep, Annotations), QueryError> {
@@ -305,7 +297,7 @@ impl<'a> Plotter<'a> {
         };
         if matches!(self.x, XAxis::Metric(_)) {
             input.measured_x = Some(match arranged.lines.along {
-                Some(along) if self.is_for_report => arranged.point_labels(along),
+                Some(along) if self.selection.is_for_report => arranged.point_labels(along),
                 _ => Vec::new(),
             });
         }
@@ -342,7 +334,7 @@ impl<'a> Plotter<'a> {
                     .points
                     .push(self.points(line, metric, &arranged.positions));
             }
-            if self.is_for_report && self.selection.references.is_none() {
+            if self.selection.is_for_report && self.selection.references.is_none() {
                 panel.ceilings = self.ceilings(&arranged.lines, metric);
             }
             input.quantities.push(panel);
@@ -434,7 +426,7 @@ impl<'a> Plotter<'a> {
         {
             reading.flags.push(Flag::RunsWithErrors);
         }
-        if self.is_for_report
+        if self.selection.is_for_report
             && self.selection.reference(row) == Some(row)
             && let Some(ratio) = &mut reading.estimate
         {
@@ -445,7 +437,8 @@ impl<'a> Plotter<'a> {
             });
         }
         let mut trials = self.selection.dataset.trials(row, metric);
-        if !self.is_for_report || self.selection.references.is_some() || trials.len() == 1 {
+        if !self.selection.is_for_report || self.selection.references.is_some() || trials.len() == 1
+        {
             trials.clear();
         }
         Some(Point {

@@ -8,6 +8,7 @@ use super::Results;
 use super::entry::Entry;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
+use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
 use crate::report::document::Text;
@@ -17,6 +18,9 @@ use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
+
+/// The settings that a caption names, if all rows share their value.
+const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::Replicas)];
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -63,6 +67,7 @@ impl Results<'_> {
         let described_runs = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
             caption: Text::plain(common_subject(&groups)),
+            named_dimensions: SUBJECT.map(Key::name).to_vec(),
             trials: extent,
             scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described_runs).line(),
@@ -102,7 +107,7 @@ fn differ_in(groups: &[&Group<'_>], property: fn(&Run) -> usize) -> bool {
 
 /// For example `All with chat, 3 replicas.`
 fn common_subject(groups: &[&Group<'_>]) -> String {
-    let common = [Key::Workload, Key::Of(Setting::Replicas)].map(|key| {
+    let common = SUBJECT.map(|key| {
         // `null` has no replicas, and must not hide the size of the clusters beside it.
         let with_value = groups
             .iter()
@@ -114,10 +119,10 @@ fn common_subject(groups: &[&Group<'_>]) -> String {
     text_if(!common.is_empty(), format!("All with {common}."))
 }
 
-fn operation(groups: &[&Group<'_>]) -> String {
+fn operation(groups: &[&Group<'_>]) -> Op {
     match distinct(groups.iter().flat_map(|group| group.operations()))[..] {
-        [only] => format!("op={only}"),
-        _ => "all operations".to_owned(),
+        [only] => only.clone(),
+        _ => ALL.clone(),
     }
 }
 

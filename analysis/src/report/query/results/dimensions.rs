@@ -103,6 +103,7 @@ impl Entry<'_> {
             value: SettingValue::Number(trial.into()),
             spelled: trial.to_string(),
             phrase: format!("trial {trial}"),
+            prose: format!("trial {trial}"),
             rank: trial.into(),
             is_default: false,
         })
@@ -128,7 +129,24 @@ impl Entry<'_> {
                 Setting::MessageBytes | Setting::Build | Setting::Cpus => key.phrase(&self.group),
                 _ => setting.label(line),
             },
+            prose: prose(setting, &self.group),
             rank: setting.rank(line),
         })
+    }
+}
+
+/// Names a group's value so that it can follow "with" or "relative to".
+fn prose(setting: Setting, group: &Group<'_>) -> String {
+    let amount = setting.amount(group.config());
+    match (setting, Results::spelled(group, setting).as_str()) {
+        (Setting::Consistency, _) => format!("{amount} reads"),
+        (Setting::Durability, "fsync") => amount,
+        (Setting::Transport, "http") => "HTTP".to_owned(),
+        (Setting::Transport, "websocket") => "WebSocket".to_owned(),
+        (Setting::Mailbox, "lanes") => "a priority mailbox".to_owned(),
+        (Setting::Rtt, "0ms") => "no added RTT".to_owned(),
+        (Setting::Rtt, _) => format!("an added RTT of {amount}"),
+        (Setting::SyncTime, "0ms") => "no added fsync delay".to_owned(),
+        _ => Key::Of(setting).phrase(group),
     }
 }
