@@ -154,7 +154,7 @@ async fn killing_the_leader_loses_no_acknowledged_message() {
     assert!(
         results
             .text("report.md")
-            .contains("How long do writes fail after a fault?")
+            .contains("How does a fault affect writes?")
     );
     // The leader before the fault and the one after it.
     let cluster = results.dir.read_cluster().expect("cluster.csv exists").rows;

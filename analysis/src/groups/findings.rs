@@ -50,6 +50,8 @@ pub(crate) struct Saturation {
     pub(crate) sustained_per_s: Option<f64>,
     /// The lowest rate that overloaded the cluster.
     pub(crate) overloaded_per_s: Option<f64>,
+    /// The rates between these two that have no valid run. The cluster may sustain them too.
+    pub(crate) unmeasured_per_s: Vec<f64>,
     /// The highest throughput at any rate.
     pub(crate) peak_per_s: Option<f64>,
 }
@@ -64,9 +66,18 @@ impl Saturation {
             .take_while(|group| !group.is_overloaded())
             .count();
         let offered = |at: usize| measured.get(at)?.config().target_rate_per_s;
+        let sustained_per_s = sustained_count.checked_sub(1).and_then(offered);
+        let overloaded_per_s = offered(sustained_count);
+        let unmeasured_per_s = curve
+            .iter()
+            .filter_map(|group| group.config().target_rate_per_s)
+            .filter(|rate| sustained_per_s.is_none_or(|sustained| *rate > sustained))
+            .filter(|rate| overloaded_per_s.is_none_or(|overloaded| *rate < overloaded))
+            .collect();
         Saturation {
-            sustained_per_s: sustained_count.checked_sub(1).and_then(offered),
-            overloaded_per_s: offered(sustained_count),
+            sustained_per_s,
+            overloaded_per_s,
+            unmeasured_per_s,
             peak_per_s: curve
                 .iter()
                 .copied()

@@ -13,7 +13,7 @@ use telegraft_formats::results::{OrOther, RunRow};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Transport;
 
-use crate::fixtures::{Variant, sweep};
+use crate::fixtures::{Variant, steady_sweep, sweep};
 
 fn variant(system: System, transport: Transport, sends: u64) -> Variant {
     Box::new(move |row: &mut RunRow| {
@@ -88,9 +88,17 @@ fn load(replicas: usize, clients: usize, sends: u64, median_ms: f64) -> Variant 
 }
 
 fn paper_of(trials: u32, variants: &[Variant]) -> impl Fn(&str) -> String + use<> {
+    paper_with(sweep, trials, variants)
+}
+
+fn paper_with(
+    write: fn(&Path, u32, &[Variant]),
+    trials: u32,
+    variants: &[Variant],
+) -> impl Fn(&str) -> String + use<> {
     let dir = tempfile::tempdir().unwrap();
     let results = dir.path().join("results");
-    sweep(&results, trials, variants);
+    write(&results, trials, variants);
     // The lower bound on latency needs the duration of an fsync after an overwrite.
     let path = results.join("environment.json");
     let mut machine: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -207,7 +215,7 @@ fn the_conclusions_follow_from_the_data() {
             "no stress run has checked consistency",
         ),
     ] {
-        let conclusions = paper_of(trials, &variants)("conclusions");
+        let conclusions = paper_with(steady_sweep, trials, &variants)("conclusions");
         assert!(
             conclusions.contains(conclusion),
             "{conclusion} in {conclusions}"

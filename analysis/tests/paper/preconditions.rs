@@ -8,8 +8,8 @@ use telegraft_formats::results::{ArrivalModel, RunRow};
 use telegraft_formats::suite::{self, Overrides};
 use telegraft_test_support::{ensure_column, set_cells};
 
-use super::{load, paper, paper_of};
-use crate::fixtures::{Variant, sweep};
+use super::{load, paper, paper_of, paper_with};
+use crate::fixtures::{Variant, steady_sweep, sweep};
 
 fn set_column(results: &Path, column: &str, value: &str) {
     let path = results.join("runs.csv");
@@ -105,7 +105,7 @@ fn only_a_reliable_bound_of_a_single_client_explains_the_latency() {
             row.client_rtt_us = Some(0);
             row.bandwidth_bytes_per_s = bandwidth;
         });
-        let generated = paper_of(1, &[with_rtt]);
+        let generated = paper_with(steady_sweep, 1, &[with_rtt]);
         let text = generated("conclusions");
         assert_eq!(
             text.contains("network or disk matters"),
@@ -137,4 +137,60 @@ fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
         assert!(text.contains("up to 50 % below the offered rate"), "{text}");
         assert_eq!(text.contains("lower --rate"), is_advised, "{text}");
     }
+}
+
+#[test]
+fn a_bound_between_the_p10_and_the_median_is_unreliable() {
+    // The fixture's p10 is about 0.6 times its median.
+    for (median_ms, is_unreliable) in [(90.0, true), (160.0, false)] {
+        let with_rtt: Variant = Box::new(move |row| {
+            load(3, 1, 930, median_ms)(row);
+            row.rtt_us = Some(80_000);
+            row.client_rtt_us = Some(0);
+        });
+        let table = paper_of(1, &[with_rtt])("latency-table");
+        assert_eq!(table.contains("unreliable"), is_unreliable, "{table}");
+    }
+}
+
+#[test]
+fn a_paper_on_deliveries_leads_with_them() {
+    let generated = paper(&crate::committed("delivery"));
+    assert!(generated("abstract").contains("delivery latency"));
+    assert!(generated("latency-table").contains("tab:delivery"));
+    assert!(!generated("conclusions").contains("users would"));
+}
+
+#[test]
+fn a_users_suite_with_a_second_experiment_is_no_sweep_of_replicas() {
+    let other: Variant = Box::new(|row| row.workload = "other".to_owned());
+    let dir = tempfile::tempdir().unwrap();
+    sweep(
+        dir.path(),
+        1,
+        &[load(1, 64, 930, 1.0), load(3, 64, 465, 1.0), other],
+    );
+    set_column(dir.path(), "suite", "my-exam");
+    assert!(paper(dir.path())("conclusions").contains("from 1 to 3 replicas"));
+}
+
+#[test]
+fn a_sweep_leaves_questions_unanswered_only_without_valid_runs() {
+    let dir = busy_machine("suite", "mine");
+    let generated = paper(dir.path());
+    for name in ["actors-answer", "consistency-answer"] {
+        assert!(!generated(name).contains("not answer"), "{name}");
+    }
+    let out = tempfile::tempdir().unwrap();
+    let unanswered = || {
+        report::write_paper(&[dir.path().to_owned()], out.path())
+            .unwrap()
+            .unanswered
+    };
+    assert_eq!(unanswered(), ["consistency"]);
+    set_column(dir.path(), "verdict", "invalid:generator-saturated");
+    assert_eq!(
+        unanswered(),
+        ["actors", "consistency", "speed", "latency", "replicas"]
+    );
 }

@@ -331,8 +331,12 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
                 answer(&draft, Question::Latency).contains("tables/results.md"),
                 is_sweep
             );
+            let generated = paper(&dir.path().join("results"));
+            let conclusions = generated("conclusions");
+            assert_eq!(generated("speed-table").contains("tab:results"), is_sweep);
+            assert_eq!(conclusions.contains("tab:effects"), is_sweep);
+            assert_eq!(conclusions.contains("users would"), !is_sweep);
             if question == Question::Replicas {
-                let conclusions = paper(&dir.path().join("results"))("conclusions");
                 assert_eq!(
                     conclusions.contains("from 3 to 5 replicas"),
                     !is_sweep,
@@ -360,4 +364,29 @@ fn a_remark_leaves_room_for_the_ceiling_and_the_audit() {
         &draft.styled_summary(""),
         &["ceiling  p50 ms  p99 ms  audit", "⚠ 2,750", "⚠ 3/5 valid"],
     );
+}
+
+#[test]
+fn saturation_names_the_rates_without_a_valid_run() {
+    let variants = [500_u32, 2_000, 8_000].map(|rate| {
+        variant(move |row| {
+            row.arrival = "open".into();
+            row.target_rate_per_s = Some(f64::from(rate));
+            match rate {
+                2_000 => row.verdict = "invalid:generator-saturated".into(),
+                8_000 => row.unfinished = 465,
+                _ => {}
+            }
+        })
+    });
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &variants);
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    assert_has(
+        answer(&draft, Question::Sweep),
+        &["at least 500", "no valid run at 2,000"],
+    );
+    assert_has(&draft.styled_summary(""), &["⚠ No valid run at 2,000"]);
+    let row = &json(&draft)["tables"]["saturation"]["rows"][0];
+    assert_eq!(row["sustained_per_s"].as_f64(), Some(500.0), "{row}");
 }

@@ -4,10 +4,13 @@ use super::conclusions::{
     self, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
 };
 use super::{latency, speed, sweep};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::Text;
 use crate::report::sections::results::failover;
+use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::sections::warnings;
@@ -17,9 +20,10 @@ use crate::report::wording::{caveats, site};
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
 /// Returns the paragraphs of the abstract. Without a conclusion on the title's question, it says
-/// what was varied and measured.
+/// what the `experiment`, which may include other systems, varied and measured.
 pub(super) fn paragraphs(
     context: &Context<'_>,
+    experiment: &Context<'_>,
     summary: &Summary,
     versions: Option<&Versions<'_, '_>>,
 ) -> [Text; 4] {
@@ -42,8 +46,8 @@ pub(super) fn paragraphs(
         "No stress run was made. Post-run audits can check only the final state."
     };
     let main_group = speed::main_group(context).or(latency::main_groups(context).first().copied());
-    let covered = if context.is_sweep() {
-        context.all()
+    let covered = if context.is_users_experiment() {
+        experiment.all()
     } else {
         present([main_group])
     };
@@ -71,14 +75,17 @@ pub(super) fn paragraphs(
     if consensus.is_some() || replicas.is_some() {
         opening.insert_str(0, "What does consensus cost a chat service? ");
     } else {
-        set_up = sweep::set_up(context);
+        set_up = sweep::set_up(experiment);
     }
     // A sweep has no main configuration whose values the abstract could quote.
     let mut speed = None;
     let mut outage = None;
-    if !context.is_sweep() {
-        speed =
-            speed::rate_for_abstract(context).or_else(|| latency::sentence(context, main_group?));
+    if !experiment.is_sweep() {
+        speed = match main_group.map(Group::leading_metric) {
+            Some(Metric::DeliveryLatency) => deliveries(context),
+            _ => speed::rate_for_abstract(context)
+                .or_else(|| latency::sentence(context, main_group?)),
+        };
         outage = failover::outage_for_abstract(context);
     }
     let gaps = conclusions::coverage_gaps_note(context);

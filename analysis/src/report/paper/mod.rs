@@ -25,6 +25,7 @@ use crate::report::output::table::latex::escape;
 use crate::report::output::{own_files, values};
 use crate::report::sections::compose::compose;
 use crate::report::sections::left_out::Hidden;
+use crate::report::sections::results::places;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::sections::{threats, warnings};
@@ -83,13 +84,25 @@ pub fn write_paper_with(
     // These notes are for the author, so the command prints them.
     data.unused.clear();
     // Only the comparison of systems and the macros see all results.
-    let context = Context::new(&data);
     let all_systems = Context::new(&all_data);
+    let mut context = Context::new(&data);
+    context.is_part_of_sweep = sweep::compares_systems(&all_systems);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
     let versions = Versions::find(&all_systems);
     let versions = versions.as_ref();
-    let sections = questions::sections(&context, &summary, &document, &all_systems, versions);
+    let mut sections = questions::sections(&context, &summary, &document, &all_systems, versions);
+    let overall_document;
+    let (experiment, experiment_document) = if context.is_part_of_sweep {
+        overall_document = compose(&all_systems, &Summary::new(&all_systems));
+        (&all_systems, &overall_document)
+    } else {
+        (&context, &document)
+    };
+    if experiment.is_sweep() {
+        sweep::show_only_results(experiment, experiment_document, &mut sections);
+    }
+    sections.iter_mut().for_each(PaperSection::finish);
     let mut notes: Vec<String> = all_data
         .of_others()
         .map(|other| {
@@ -111,6 +124,9 @@ pub fn write_paper_with(
     let answered = sections.iter().filter(|section| !section.answer.is_empty());
     let switches = answered.filter_map(|section| Some(define(section.switch?, "")));
     let mut macros = values + &subject_macros(&context) + &switches.collect::<String>();
+    if places::has_sites(&context) {
+        macros += &define("HasSites", "");
+    }
     if criterion.is_some() {
         macros += &define(microbench::SWITCH, "");
     }
@@ -118,14 +134,14 @@ pub fn write_paper_with(
         ("values".to_owned(), macros),
         (
             "abstract".to_owned(),
-            latex_abstract(&context, &summary, versions),
+            latex_abstract(&context, experiment, &summary, versions),
         ),
         ("method".to_owned(), method(&context, &document, versions)),
         ("threats".to_owned(), threats_section(&context)),
         (
             "conclusions".to_owned(),
             lessons(&conclusions::conclusions(&context, &summary, versions))
-                + &sweep::effects(&context, &document).unwrap_or_default(),
+                + &sweep::effects(experiment, experiment_document).unwrap_or_default(),
         ),
     ];
     let mut files = Vec::new();
@@ -139,7 +155,10 @@ pub fn write_paper_with(
     for section in &sections {
         let floats = figures(section).map(|(name, figure)| float(&name, figure));
         texts.extend([
-            (format!("{}-answer", section.name), answer(section, &data)),
+            (
+                format!("{}-answer", section.name),
+                answer(section, &context),
+            ),
             (format!("{}-figure", section.name), floats.collect()),
             (format!("{}-table", section.name), tables(section)),
         ]);
@@ -156,9 +175,9 @@ pub fn write_paper_with(
     }));
     replace_generated(&out.join(GENERATED), &files)?;
     let unanswered = sections.iter().filter(|section| {
-        let is_unanswered = section.answer.is_empty()
-            || section.name == "consistency" && section.missing_evidence.is_some();
-        is_unanswered && section.switch.is_none() && section.command(&data.subject).is_some()
+        is_unanswered(section, &context)
+            && section.switch.is_none()
+            && section.command(&data.subject).is_some()
     });
     // A configuration of a later directory may fit into no table.
     if data.sources.len() > 1
@@ -187,6 +206,20 @@ pub fn write_paper_with(
         .concat(),
         unanswered: unanswered.map(|section| section.name).collect(),
     })
+}
+
+fn is_unanswered(section: &PaperSection, context: &Context<'_>) -> bool {
+    if section.name == "consistency" {
+        section.missing_evidence.is_some()
+    } else if context.is_users_experiment() {
+        // Any valid run may bear on any question.
+        context
+            .groups
+            .iter()
+            .all(|group| group.valid_runs.is_empty())
+    } else {
+        section.answer.is_empty()
+    }
 }
 
 /// Replaces files in a directory. Fails before writing if one of them was not generated.
@@ -293,7 +326,7 @@ fn subject_macros(context: &Context<'_>) -> String {
         Subject::Peer(_) => "IsOtherSystem",
     };
     let name = define("SubjectName", context.data.subject.name());
-    let sweep = text_if(context.is_sweep(), define("IsSweep", ""));
+    let sweep = text_if(context.is_users_experiment(), define("IsSweep", ""));
     define("TelegraftVersion", &version) + &name + &define(switch, "") + &sweep
 }
 
@@ -303,10 +336,12 @@ fn define(name: &str, text: &str) -> String {
 
 fn latex_abstract(
     context: &Context<'_>,
+    experiment: &Context<'_>,
     summary: &Summary,
     versions: Option<&Versions<'_, '_>>,
 ) -> String {
-    let texts = abstract_text::paragraphs(context, summary, versions).map(|text| paragraph(&text));
+    let texts = abstract_text::paragraphs(context, experiment, summary, versions)
+        .map(|text| paragraph(&text));
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
         texts.concat().trim_end()
@@ -367,8 +402,15 @@ fn method(
     paragraphs.concat() + &paragraph(&Text::plain(origin(context.data) + &versions))
 }
 
-fn answer(section: &PaperSection, data: &Data) -> String {
-    let with_advice = |missing_evidence: &str| match section.command(&data.subject) {
+fn answer(section: &PaperSection, context: &Context<'_>) -> String {
+    let data = context.data;
+    let is_users_experiment = context.is_users_experiment();
+    let command = if is_users_experiment {
+        None
+    } else {
+        section.command(&data.subject)
+    };
+    let with_advice = |missing_evidence: &str| match command {
         Some(_) if data.has_failed_runs() => paragraph(&Text::parse(&format!(
             "{missing_evidence} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
         ))),
@@ -378,6 +420,9 @@ fn answer(section: &PaperSection, data: &Data) -> String {
         None => paragraph(&Text::parse(missing_evidence)),
     };
     if section.answer.is_empty() {
+        if is_users_experiment {
+            return paragraph(&Text::plain(sweep::SEE_RESULTS));
+        }
         return with_advice("*These results do not answer this question.*");
     }
     let figures: Vec<_> = figures(section)

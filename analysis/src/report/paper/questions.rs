@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, latency, replicas, speed, sweep};
+use super::{conclusions, latency, replicas, speed};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -19,6 +19,8 @@ use crate::report::wording::{caveats, english, phrases, site};
 
 const NO_STRESS: &str =
     "These results do not answer this question, because an audit checks only the final state.";
+
+const ONLY_AUDITS: &str = "No stress run was made, and an audit checks only the final state.";
 
 const TOTAL_ORDER: &str =
     "The checker found a total order of the messages that is consistent with every response.";
@@ -46,6 +48,16 @@ pub(super) struct PaperSection {
 }
 
 impl PaperSection {
+    /// Typesets the tables. Drops the empty ones, and the floats of a section without an answer.
+    pub(super) fn finish(&mut self) {
+        if self.answer.is_empty() {
+            self.figures.clear();
+            self.tables.clear();
+        }
+        self.tables.retain(|table| !table.is_empty());
+        self.tables.iter_mut().for_each(typeset);
+    }
+
     /// Returns the command that measures the answer. Returns `None` if no command does so for
     /// this subject.
     pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
@@ -67,7 +79,7 @@ pub(super) fn sections(
     all_systems: &Context<'_>,
     versions: Option<&Versions<'_, '_>>,
 ) -> [PaperSection; 9] {
-    let mut sections = [
+    [
         actors_section(context, document),
         consistency_section(context, summary, document),
         throughput_section(context, summary, document),
@@ -77,19 +89,7 @@ pub(super) fn sections(
         replicas_section(context, summary, document),
         versions_section(all_systems, versions),
         systems_section(all_systems, versions),
-    ];
-    if context.is_sweep() {
-        sweep::show_only_results(context, document, &mut sections);
-    }
-    for section in &mut sections {
-        let is_answered = !section.answer.is_empty();
-        section.figures.retain(|_| is_answered);
-        section
-            .tables
-            .retain(|table| is_answered && !table.is_empty());
-        section.tables.iter_mut().for_each(typeset);
-    }
-    sections
+    ]
 }
 
 pub(super) fn typeset(table: &mut Table) {
@@ -167,11 +167,16 @@ fn consistency_section(
         .filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
+    let limit = if context.is_users_experiment() {
+        ONLY_AUDITS
+    } else {
+        NO_STRESS
+    };
     let gaps = paragraph(stress::gaps_in_sentences(context));
     PaperSection {
         name: "consistency",
         answer: [verdict, joined(evidence), joined(secondary_findings), gaps].concat(),
-        missing_evidence: is_unanswered.then_some(NO_STRESS),
+        missing_evidence: is_unanswered.then_some(limit),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
         tables: present([situations, stress_table.or(lags)]),
@@ -234,11 +239,16 @@ fn latency_section(
 ) -> PaperSection {
     let loads = latency::main_groups(context);
     let sentence = |group: &&Group<'_>| latency::sentence(context, group);
-    let mut times: Vec<String> = loads.iter().filter_map(sentence).collect();
+    let mut times = present([results::latency::deliveries(context)]);
+    let deliveries = if times.is_empty() {
+        None
+    } else {
+        table(document, TableId::Delivery)
+    };
+    times.extend(loads.iter().filter_map(sentence));
     times.extend(present([
         own_program::delayed_ack(all_systems, Audience::Examiner),
         results::latency::pool_wait_caveat(context),
-        results::latency::deliveries(context),
         results::growth::answer(context),
     ]));
     let hints = own_program::hints(context);
@@ -260,6 +270,7 @@ fn latency_section(
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
         tables: present([
+            deliveries,
             Some(latency::table(context)),
             lower_bounds.or(intervals),
             outages,

@@ -118,7 +118,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
         load.join(", "),
         median.unwrap_or_default()
     );
-    phrases::ended_with_load(context, &text, group, &Setting::ALL)
+    phrases::ended_with_trials(&text, group)
 }
 
 /// Tabulates the usual and the fastest configuration, and those of the plot by clients. If the

@@ -29,12 +29,27 @@ const REPLACED_TABLES: [TableId; 4] = [
 /// The same for these columns of the table of replicas.
 const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
+/// Stands in a section that has no table of its own.
+pub(super) const SEE_RESULTS: &str =
+    "The results of the experiment are in the other parts of this section.";
+
+/// Whether the first directory is a sweep that compares the subject with other systems.
+pub(super) fn compares_systems(all_systems: &Context<'_>) -> bool {
+    let mut curves = all_systems.curves_of(Setting::System);
+    curves.retain(|curve| curve.iter().all(|group| group.directory() == 0));
+    all_systems.is_sweep()
+        && curves
+            .iter()
+            .flatten()
+            .any(|group| all_systems.is_subject(group))
+}
+
 /// Says what was varied and what was measured. Returns `None` if nothing was varied.
 pub(super) fn set_up(context: &Context<'_>) -> Option<String> {
     if context.varied.is_empty() {
         return None;
     }
-    let groups = context.select(|group| !group.is_stress() && context.is_subject(group));
+    let groups = sweep::groups(context);
     let settings = context
         .varied
         .iter()

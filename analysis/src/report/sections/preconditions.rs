@@ -55,7 +55,7 @@ impl Claim {
     pub(crate) fn is_allowed(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         let allowed = self.allowed_settings();
         let mut changed = Setting::further().filter(|setting| setting.is_unusual(group.config()));
-        !context.is_sweep()
+        !context.is_users_experiment()
             && !group.is_stress()
             && self.allows_load(context, group)
             && changed.all(|setting| allowed.contains(&setting))
@@ -81,7 +81,10 @@ impl Claim {
             Claim::ReplicationCost | Claim::CpuCost => is_normal && is_closed,
             Claim::CpuLimitHelps => is_normal && group.config().replicas <= MAX_LIMITED_REPLICAS,
             Claim::ActorDesign => is_overload && is_closed && !group.has_faults(),
-            Claim::PerceivedLatency => is_normal && (is_closed || group.keeps_up()),
+            Claim::PerceivedLatency => {
+                let is_about_requests = group.leading_metric() == group.load_metric();
+                is_normal && is_about_requests && (is_closed || group.keeps_up())
+            }
             // Only a single client never queues.
             Claim::LatencyCause => is_normal && is_closed && group.config().clients == 1,
             Claim::FailoverTime => {

@@ -163,7 +163,7 @@ const TOPICS: [Topic; 11] = [
     },
     Topic {
         anchor: "failover",
-        title: "How long do writes fail after a fault?",
+        title: "How does a fault affect writes?",
         table: TableId::Failover,
         answers: |context, all_systems| {
             // If systems are compared, this answer compares them too, and follows the one on their

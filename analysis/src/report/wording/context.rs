@@ -36,6 +36,8 @@ pub(crate) struct Context<'a> {
     pub(crate) groups: Vec<Group<'a>>,
     /// The settings with several values. The report begins with the first, if it is swept.
     pub(crate) varied: Vec<Varied>,
+    /// Whether these are one system's results from a sweep of systems.
+    pub(crate) is_part_of_sweep: bool,
     /// Pairs of a workload's name and a load setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::program_data`].
@@ -58,6 +60,7 @@ impl<'a> Context<'a> {
             data,
             varied: varied(&groups),
             groups,
+            is_part_of_sweep: false,
             varied_loads,
             of_program: data.program_data.as_deref().map(Context::new).map(Box::new),
         };
@@ -134,11 +137,37 @@ impl<'a> Context<'a> {
         let first_directory = self.groups.iter().map(Group::directory).min().unwrap_or(0);
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
-            // Every built-in suite is designed to compare cluster sizes and systems.
+            // Every built-in suite compares cluster sizes and systems, and so does a copy of one
+            // with its several experiments.
             let is_designed = has_headline(first)
-                || !varied.is_general_setting() && is_from_built_in_suite(first);
+                || !varied.is_general_setting()
+                    && (is_from_built_in_suite(first) || !self.covers(varied, first_directory));
             !is_designed && first.directory() == first_directory && !self.source(first).is_search()
         })
+    }
+
+    /// Whether all benchmarks of clusters in a directory lie on the curves of a setting.
+    fn covers(&self, varied: &Varied, directory: usize) -> bool {
+        let points = self.curves(varied).concat();
+        self.benchmarks()
+            .iter()
+            .filter(|group| group.directory() == directory)
+            .all(|group| points.contains(group))
+    }
+
+    fn benchmarks(&self) -> Vec<&Group<'a>> {
+        self.select(|group| !group.is_null_system() && !group.is_stress())
+    }
+
+    /// Whether the results are a user's own comparison, of settings or only of workloads. Its
+    /// question is unknown.
+    pub(crate) fn is_users_experiment(&self) -> bool {
+        let benchmarks = self.benchmarks();
+        let workloads = distinct(benchmarks.iter().map(|group| &group.config().workload));
+        let compares_workloads = self.varied.is_empty()
+            && workloads.len() > 1
+            && !benchmarks.iter().copied().any(is_from_built_in_suite);
+        self.is_sweep() || self.is_part_of_sweep || compares_workloads
     }
 
     /// Returns the effects of a setting over all its curves.
@@ -276,6 +305,7 @@ impl<'a> Context<'a> {
     }
 }
 
+/// Results record only the name of their suite, so a user's file with such a name also matches.
 fn is_from_built_in_suite(group: &Group<'_>) -> bool {
     static SUITES: LazyLock<Vec<BuiltIn>> = LazyLock::new(built_in_suites);
     SUITES

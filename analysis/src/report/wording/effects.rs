@@ -24,8 +24,8 @@ const QUOTIENT_TOLERANCE: f64 = 0.02;
 
 const CAPTION: &str = "Each ratio is the metric after the change, divided by the metric before it.";
 
-const PER_TRIAL_NOTE: &str = "Ratios are computed per trial, so they can differ from the pooled results. \
-    Pairing drops a trial that only one side has.";
+const PER_TRIAL_NOTE: &str =
+    "Ratios are computed per trial, so they can differ from the pooled results.";
 
 const NO_RATIO_NOTE: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
 

@@ -148,10 +148,15 @@ pub(crate) fn ended_with_load(
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> String {
+    let with = with_clause(&load(context, group, already_named));
+    ended_with_trials(&format!("{text}{with}"), group)
+}
+
+/// Like [`ended_with_load`], for a sentence that already names the whole load.
+pub(crate) fn ended_with_trials(text: &str, group: &Group<'_>) -> String {
     let trials =
         few_trials(group.valid_runs.len()).map_or(String::new(), |trials| format!(", in {trials}"));
-    let with = with_clause(&load(context, group, already_named));
-    capitalized(&format!("{text}{with}{trials}."))
+    capitalized(&format!("{text}{trials}."))
 }
 
 /// For example ` with 64 clients and no fsync`. Empty without settings.

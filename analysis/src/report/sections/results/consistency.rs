@@ -104,7 +104,7 @@ Replication lag, sampled once a second. The samples miss shorter peaks, such as 
 *Lag*: entries that are missing in the follower's log. *Stale*: \
 committed entries that the follower has not applied, which its `local` reads do not see. Each value is that \
 of the worst follower in any trial: *p50* is its median sample, *max* its highest. Milliseconds are computed \
-from the send rate. *Leader changes* are summed over the trials.";
+from the send rate. *Leader changes* are those under load, without timed elections, summed over the trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),

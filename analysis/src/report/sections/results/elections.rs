@@ -223,7 +223,7 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 }
 
 /// Gives the range of the medians over the timeouts of the last configuration's cluster, and counts
-/// the elections that did not end.
+/// its elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let all = keep_first_directory(by_configuration(context), |elections| {
         elections.group.directory()
@@ -240,13 +240,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         }
         _ => curve.first()?.median_phrase(),
     };
-    let without_winner = match all.iter().map(Elections::without_winner).sum() {
+    let without_winner = match curve.iter().copied().map(Elections::without_winner).sum() {
         0 => String::new(),
         without_winner => format!(
             " {} of {} had no winner within the time limit.",
             count(without_winner),
             pluralize(
-                all.iter().map(|elections| elections.rows.len()).sum(),
+                curve.iter().map(|elections| elections.rows.len()).sum(),
                 "election"
             ),
         ),

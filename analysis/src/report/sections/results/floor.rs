@@ -7,7 +7,7 @@ use telegraft_formats::workload::AS_NEEDED;
 
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
-use crate::input::op::SEND;
+use crate::input::op::{Op, SEND};
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
 use crate::lists::{evenly, join_filled, span};
@@ -27,8 +27,12 @@ the first run, with the log's write pattern (overwrite, then fdatasync). With se
 const ON_HOSTS: &str =
     " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";
 
-pub(super) const UNRELIABLE: &str = "The lower bound is unreliable: a measured median is below it, so the \
-    disk or network was slower when it was timed than during the runs.";
+pub(super) const UNRELIABLE: &str = "The lower bound is unreliable: at least 10 % of a \
+    configuration's operations were faster. The disk or network may have been slower when it was \
+    timed than during the runs.";
+
+/// The 10th percentile, in per mille.
+const P10: u64 = 100;
 
 /// The resources that a series of the plot slows down, each with the settings that do so.
 const VARIED: [(&str, &[Setting]); 2] = [
@@ -94,11 +98,20 @@ pub(crate) fn with_lower_bounds<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Gr
     }
 }
 
-/// Returns the directories in which a median is below its bound. All bounds of a directory rest on
-/// one timing of its disk.
+/// Whether the runs contradict a bound. It rests on the median fsync, so a few operations may be
+/// faster. Without histograms, the lowest known percentile is the median.
+pub(super) fn beats_bound(group: &Group<'_>, op: &Op, bound_ms: f64) -> bool {
+    [P10, P50]
+        .into_iter()
+        .filter_map(|percentile| cells::response_ms(group, op, percentile))
+        .any(|time_ms| time_ms < bound_ms)
+}
+
+/// Returns the directories whose runs contradict a bound. All bounds of a directory rest on one
+/// timing of its disk.
 pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
     let mut rows = with_lower_bounds(context);
-    rows.retain(|(group, bound_ms)| p50_ms(group) < Some(*bound_ms));
+    rows.retain(|(group, bound_ms)| beats_bound(group, SEND, *bound_ms));
     rows.iter().map(|(group, _)| group.directory()).collect()
 }
 

@@ -7,7 +7,7 @@ use telegraft_formats::results::{LogStorage, Operation, OrOther};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Kind, Targets};
 
-use super::floor::UNRELIABLE;
+use super::floor::{UNRELIABLE, beats_bound};
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -234,9 +234,12 @@ fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
     sets.into_iter().filter_map(sentence).collect()
 }
 
-/// Whether a median is below its bound.
+/// Whether the runs contradict a bound.
 fn is_unreliable(rows: &[Row<'_, '_>]) -> bool {
-    rows.iter().any(|row| row.p50_ms < row.lower_bound_ms)
+    rows.iter().any(|row| {
+        let op = OrOther::Known(Operation::Kind(row.kind));
+        beats_bound(row.group, &op, row.lower_bound_ms)
+    })
 }
 
 /// Says how close single clients come to their lower bounds.

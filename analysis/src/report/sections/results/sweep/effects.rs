@@ -3,6 +3,7 @@
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
+use super::saturation::unmeasured_rates;
 use super::{command_paths, label};
 use crate::groups::findings::{Saturation, judged_by};
 use crate::groups::group::Group;
@@ -177,13 +178,23 @@ fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {
     let saturation = Saturation::find(curve);
     let sustained = saturation.sustained_per_s.map(Number::setting);
     let overloaded = saturation.overloaded_per_s.map(Number::setting);
-    Some(match (sustained, overloaded) {
+    let unmeasured = unmeasured_rates(&saturation);
+    let at_least = if unmeasured.is_some() {
+        "at least "
+    } else {
+        ""
+    };
+    let finding = match (sustained, overloaded) {
         (Some(low), Some(high)) => {
-            format!("Throughput keeps up with {low} ops/s offered, but not with {high}.")
+            format!("Throughput keeps up with {at_least}{low} ops/s offered, but not with {high}.")
         }
         (Some(rate), None) => format!("Throughput still keeps up with {rate} ops/s offered."),
         (None, Some(rate)) => format!("Throughput already falls behind at {rate} ops/s offered."),
         (None, None) => return None,
+    };
+    Some(match unmeasured {
+        Some(rates) => format!("{finding} There is no valid run at {rates} ops/s."),
+        None => finding,
     })
 }
 

@@ -4,6 +4,7 @@ use telegraft_formats::settings::Setting;
 
 use super::label;
 use crate::groups::findings::Saturation;
+use crate::lists::span;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::context::Context;
@@ -29,12 +30,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Saturation, CAPTION, &curves.concat(), &COLUMNS);
     // The results have the note on invalid runs.
     table.notes.clear();
+    let mut gaps = Vec::new();
     for curve in &curves {
         let saturation = Saturation::find(curve);
         let name = match label(context, curve[0], Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
         };
+        if let Some(rates) = unmeasured_rates(&saturation) {
+            gaps.push(Text::warning(format!(
+                "No valid run at {rates} ops/s ({name}), so the sustained rate may be higher."
+            )));
+        }
         table.row(vec![
             Cell::text(name),
             rate(saturation.sustained_per_s),
@@ -45,7 +52,15 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             table.notes = vec![Text::plain(UNSATURATED)];
         }
     }
+    table.notes.extend(gaps);
     table
+}
+
+/// Names the rates without a valid run: `2,000` or `2,000 to 6,000`.
+pub(super) fn unmeasured_rates(saturation: &Saturation) -> Option<String> {
+    span(saturation.unmeasured_per_s.iter().copied(), |rate| {
+        Number::setting(rate).to_string()
+    })
 }
 
 fn rate(per_s: Option<f64>) -> Cell {
