@@ -149,15 +149,15 @@ fn table_row(dir: &Path, table: &str, start: &str) -> String {
         .to_owned()
 }
 
-/// Returns the marked lines of a report that begin with a file name.
+/// Returns the warnings of a report that begin with a file name.
 fn file_warnings(report: &Report) -> Vec<String> {
     let lines = report.terminal.lines();
-    let marked = lines.filter_map(|line| line.strip_prefix("- ⚠ "));
+    let warnings = lines.filter_map(|line| line.strip_prefix("- ⚠ "));
     let names_file = |line: &&str| {
         let file = line.split(':').next();
         line.contains(':') && file.is_some_and(|file| !file.contains(' '))
     };
-    marked.filter(names_file).map(str::to_owned).collect()
+    warnings.filter(names_file).map(str::to_owned).collect()
 }
 
 fn edit(path: &Path, change: impl Fn(String) -> String) {

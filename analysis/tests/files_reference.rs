@@ -28,7 +28,7 @@ fn read(path: &str) -> String {
 /// A documented column or field.
 struct Field {
     name: String,
-    kind: String,
+    type_name: String,
 }
 
 /// The first table below a heading of the page.
@@ -58,11 +58,11 @@ fn documented_in(page: &str, heading: &str) -> Vec<Field> {
         .flat_map(|line| {
             let cells: Vec<&str> = line.split('|').map(str::trim).collect();
             let names = cells[1];
-            let kind = cells[2];
+            let type_name = cells[2];
             // Fields of one type may share a row.
             names.split(", ").map(move |name| Field {
                 name: name.replace('`', ""),
-                kind: kind.to_owned(),
+                type_name: type_name.to_owned(),
             })
         })
         .collect()
@@ -79,7 +79,7 @@ fn check_columns<T: Row>(samples: &[&str]) {
     assert_eq!(names(&fields), T::columns(), "{}", T::FILE);
     let types: BTreeMap<&str, &str> = fields
         .iter()
-        .map(|field| (field.name.as_str(), field.kind.as_str()))
+        .map(|field| (field.name.as_str(), field.type_name.as_str()))
         .collect();
     let mut checked_values = 0;
     for sample in samples {
@@ -88,10 +88,10 @@ fn check_columns<T: Row>(samples: &[&str]) {
         let header = rows.headers().unwrap().clone();
         for row in rows.records() {
             for (column, value) in header.iter().zip(&row.unwrap()) {
-                let kind = types[column];
+                let type_name = types[column];
                 assert!(
-                    has_type(kind, value),
-                    "{}: {column} is {value:?}, not {kind}",
+                    has_type(type_name, value),
+                    "{}: {column} is {value:?}, not {type_name}",
                     T::FILE
                 );
                 checked_values += 1;
@@ -102,9 +102,9 @@ fn check_columns<T: Row>(samples: &[&str]) {
 }
 
 /// Whether the text in a CSV file is a value of this type.
-fn has_type(kind: &str, value: &str) -> bool {
+fn has_type(type_name: &str, value: &str) -> bool {
     value.is_empty()
-        || match kind {
+        || match type_name {
             "integer" => value.parse::<u64>().is_ok(),
             "number" => value.parse::<f64>().is_ok(),
             "latency" => value == ">timeout" || value.parse::<u64>().is_ok(),
@@ -145,7 +145,7 @@ fn the_page_has_the_columns_of_the_csv_files() {
 /// `*` stands for any key.
 fn field_types(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
     fn add(types: &mut BTreeMap<String, BTreeSet<&'static str>>, path: &str, value: &Value) {
-        let kind = match value {
+        let type_name = match value {
             Value::Null => "null",
             Value::Bool(_) => "true or false",
             Value::Number(number) if number.is_u64() || number.is_i64() => "integer",
@@ -155,7 +155,7 @@ fn field_types(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str
             Value::Object(_) => "object",
         };
         if !path.is_empty() && !path.ends_with("[]") && !path.ends_with('*') {
-            types.entry(path.to_owned()).or_default().insert(kind);
+            types.entry(path.to_owned()).or_default().insert(type_name);
         }
         match value {
             Value::Array(elements) => {
@@ -184,14 +184,14 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
     let sorted: BTreeSet<&str> = names(&documented).into_iter().collect();
     let expected: BTreeSet<&str> = written.keys().map(String::as_str).collect();
     assert_eq!(sorted, expected, "{heading}");
-    for Field { name, kind } in &documented {
+    for Field { name, type_name } in &documented {
         for written in &written[name] {
             let fits = match *written {
-                "text" => kind.contains("text") || kind == "time",
-                "integer" => kind.contains("integer") || kind.contains("number"),
-                other => kind.contains(other),
+                "text" => type_name.contains("text") || type_name == "time",
+                "integer" => type_name.contains("integer") || type_name.contains("number"),
+                other => type_name.contains(other),
             };
-            assert!(fits, "{heading}: {name} is {written}, not {kind}");
+            assert!(fits, "{heading}: {name} is {written}, not {type_name}");
         }
     }
 }
@@ -285,8 +285,8 @@ fn the_page_has_the_fields_of_a_history() {
     let mut written: BTreeMap<String, BTreeSet<&'static str>> = BTreeMap::new();
     for line in history.lines() {
         let line: Value = serde_json::from_str(line).unwrap();
-        for (name, kinds) in field_types(&line) {
-            written.entry(name).or_default().extend(kinds);
+        for (name, type_names) in field_types(&line) {
+            written.entry(name).or_default().extend(type_names);
         }
     }
     check_fields("## Histories", &written);
@@ -298,8 +298,8 @@ fn the_page_has_the_fields_of_a_history() {
 fn the_page_has_the_columns_of_a_recording() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("day.csv");
-    let (recording, mut parts) = Recording::begin(&path, 1).unwrap();
-    parts[0].push(&Step {
+    let (recording, mut writers) = Recording::begin(&path, 1).unwrap();
+    writers[0].push(&Step {
         due_ns: 0,
         kind: Kind::Send,
         user: 0,
@@ -307,7 +307,7 @@ fn the_page_has_the_columns_of_a_recording() {
         size: 120,
         latest: false,
     });
-    drop(parts);
+    drop(writers);
     let user = |_| Cow::Borrowed("O'Hara, Scarlett");
     recording.finish(&user, &|_| Cow::Borrowed("Tara")).unwrap();
     let written = fs::read_to_string(path).unwrap();

@@ -72,7 +72,7 @@ fn copy(name: &str) -> tempfile::TempDir {
 }
 
 /// Compares the report of a committed directory and all its tables with the golden files.
-fn check(name: &str) {
+fn check_golden_report(name: &str) {
     let copy = copy(name);
     let report = report::write(copy.path()).unwrap();
     let written = fs::read_to_string(copy.path().join("report.md")).unwrap();
@@ -114,7 +114,8 @@ fn check_committed(name: &str) {
     let markdown = &draft.report().markdown;
     assert_golden(committed.join("report.md"), markdown);
     for link in markdown.split("](plots/").skip(1) {
-        let plot = Path::new("plots").join(link.split_once(')').unwrap().0);
+        let (file, _) = link.split_once(')').unwrap();
+        let plot = Path::new("plots").join(file);
         assert_golden(
             committed.join(&plot),
             &fs::read_to_string(copy.join(&plot)).unwrap(),
@@ -125,7 +126,10 @@ fn check_committed(name: &str) {
 /// Returns the names of the committed runs. `results/` may also hold the user's own.
 fn committed_names() -> impl Iterator<Item = &'static str> {
     let links = include_str!("../../results/README.md").split("](");
-    links.filter_map(|link| Some(link.split_once("/report.md)")?.0))
+    links.filter_map(|link| {
+        let (name, _) = link.split_once("/report.md)")?;
+        Some(name)
+    })
 }
 
 /// Returns the committed run of a suite.
@@ -206,39 +210,39 @@ fn no_result_depends_on_the_order_of_the_runs() {
 
 #[test]
 fn a_successful_suite() {
-    check("well");
+    check_golden_report("well");
 }
 
 /// One run failed its audit, one was interrupted while its row was written, one had a saturated
 /// generator, one has no histograms, and one had many timeouts.
 #[test]
 fn a_suite_with_invalid_and_interrupted_runs() {
-    check("troubled");
+    check_golden_report("troubled");
 }
 
 /// The report compares offered with achieved rates, response with service times, and the results
-/// with those of the original.
+/// with those of the original system.
 #[test]
 fn open_loops_and_workloads_of_the_original() {
-    check("open");
+    check_golden_report("open");
 }
 
 /// The report merges the shards of four generators.
 #[test]
 fn a_run_of_four_shards() {
-    check("shards");
+    check_golden_report("shards");
 }
 
 /// The probes of a search for the highest rate.
 #[test]
 fn a_search_for_the_highest_rate() {
-    check("search");
+    check_golden_report("search");
 }
 
 /// One run is consistent, one is violated, and one lacks the effect of a requested fault.
 #[test]
 fn stress_runs() {
-    check("stress");
+    check_golden_report("stress");
 }
 
 #[test]
@@ -501,7 +505,7 @@ fn set_run_column(dir: &Path, run: &str, column: &str, value: &str) {
 
 /// The leader died before the first second ended, so the samples show only its successor.
 #[test]
-fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
+fn a_leader_change_recorded_only_in_events_is_counted() {
     let copy = copy("well");
     let changes = || {
         let json = report::draft(&[copy.path().to_owned()])
@@ -528,7 +532,7 @@ fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
 }
 
 #[test]
-fn a_disk_that_stalls_by_itself_is_reported() {
+fn repeated_fsync_stalls_in_the_disk_probe_are_reported() {
     let reports_stalls = |count: u32| {
         let copy = copy("well");
         let path = copy.path().join("environment.json");
@@ -557,7 +561,7 @@ fn delivery_summary_shows_delivery_latency() {
 }
 
 #[test]
-fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
+fn cpu_contention_is_reported_only_on_a_single_busy_machine() {
     let contention_answer = |column: &str, value: &str| {
         let copy = copy("well");
         for (replicas, trial) in [1, 3].into_iter().flat_map(|n| [(n, 1), (n, 2), (n, 3)]) {

@@ -77,7 +77,7 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
 /// Returns the findings of a section as Markdown.
 fn list_items(section: &Section) -> Vec<String> {
     let item = |text: &Text| format!("- {}", text.markdown());
-    let marked = |text: &Text| {
+    let warning_item = |text: &Text| {
         if text.is_marked() {
             item(text)
         } else {
@@ -88,7 +88,7 @@ fn list_items(section: &Section) -> Vec<String> {
     let mut list = Vec::new();
     for block in &section.blocks {
         match block {
-            Block::Warnings(texts) => warnings.extend(texts.iter().map(marked)),
+            Block::Warnings(texts) => warnings.extend(texts.iter().map(warning_item)),
             Block::Answer(text) => list.push(item(text)),
             Block::List(texts) => list.extend(texts.iter().map(item)),
             Block::Links(links) => list.extend(links.iter().map(|link| item(&link.text))),
@@ -118,17 +118,15 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     })?;
     let wanted = normalized(row);
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
-    let rows = || table.preferred_rows.iter().copied().chain(0..keys.len());
     let old_keys: Vec<String> = table
         .rows
         .iter()
         .map(|row| old_row_key(table, row))
         .collect();
-    let find_row = |matches: fn(&str, &str) -> bool| {
-        let find_in = |keys: &[String]| rows().find(|at| matches(&normalized(&keys[*at]), &wanted));
-        find_in(&keys).or_else(|| find_in(&old_keys))
-    };
-    let found = find_row(begins_with).or_else(|| find_row(matches_with_extra_settings));
+    let found = find_row(table, &keys, &wanted, begins_with)
+        .or_else(|| find_row(table, &old_keys, &wanted, begins_with))
+        .or_else(|| find_row(table, &keys, &wanted, matches_with_extra_settings))
+        .or_else(|| find_row(table, &old_keys, &wanted, matches_with_extra_settings));
     let Some(row_index) = found else {
         return Err(unknown_name(
             &format!("row of the table `{name}`"),
@@ -142,6 +140,17 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     })
 }
 
+/// Returns the index of the first row whose key matches `wanted`. Preferred rows are tried first.
+fn find_row(
+    table: &Table,
+    keys: &[String],
+    wanted: &str,
+    matches: fn(&str, &str) -> bool,
+) -> Option<usize> {
+    let mut indexes = table.preferred_rows.iter().copied().chain(0..keys.len());
+    indexes.find(|&index| matches(&normalized(&keys[index]), wanted))
+}
+
 /// Whether a row's key begins with the wanted cells.
 fn begins_with(key: &str, wanted: &str) -> bool {
     let rest = key.strip_prefix(wanted);
@@ -151,14 +160,17 @@ fn begins_with(key: &str, wanted: &str) -> bool {
 /// Like [`begins_with`], but each cell of the key may list further comma-separated settings.
 fn matches_with_extra_settings(key: &str, wanted: &str) -> bool {
     let mut cells = key.split('/');
-    wanted.split('/').all(|wanted| {
-        let has_all = |cell: &str| {
-            wanted
-                .split(", ")
-                .all(|part| cell.split(", ").any(|setting| setting == part))
-        };
-        cells.next().is_some_and(has_all)
+    wanted.split('/').all(|wanted_cell| {
+        cells
+            .next()
+            .is_some_and(|cell| has_all_settings(cell, wanted_cell))
     })
+}
+
+fn has_all_settings(cell: &str, wanted_cell: &str) -> bool {
+    wanted_cell
+        .split(", ")
+        .all(|wanted| cell.split(", ").any(|setting| setting == wanted))
 }
 
 /// Returns the text cells before the first number, without marks.

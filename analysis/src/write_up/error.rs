@@ -56,7 +56,7 @@ pub enum Problem {
         known: String,
     },
     /// The report has nothing with this name.
-    #[error("there is no {item} `{name}`; {}", listed(known))]
+    #[error("there is no {item} `{name}`; {}", describe_known_names(known))]
     UnknownName {
         /// What the marker asks for, such as a table.
         item: String,
@@ -70,10 +70,10 @@ pub enum Problem {
     Results {
         /// The result directory.
         path: PathBuf,
-        /// Why not.
+        /// The error from reading the results.
         reason: String,
     },
-    /// The name of a value has another form.
+    /// The name of a value is not of the form `TABLE/ROW/COLUMN`.
     #[error("`{key}` is not TABLE/ROW/COLUMN")]
     MalformedKey {
         /// The name.
@@ -89,7 +89,7 @@ pub enum Problem {
     },
 }
 
-fn listed(names: &[String]) -> String {
+fn describe_known_names(names: &[String]) -> String {
     if names.is_empty() {
         return "the results have none".to_owned();
     }

@@ -57,7 +57,7 @@ pub enum WriteUpError {
         source: io::Error,
     },
     /// The file has errors in its markers, or is not UTF-8.
-    #[error("{}", lines(path, errors))]
+    #[error("{}", format_errors(path, errors))]
     Markers {
         /// The file.
         path: PathBuf,
@@ -67,7 +67,7 @@ pub enum WriteUpError {
 }
 
 /// Returns a line `FILE:LINE: PROBLEM` for each error.
-fn lines(path: &Path, errors: &[LineError]) -> String {
+fn format_errors(path: &Path, errors: &[LineError]) -> String {
     let line = |error: &LineError| format!("{}:{error}", path.display());
     errors.iter().map(line).collect::<Vec<String>>().join("\n")
 }
@@ -110,12 +110,12 @@ pub fn write_up_with(
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
         if !other_results.contains_key(&directory) {
             let paths = std::slice::from_ref(&directory);
-            let read = Results::read(paths, percentiles, &report::default_out(&directory), file)
+            let results = Results::read(paths, percentiles, &report::default_out(&directory), file)
                 .map_err(|error| Problem::Results {
                     path: directory.clone(),
                     reason: error.to_string(),
                 })?;
-            other_results.insert(directory.clone(), read);
+            other_results.insert(directory.clone(), results);
         }
         other_results[&directory].content(request)
     });
@@ -165,7 +165,7 @@ impl Results {
             document,
             out: out.to_owned(),
             plots: relative(file, &out.join(PLOTS)).map_err(io_error("read", file))?,
-            command: command(paths, out),
+            command: report_command(paths, out),
         })
     }
 
@@ -188,7 +188,7 @@ impl Results {
 }
 
 /// Returns the command that writes the report of `paths` into `out`.
-fn command(paths: &[PathBuf], out: &Path) -> String {
+fn report_command(paths: &[PathBuf], out: &Path) -> String {
     let given: Vec<String> = paths
         .iter()
         .map(|path| path.display().to_string())
@@ -284,20 +284,23 @@ mod tests {
         let work = tempfile::tempdir().expect("the temporary directory is writable");
         let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
         let file = work.path().join("w.md");
-        let run = |check| write_up(std::slice::from_ref(&data), &data, &file, check);
+        let refresh_file = || write_up(std::slice::from_ref(&data), &data, &file, false);
+        let check_file = || write_up(std::slice::from_ref(&data), &data, &file, true);
         fs::write(
             &file,
             "a\n<!-- telegraft:table no -->\n<!-- /telegraft -->\n",
         )
         .expect("written");
-        let error = run(false).expect_err("there is no such table").to_string();
+        let error = refresh_file()
+            .expect_err("there is no such table")
+            .to_string();
         assert!(
             error.starts_with(&format!("{}:2: there is no table `no`", file.display())),
             "{error}"
         );
         let figure = "<!-- telegraft:figure throughput-replicas -->\n<!-- /telegraft -->\n";
         fs::write(&file, figure).expect("written");
-        let error = run(false).expect_err("there is no plot").to_string();
+        let error = refresh_file().expect_err("there is no plot").to_string();
         let plot = data.join("plots/throughput-replicas.svg");
         assert_eq!(
             error,
@@ -309,13 +312,15 @@ mod tests {
             )
         );
         let out = work.path().join("out");
-        let elsewhere = || write_up(std::slice::from_ref(&data), &out, &file, false);
-        let error = elsewhere().expect_err("there is no plot").to_string();
+        let refresh_with_out = || write_up(std::slice::from_ref(&data), &out, &file, false);
+        let error = refresh_with_out()
+            .expect_err("there is no plot")
+            .to_string();
         let advice = format!("{} --out {}` writes it", data.display(), out.display());
         assert!(error.ends_with(&advice), "{error}");
         fs::create_dir_all(out.join("plots")).expect("it can be made");
         fs::write(out.join("plots/throughput-replicas.svg"), "").expect("written");
-        assert_eq!(elsewhere().expect("it is there"), Outcome::Changed);
+        assert_eq!(refresh_with_out().expect("it is there"), Outcome::Changed);
         let text = fs::read_to_string(&file).expect("it is there");
         assert!(
             text.contains("](out/plots/throughput-replicas.svg)"),
@@ -326,18 +331,21 @@ mod tests {
             data.display()
         );
         fs::write(&file, &quoted).expect("written");
-        assert_eq!(elsewhere().expect("it has the value"), Outcome::Changed);
+        assert_eq!(
+            refresh_with_out().expect("it has the value"),
+            Outcome::Changed
+        );
         let text = fs::read_to_string(&file).expect("it is there");
         assert_ne!(text, quoted);
         fs::write(&file, quoted.replace(" from ", " from no/")).expect("written");
-        let error = elsewhere().expect_err("no such results").to_string();
+        let error = refresh_with_out().expect_err("no such results").to_string();
         assert!(error.contains(":1: the results in "), "{error}");
         fs::remove_dir_all(&out).expect("it can be removed");
         fs::write(&file, b"a\n\xff").expect("written");
-        let error = run(false).expect_err("it is not text").to_string();
+        let error = refresh_file().expect_err("it is not text").to_string();
         assert!(error.ends_with("w.md:2: it is not valid UTF-8"), "{error}");
         fs::write(&file, "no marker\r\n").expect("written");
-        assert_eq!(run(true).expect("it is fine"), Outcome::Same);
+        assert_eq!(check_file().expect("it is fine"), Outcome::Same);
         replace(&file, "new").expect("it can be");
         assert_eq!(fs::read_to_string(&file).expect("it is there"), "new");
         assert_eq!(fs::read_dir(work.path()).expect("it is there").count(), 1);

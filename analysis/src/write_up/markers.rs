@@ -57,7 +57,7 @@ impl Marked<'_> {
     /// Appends both markers to `text`, with new content between them. A value stays on the line of
     /// its markers; other content has lines of its own.
     pub(super) fn write(&self, content: &str, text: &mut String) {
-        // A marker in the content would end it when the file is refreshed again.
+        // A marker in the content would end the content early at the next refresh.
         let content = content.replace("\\<!--", "<!--").replace("<!--", "&lt;!--");
         text.push_str(self.begin);
         if self.request.kind == MarkerKind::Value {
@@ -153,7 +153,7 @@ struct Parser<'a> {
     errors: Vec<LineError>,
     /// The last marker without an end marker so far.
     open: Option<Comment<'a>>,
-    /// The offset after the last complete part.
+    /// The offset after the last complete segment.
     parsed_until: usize,
 }
 
@@ -184,7 +184,9 @@ impl<'a> Parser<'a> {
     }
 
     fn begin(&mut self, comment: Comment<'a>) {
-        if let Some(outer) = self.open.take().filter(|outer| !outer.is_unclosed()) {
+        if let Some(outer) = &self.open
+            && !outer.is_unclosed()
+        {
             let problem = Problem::Nested {
                 marker: comment.inside.to_owned(),
                 outer_line: self.line_of(outer.start),
@@ -222,7 +224,9 @@ impl<'a> Parser<'a> {
     }
 
     fn finish(mut self) -> (Vec<Segment<'a>>, Vec<LineError>) {
-        if let Some(open) = self.open.take().filter(|open| !open.is_unclosed()) {
+        if let Some(open) = &self.open
+            && !open.is_unclosed()
+        {
             let marker = open.inside.to_owned();
             self.error(open.start, Problem::NoEnd { marker });
         }
@@ -249,8 +253,10 @@ fn next_comment(source: &str, from: usize, in_content: bool) -> Option<Comment<'
             }
         }
         let rest = &source[start..];
-        let end = rest[OPEN.len()..].find(CLOSE);
-        let whole = end.map_or(rest, |end| &rest[..OPEN.len() + end + CLOSE.len()]);
+        let whole = match rest[OPEN.len()..].find(CLOSE) {
+            Some(inside_len) => &rest[..OPEN.len() + inside_len + CLOSE.len()],
+            None => rest,
+        };
         let inside = whole.strip_prefix(OPEN).unwrap_or(whole);
         return Some(Comment {
             start,
@@ -260,16 +266,22 @@ fn next_comment(source: &str, from: usize, in_content: bool) -> Option<Comment<'
     }
 }
 
-/// If the offset `at` is in fenced code, returns the offset where that ends. Looks for fences from
+/// The run of backticks or tildes that opens a code block.
+#[derive(Clone, Copy)]
+struct Fence {
+    character: char,
+    len: usize,
+}
+
+/// If the offset `at` is in a fenced code block, returns the block's end. Looks for fences from
 /// `from` on, which must be outside of fenced code. (CommonMark 0.31.2, section 4.5.)
 fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
-    // The character and the length of the fence that is open.
-    let mut fence: Option<(char, usize)> = None;
+    let mut open_fence: Option<Fence> = None;
     let mut line_start = from;
     // A fence must begin its line, so the rest of a line that began before `from` is not a fence.
     let mut starts_at_line_start = from == 0 || source[..from].ends_with('\n');
     for line in source[from..].split_inclusive('\n') {
-        if line_start > at && fence.is_none() {
+        if line_start > at && open_fence.is_none() {
             return None;
         }
         let unindented = line.trim_start_matches(' ');
@@ -284,12 +296,15 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
             && indent <= 3
             && fence_len >= 3
         {
-            fence = match fence {
+            open_fence = match open_fence {
                 None if fence_char == '`' && rest.contains('`') => None,
-                None => Some((fence_char, fence_len)),
-                Some((open_char, open_len))
-                    if open_char == fence_char
-                        && fence_len >= open_len
+                None => Some(Fence {
+                    character: fence_char,
+                    len: fence_len,
+                }),
+                Some(open)
+                    if open.character == fence_char
+                        && fence_len >= open.len
                         && rest.trim().is_empty() =>
                 {
                     if line_start > at {
@@ -303,5 +318,6 @@ fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
         starts_at_line_start = true;
         line_start += line.len();
     }
-    fence.map(|_| source.len())
+    // An unclosed code block extends to the end of the file.
+    open_fence.map(|_| source.len())
 }

@@ -17,7 +17,7 @@ use crate::fixtures::{Variant, sweep};
 struct Overload {
     changed_setting: Option<(Setting, &'static str)>,
     is_fifo: bool,
-    is_synced: bool,
+    has_fsync: bool,
     median_us: f64,
     heartbeat_us: u64,
     sends: u64,
@@ -30,7 +30,7 @@ struct Overload {
 const BASELINE: Overload = Overload {
     changed_setting: None,
     is_fifo: false,
-    is_synced: true,
+    has_fsync: true,
     median_us: 1_000.0,
     heartbeat_us: 2_000,
     sends: 1_000,
@@ -44,7 +44,7 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
             row.suite = "exam".to_owned();
             row.ok = overload.sends;
             row.response_mean_us = Some(overload.median_us);
-            row.durability = if overload.is_synced { "fsync" } else { "none" }.into();
+            row.durability = if overload.has_fsync { "fsync" } else { "none" }.into();
             row.mailbox = if overload.is_fifo { "fifo" } else { "lanes" }.into();
         })
     };
@@ -199,7 +199,7 @@ fn abstract_and_conclusions_give_the_verdict_on_each_hypothesis() {
             ],
             "group commit has no significant effect on throughput; a small mailbox has no significant effect on p99 latency; the priority mailbox lowers heartbeat delay.",
         ),
-        // Both improve what they should, but cost throughput.
+        // Both mailboxes improve their target metric, but cost throughput.
         (
             [
                 unbatched(100),
@@ -240,10 +240,10 @@ fn unplanned_elections_get_a_warning_with_and_without_a_cpu_limit() {
 }
 
 #[test]
-fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
+fn runs_without_fsync_separate_the_gains_of_batching_and_group_commit() {
     let unbatched = |sends| with_setting(Setting::Batch, "1", sends);
-    let unsynced = |overload| Overload {
-        is_synced: false,
+    let without_fsync = |overload| Overload {
+        has_fsync: false,
         ..overload
     };
     for (sends, name, factors) in [
@@ -261,8 +261,8 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
         let section = report_of(&[
             BASELINE,
             unbatched(100),
-            unsynced(BASELINE),
-            unsynced(unbatched(sends)),
+            without_fsync(BASELINE),
+            without_fsync(unbatched(sends)),
         ]);
         assert!(
             section.contains(name) && section.contains(factors),
@@ -271,7 +271,7 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
     }
     let section = report_of(&[BASELINE, unbatched(100)]);
     assert!(section.contains("No run here separates"), "{section}");
-    let section = report_of(&[BASELINE, unbatched(100)].map(unsynced));
+    let section = report_of(&[BASELINE, unbatched(100)].map(without_fsync));
     assert!(
         section.contains("batching raises throughput") && !section.contains("shared fsync"),
         "{section}"
@@ -279,7 +279,7 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
 }
 
 #[test]
-fn without_controls_and_reasons_the_section_claims_neither() {
+fn comparisons_and_rejection_reasons_appear_only_if_measured() {
     let section = report_of(&[Overload {
         refused: &[(None, 30)],
         lag_entries: 5_000,

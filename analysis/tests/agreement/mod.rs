@@ -10,11 +10,11 @@ use telegraft_analysis::report::Draft;
 /// Checks the ratios, sentences, plots and counts of a report against its tables.
 pub(crate) fn check(draft: &Draft) {
     let report = JsonReport(serde_json::from_str(&draft.json().unwrap()).unwrap());
-    report.rates_are_all_operations_over_all_seconds();
+    report.throughput_is_pooled_over_trials();
     report.ratios_are_quotients();
     report.ratios_use_only_the_shared_trials();
-    report.the_answer_on_replicas_follows_from_the_summary();
-    report.plots_show_the_summary();
+    report.replica_finding_matches_the_summary();
+    report.plotted_values_are_in_the_tables();
     report.counts_add_up();
     sentences::check(&report.0, &draft.report().markdown);
 }
@@ -158,7 +158,7 @@ impl JsonReport {
         }
     }
 
-    fn rates_are_all_operations_over_all_seconds(&self) {
+    fn throughput_is_pooled_over_trials(&self) {
         for row in self.rows("throughput") {
             let runs = self.valid_runs(&row["workload"], &row["system"]);
             let values = |key: &str| -> Vec<f64> {
@@ -205,10 +205,14 @@ impl JsonReport {
             }
         }
         let rates = self.rows("throughput");
-        for row in rates
-            .iter()
-            .filter(|row| row["of_null"].is_number() && !check_stated_operands(row, "of_null"))
-        {
+        for row in rates {
+            if !row["of_null"].is_number() {
+                continue;
+            }
+            let states_operands = check_stated_operands(row, "of_null");
+            if states_operands {
+                continue;
+            }
             let ceiling = row["typical_per_s"].as_f64().unwrap() / row["of_null"].as_f64().unwrap();
             let is_ceiling = |other: &Value| {
                 let rate = other["typical_per_s"].as_f64().unwrap_or(0.0);
@@ -221,7 +225,7 @@ impl JsonReport {
         }
     }
 
-    fn the_answer_on_replicas_follows_from_the_summary(&self) {
+    fn replica_finding_matches_the_summary(&self) {
         let summary = &self.0["summary"];
         let mut answers = list(&summary["answers"]).iter();
         let Some(answer) = answers.find(|answer| answer["question"] == "replicas") else {
@@ -273,7 +277,7 @@ impl JsonReport {
     }
 
     /// The text of a plot lists its points like `write-heavy: 2.6 [2.5, 2.7] at 1, …`.
-    fn plots_show_the_summary(&self) {
+    fn plotted_values_are_in_the_tables(&self) {
         for figure in list(&self.0["figures"]) {
             let (table, columns): (_, &[&str]) = match text(&figure["name"]).split_once('-') {
                 Some(("throughput", _)) => ("throughput", &["typical_per_s"]),
@@ -319,10 +323,10 @@ impl JsonReport {
                 assert_eq!(found[..2], [invalid, runs.len() as f64], "{message}");
             }
         }
-        let trials = self
+        let rows_by_configuration = self
             .rows("throughput")
             .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
-        let valid_trials: f64 = trials
+        let valid_trials: f64 = rows_by_configuration
             .map(|rows| numbers(text(&rows[0]["trials"]))[0])
             .sum();
         assert_eq!(valid_trials + invalid, runs.len() as f64);

@@ -107,7 +107,7 @@ pub(super) fn check(report: &Value, markdown: &str) {
                 let claimed = one.min(other)..=one.max(other);
                 let supports = |ratio: &Ratio<'_>| {
                     let may_be_claimed = match ratio.estimate.interval {
-                        Some(ends) => shows_difference(ends.low, ends.high),
+                        Some(interval) => shows_difference(interval.low, interval.high),
                         None => sentence.contains("too few for a CI"),
                     };
                     ratio.is_rate == is_rate
@@ -190,18 +190,18 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
         .iter()
         .flat_map(|compared| configurations.iter().map(move |base| (compared, base)))
     {
-        let shared: Vec<[&Value; 2]> = compared
+        let paired_rows: Vec<[&Value; 2]> = compared
             .iter()
             .filter_map(|(trial, row)| Some([*row, *base.get(trial)?]))
             .collect();
         let rates = |side: usize| -> Vec<(f64, f64)> {
-            shared
+            paired_rows
                 .iter()
                 .map(|pair| operations_and_seconds(pair[side]))
                 .collect()
         };
         let paired_latency = |key: &str| {
-            let pairs = shared
+            let pairs = paired_rows
                 .iter()
                 .filter_map(|[compared, base]| compared[key].as_f64().zip(base[key].as_f64()));
             stats::paired(&pairs.collect::<Vec<_>>())
@@ -211,11 +211,13 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
             (false, paired_latency("response_p50_us")),
             (false, paired_latency("response_p99_us")),
         ] {
-            ratios.extend(found.map(|paired| Ratio {
-                workload: text(&shared[0][0]["workload"]),
-                is_rate,
-                estimate: paired.ratio,
-            }));
+            if let Some(paired) = found {
+                ratios.push(Ratio {
+                    workload: text(&paired_rows[0][0]["workload"]),
+                    is_rate,
+                    estimate: paired.ratio,
+                });
+            }
         }
     }
     ratios

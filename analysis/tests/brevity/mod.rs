@@ -94,7 +94,7 @@ fn an_open_loop_summary_has_no_confidence_interval_column() {
 }
 
 #[test]
-fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
+fn only_tables_that_exclude_an_invalid_run_name_that_run() {
     let dir = tempfile::tempdir().unwrap();
     let variant = |workload: &'static str, replicas, verdict: &'static str| -> Variant {
         Box::new(move |row| {

@@ -12,7 +12,7 @@ use crate::fixture::{AFTER, BEFORE, Deliveries, Fixture};
 use crate::regressions::{compared, steady};
 use crate::{directory, row, terminal_text};
 
-/// Checks at a limit of 5 %. Returns the judgement, and the sentence, which must agree with it.
+/// Checks at a limit of 5 %. Returns the judgement and the summary sentence, which must agree.
 fn check_regressions(mut comparison: Comparison) -> (Judgement, String) {
     let judgement = comparison.find_regressions(0.05).judgement();
     let beginning = match judgement {
@@ -31,7 +31,7 @@ fn assert_judged(before: &[Fixture], after: &[Fixture], expected: Judgement, tex
     assert!(sentence.contains(text), "{text}: {sentence}");
 }
 
-fn at_speed(fixture: &Fixture, speed: f64) -> Fixture {
+fn with_speedup(fixture: &Fixture, speed: f64) -> Fixture {
     Fixture {
         ok_per_s: fixture.ok_per_s * speed,
         p50_us: fixture.p50_us / speed,
@@ -167,7 +167,7 @@ fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
 
 #[test]
 fn a_limit_below_the_noise_threshold_still_applies() {
-    let mut comparison = compared(&[steady()], &[at_speed(&steady(), 0.99)]);
+    let mut comparison = compared(&[steady()], &[with_speedup(&steady(), 0.99)]);
     assert!(
         comparison
             .sentence()
@@ -199,12 +199,12 @@ fn null_separates_machine_drift_from_a_regression() {
         (1.4, 1.4, Passed, "against before."),
     ] {
         let after = [
-            at_speed(&steady(), system_speed),
-            at_speed(&null(), null_speed),
+            with_speedup(&steady(), system_speed),
+            with_speedup(&null(), null_speed),
         ];
         assert_judged(&[steady(), null()], &after, expected, text);
     }
-    let slow = [at_speed(&null(), 0.5)];
+    let slow = [with_speedup(&null(), 0.5)];
     assert_judged(&[null()], &slow, Incomplete, "nothing could be tested");
 }
 
@@ -213,7 +213,7 @@ fn the_system_that_ran_first_is_the_baseline() {
     let dir = tempfile::tempdir().unwrap();
     let system = |system, speed| Fixture {
         system,
-        ..at_speed(&steady(), speed)
+        ..with_speedup(&steady(), speed)
     };
     let by_system = |name, systems: &[Fixture]| {
         let suite = directory(&dir, name, &BEFORE, systems);
@@ -221,7 +221,7 @@ fn the_system_that_ran_first_is_the_baseline() {
     };
     let old = system("old", 1.0);
     let new = system("new", 0.5);
-    let null = at_speed(&null(), 0.1);
+    let null = with_speedup(&null(), 0.1);
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
     assert!(terminal_text(&forwards).contains("A is the baseline, system old."));
     let (_, sentence) = check_regressions(forwards);
@@ -274,7 +274,8 @@ fn trials_of_different_baselines_do_not_pass() {
     ];
     let suite = directory(&dir, "suite", &BEFORE, &fixtures);
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    assert_eq!(check_regressions(comparison).0, Judgement::Incomplete);
+    let (judgement, _) = check_regressions(comparison);
+    assert_eq!(judgement, Judgement::Incomplete);
 }
 
 #[test]
@@ -300,7 +301,7 @@ fn a_suite_that_was_interrupted_does_not_pass() {
 }
 
 #[test]
-fn deliveries_are_judged() {
+fn late_or_lost_deliveries_are_regressions() {
     let delivering = |slowdown, delivery_ratio| {
         [Fixture {
             deliveries: Some(Deliveries {
@@ -505,7 +506,7 @@ fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
 }
 
 #[test]
-fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
+fn a_significant_rise_in_stalls_is_a_regression() {
     let twenty_trials = |edit_row| {
         [Fixture {
             trials: 20,
@@ -550,7 +551,7 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
 
 #[test]
 fn a_small_rise_of_the_max_latency_in_all_trials_is_no_stall() {
-    let waiting = |edit_row| {
+    let ten_trials = |edit_row| {
         [Fixture {
             trials: 10,
             edit_row,
@@ -558,8 +559,8 @@ fn a_small_rise_of_the_max_latency_in_all_trials_is_no_stall() {
         }]
     };
     // The stall threshold for these medians is just below 180 ms.
-    let below = waiting(|row| row.response_max_us = LatencyUs::Known(170_000));
-    let above = waiting(|row| row.response_max_us = LatencyUs::Known(190_000));
+    let below = ten_trials(|row| row.response_max_us = LatencyUs::Known(170_000));
+    let above = ten_trials(|row| row.response_max_us = LatencyUs::Known(190_000));
     assert_judged(&below, &above, Judgement::Passed, "");
 }
 
@@ -627,7 +628,8 @@ fn a_suite_that_missed_its_precision_passes_only_at_the_round_limit() {
             "{}",
             terminal_text(&comparison)
         );
-        assert_eq!(check_regressions(comparison).0, expected);
+        let (judgement, _) = check_regressions(comparison);
+        assert_eq!(judgement, expected);
     }
 }
 
@@ -666,7 +668,7 @@ fn a_build_that_is_compared_with_itself_gets_a_warning() {
 }
 
 #[test]
-fn sides_with_different_systems_are_pointed_to_the_option() {
+fn sides_with_different_systems_suggest_by_system() {
     let dir = tempfile::tempdir().unwrap();
     let side = |system| directory(&dir, system, &BEFORE, &[Fixture { system, ..steady() }]);
     let comparison = compare::sides(&side("old"), &side("new"), NOISE).unwrap();

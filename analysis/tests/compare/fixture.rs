@@ -39,7 +39,7 @@ pub(crate) struct Fixture {
     pub(crate) deliveries: Option<Deliveries>,
     /// Ends the configuration's name.
     pub(crate) suffix: &'static str,
-    /// The column `round_trips`, if it has sites.
+    /// The column `round_trips`, if the configuration has sites.
     pub(crate) round_trips: Option<&'static str>,
     /// Changes the row of each trial.
     pub(crate) edit_row: fn(&mut RunRow),
@@ -50,7 +50,7 @@ pub(crate) struct Fixture {
 pub(crate) struct Deliveries {
     /// How many times as long a delivery takes as a send.
     pub(crate) slowdown: f64,
-    /// The share that arrives.
+    /// The fraction of the messages that are delivered.
     pub(crate) delivery_ratio: f64,
 }
 
@@ -212,10 +212,13 @@ fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
     let p99 = to_micros(row.response_p99_us);
     let ok = row.ok;
     (1..=STEPS).map(move |step| {
-        let share = step as f64 / STEPS as f64;
-        let micros = p50 * (p99 / p50).powf((share - 0.5) / 0.49);
-        let up_to = |step: u64| (ok * step).div_ceil(STEPS);
-        (micros.round() as u64, up_to(step) - up_to(step - 1))
+        let quantile = step as f64 / STEPS as f64;
+        let micros = p50 * (p99 / p50).powf((quantile - 0.5) / 0.49);
+        let cumulative_count = |step: u64| (ok * step).div_ceil(STEPS);
+        (
+            micros.round() as u64,
+            cumulative_count(step) - cumulative_count(step - 1),
+        )
     })
 }
 

@@ -19,7 +19,7 @@ fn compares_settings_within_a_suite() {
         ok_per_s: 4_000.0,
         ..SENDS
     };
-    let one = Fixture {
+    let one_replica = Fixture {
         replicas: 1,
         ok_per_s: 8_000.0,
         ..SENDS
@@ -34,7 +34,7 @@ fn compares_settings_within_a_suite() {
         &dir,
         "suite",
         &BEFORE,
-        &[SENDS, fifo, five_replicas, one, null],
+        &[SENDS, fifo, five_replicas, one_replica, null],
     );
     let by = |setting| compare::by(&suite, setting, NOISE).unwrap().terminal();
     check_golden("by-mailbox.txt", &by(Setting::Mailbox));
@@ -112,14 +112,14 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
 }
 
 #[test]
-fn compares_the_halves_of_a_configuration() {
+fn an_a_a_test_compares_odd_with_even_trials() {
     let dir = tempfile::tempdir().unwrap();
     let six_trials = Fixture { trials: 6, ..SENDS };
     let too_few_trials = Fixture {
         workload: "chat",
         ..SENDS
     };
-    let one = Fixture {
+    let one_trial = Fixture {
         workload: "once",
         trials: 1,
         ..SENDS
@@ -128,11 +128,11 @@ fn compares_the_halves_of_a_configuration() {
         &dir,
         "suite",
         &BEFORE,
-        &[six_trials, too_few_trials, one.clone()],
+        &[six_trials, too_few_trials, one_trial.clone()],
     );
     let comparison = compare::halves(&suite, NOISE).unwrap();
     check_golden("halves.txt", &comparison.terminal());
     assert_eq!(verdict(&comparison, "chat", "ok_per_s"), "too-few-trials");
-    let alone = directory(&dir, "alone", &BEFORE, &[one]);
+    let alone = directory(&dir, "alone", &BEFORE, &[one_trial]);
     assert!(compare::halves(&alone, NOISE).unwrap().is_empty());
 }

@@ -206,7 +206,7 @@ fn a_faster_median_does_not_hide_failures() {
 
 /// Latencies are whole microseconds, so a change from 3 to 4 may be a tenth of a microsecond.
 #[test]
-fn one_step_of_the_clock_is_noise() {
+fn a_change_within_the_clock_resolution_is_noise() {
     let dir = tempfile::tempdir().unwrap();
     let fast = Fixture {
         p50_us: 3.0,

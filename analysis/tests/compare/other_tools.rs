@@ -196,7 +196,8 @@ fn hey(rate: u32, p99_s: &'static str) -> impl Fn(u32) -> String {
 #[test]
 fn a_halved_rate_of_hey_is_a_regression() {
     let before = hey(40_000, "0.0030");
-    assert_eq!(judge_outputs(&before, &before).0, Judgement::Passed);
+    let (judgement, _) = judge_outputs(&before, &before);
+    assert_eq!(judgement, Judgement::Passed);
     let (judgement, lines) = judge_outputs(&before, &hey(20_000, "0.0030"));
     assert_eq!(judgement, Judgement::Regressed);
     assert!(lines.starts_with("hey, all ops/s"), "{lines}");
@@ -229,13 +230,14 @@ fn ycsb_runs(lines: &'static str) -> impl Fn(u32) -> String {
 #[test]
 fn a_check_never_passes_because_a_value_is_missing() {
     let complete = ycsb_runs("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
-    assert_eq!(judge_outputs(&complete, &complete).0, Judgement::Passed);
+    let (judgement, _) = judge_outputs(&complete, &complete);
+    assert_eq!(judgement, Judgement::Passed);
     let no_p99 = ycsb_runs("[READ], 95thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
-    let half = ycsb_runs("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 500\n");
+    let half_listed = ycsb_runs("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 500\n");
     let failing = ycsb_runs(
         "[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 980\n[READ], Return=ERROR, 20\n",
     );
-    let zero = ycsb_runs("[READ], 99thPercentileLatency(ms), 0\n[READ], Return=OK, 1000\n");
+    let zero_p99 = ycsb_runs("[READ], 99thPercentileLatency(ms), 0\n[READ], Return=OK, 1000\n");
     for (before, after, expected) in [
         (&no_p99, &no_p99, "before (run 1): it has no p99 of `read`"),
         (
@@ -244,14 +246,18 @@ fn a_check_never_passes_because_a_value_is_missing() {
             "before (run 1): it has no p99 of `read`",
         ),
         (&complete, &no_p99, "YCSB, read p99 ms: not in B"),
-        (&half, &half, "it lists only 500 of its 1,001 operations"),
+        (
+            &half_listed,
+            &half_listed,
+            "it lists only 500 of its 1,001 operations",
+        ),
         (&ycsb_runs(""), &ycsb_runs(""), "it has no p99 of `all`"),
         (
             &failing,
             &failing,
             "read p99 ms: >timeout in 3 of 3 trials of A",
         ),
-        (&zero, &complete, "read p99 ms: 0 in a trial of A"),
+        (&zero_p99, &complete, "read p99 ms: 0 in a trial of A"),
     ] {
         let (judgement, lines) = judge_outputs(before, after);
         assert_eq!(judgement, Judgement::Incomplete, "{expected}: {lines}");
@@ -283,7 +289,7 @@ fn a_run_that_a_file_repeats_counts_once() {
 }
 
 #[test]
-fn a_rate_is_all_operations_over_all_time() {
+fn throughput_is_weighted_by_trial_duration() {
     let dir = tempfile::tempdir().unwrap();
     let run = |seconds: u32| {
         let ms = seconds * 1_000;

@@ -71,7 +71,7 @@ fn each_value_of_a_sweep_is_compared_with_the_lowest() {
 }
 
 #[test]
-fn the_answer_of_a_sweep_is_not_about_null() {
+fn the_summary_sentence_of_a_sweep_ignores_null() {
     let dir = tempfile::tempdir().unwrap();
     let null = |fixture| Fixture {
         system: "null",
@@ -127,7 +127,7 @@ fn rates_sizes_and_conditions_are_compared() {
 }
 
 #[test]
-fn pairs_cancel_the_drift_of_the_machine() {
+fn paired_trials_cancel_machine_drift() {
     let dir = tempfile::tempdir().unwrap();
     let lanes = Fixture {
         edit_row: |row| row.ok_per_s *= f64::from(row.trial),
@@ -156,7 +156,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
 }
 
 #[test]
-fn a_part_without_changes_is_compared_with_its_original() {
+fn a_repeated_configuration_is_compared_with_its_original() {
     let dir = tempfile::tempdir().unwrap();
     let repeated = Fixture {
         suffix: "-again",
@@ -175,7 +175,7 @@ fn a_part_without_changes_is_compared_with_its_original() {
 }
 
 #[test]
-fn disturbed_trials_count_and_get_one_warning() {
+fn disturbed_trials_are_valid_and_get_one_warning() {
     let dir = tempfile::tempdir().unwrap();
     let undisturbed = Fixture {
         mailbox: "fifo",

@@ -14,7 +14,7 @@ pub(crate) fn compared(before: &[Fixture], after: &[Fixture]) -> Comparison {
     compare::sides(&before, &after, NOISE).unwrap()
 }
 
-/// Varies so little that its intervals are about 1.4 % wide.
+/// Returns a configuration with little variance: its confidence intervals are about 1.4 % wide.
 pub(crate) fn steady() -> Fixture {
     Fixture {
         p99_variation: 1.0,

@@ -104,7 +104,7 @@ fn the_sentence_names_the_largest_difference() {
 
 /// `null` has no cluster, so its changes are those of the machine.
 #[test]
-fn changes_of_null_are_not_the_answer() {
+fn a_change_in_null_is_reported_as_possible_machine_drift() {
     let null = Fixture {
         system: "null",
         replicas: 0,
@@ -132,7 +132,7 @@ fn changes_of_null_are_not_the_answer() {
 }
 
 #[test]
-fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
+fn with_too_few_trials_the_sentence_asks_for_more() {
     let two_trials = |workload| Fixture {
         trials: 2,
         ..steady(workload)
@@ -166,7 +166,7 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
 }
 
 #[test]
-fn an_uncertain_row_is_named_and_does_not_widen_the_range_of_the_others() {
+fn an_inconclusive_row_is_named_and_does_not_widen_the_range_of_the_others() {
     let uneven = Fixture {
         edit_row: |row| {
             let factor = u64::from(row.trial).pow(2);
@@ -244,7 +244,7 @@ fn settings_and_halves_have_a_sentence_too() {
 
 /// Names are what the user typed, so they may contain anything.
 #[test]
-fn names_are_text_in_every_format() {
+fn directory_names_are_escaped_in_every_format() {
     let dir = tempfile::tempdir().unwrap();
     let name = "*new*\u{1b}[31m";
     let before = directory(&dir, "old", &BEFORE, &[SENDS]);

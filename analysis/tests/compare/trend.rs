@@ -85,7 +85,7 @@ fn shows_the_trend_in_order_of_time() {
     assert_eq!(row["values"].as_array().unwrap().len(), 4);
 }
 
-/// The change from the first to the last directory is that of a comparison of these two.
+/// The change from the first to the last directory equals their direct comparison.
 #[test]
 fn the_ends_of_a_trend_are_compared_like_two_sides() {
     let dir = tempfile::tempdir().unwrap();
@@ -100,7 +100,7 @@ fn the_ends_of_a_trend_are_compared_like_two_sides() {
 }
 
 #[test]
-fn a_change_that_went_away_again_is_named() {
+fn a_temporary_change_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let days = [
         day(&dir, 0, "a", &[chat(9_000.0)]),

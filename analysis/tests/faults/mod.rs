@@ -86,7 +86,7 @@ fn numbers(text: &str) -> Vec<u32> {
         .collect()
 }
 
-fn numbers_in_answer(json: &Value) -> Vec<u32> {
+fn numbers_in_failover_finding(json: &Value) -> Vec<u32> {
     let mut answers = json["summary"]["answers"].as_array().unwrap().iter();
     let answer = answers.find(|answer| answer["question"] == "failover");
     numbers(answer.unwrap()["text"].as_str().unwrap())
@@ -213,7 +213,7 @@ fn the_election_time_is_shown_with_the_outage() {
     assert_eq!(row["failover_ms"].as_f64(), Some(4_520.0));
     assert_eq!(row["new_leader_ms"].as_f64(), Some(834.0));
     let text = paper(dir.path())("abstract").replace('~', " ");
-    for shown in [numbers_in_answer(&json), numbers(&text)] {
+    for shown in [numbers_in_failover_finding(&json), numbers(&text)] {
         assert!(shown.contains(&4_520) && shown.contains(&834), "{shown:?}");
     }
 }
@@ -248,7 +248,7 @@ fn many_outages_are_summarised_by_their_extremes() {
     let runs: Vec<_> = (1..=10_u32)
         .map(|step| run(2 + step as usize, 1, 500 + step * 7 % 11 * 10))
         .collect();
-    let mut shown = numbers_in_answer(&json(with_fault("kill", "leader", &runs).path()));
+    let mut shown = numbers_in_failover_finding(&json(with_fault("kill", "leader", &runs).path()));
     shown.retain(|number| *number > 500);
     assert_eq!(shown, [510, 600]);
 }

@@ -31,7 +31,9 @@ fn check_each_file(
         let report = report(copy.path());
         let file_warnings = file_warnings(&report);
         for line in expected(file, lines) {
-            let found = file_warnings.iter().any(|other| other.starts_with(&line));
+            let found = file_warnings
+                .iter()
+                .any(|warning| warning.starts_with(&line));
             assert!(found, "{line}: {file_warnings:?}");
         }
         if file_warnings
@@ -101,9 +103,13 @@ fn with_decimal_commas(text: String) -> String {
 #[test]
 fn extra_columns_and_other_line_ends_change_nothing() {
     let expected = report(copy("well").path());
-    let extra = |text: String| text.replace('\n', ",a note\n");
+    let with_extra_column = |text: String| text.replace('\n', ",a note\n");
     let crlf = |text: String| text.replace('\n', "\r\n");
-    for change in [extra as fn(String) -> String, crlf, with_decimal_commas] {
+    for change in [
+        with_extra_column as fn(String) -> String,
+        crlf,
+        with_decimal_commas,
+    ] {
         let copy = copy("well");
         for file in FILES {
             edit(&copy.path().join(file), change);
@@ -228,14 +234,14 @@ fn runs_without_rows_are_reported_once() {
     ] {
         edit(&copy.path().join(file), |text| text + row + row);
     }
-    let lines = |file: &str| {
+    let first_added_line = |file: &str| {
         let text = fs::read_to_string(copy.path().join(file)).unwrap();
         text.lines().count() - 1
     };
     let problem = |run: &str, file: &str| {
         format!(
             "runs.csv: {run} was started ({file}:{}) but has no complete row: skipped",
-            lines(file)
+            first_added_line(file)
         )
     };
     assert_eq!(
@@ -271,7 +277,7 @@ fn runs_without_rows_and_operations_have_a_report() {
 /// Some numbers are impossible. The largest possible ones must not overflow sums.
 #[test]
 #[ignore = "slow: CI runs it"]
-fn numbers_out_of_range() {
+fn out_of_range_numbers_are_reported_and_sums_do_not_overflow() {
     for (from, to, reason) in [
         (
             ",10.0,send,",
@@ -306,7 +312,9 @@ fn numbers_out_of_range() {
         let report = report(copy.path());
         let line = format!("runs.csv:2: {reason}");
         let file_warnings = file_warnings(&report);
-        let found = file_warnings.iter().any(|other| other.starts_with(&line));
+        let found = file_warnings
+            .iter()
+            .any(|warning| warning.starts_with(&line));
         assert!(found, "{line}: {file_warnings:?}");
         assert!(report.terminal.contains("telegraft ×3"));
     }

@@ -127,7 +127,7 @@ fn many_equal_problems_share_one_line() {
     let absent = file_warnings
         .iter()
         .filter(|line| line.ends_with(": there is no such file"));
-    // The other line is about environment.json.
+    // 20 named histogram files, one line for the other 40, and one for environment.json.
     assert_eq!(absent.count(), 20 + 1 + 1, "{file_warnings:?}");
     let more = "latency: 40 more of its files: there is no such file".to_owned();
     assert!(file_warnings.contains(&more), "{file_warnings:?}");
@@ -213,7 +213,7 @@ fn packed_histograms_give_the_same_report() {
 }
 
 #[test]
-fn a_damaged_packed_log_is_reported_and_a_runs_own_log_comes_first() {
+fn a_damaged_packed_log_is_reported_and_a_per_run_log_takes_precedence() {
     let copy = copy("well");
     let run_log = fs::read(hlog_path(copy.path())).unwrap();
     let packed = pack(copy.path());

@@ -24,9 +24,9 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 
 #[derive(Clone, Debug)]
 enum Change {
-    Overwrite(usize, u8),
+    Overwrite { at: usize, byte: u8 },
     Truncate(usize),
-    AppendCopy(usize, usize),
+    AppendCopy { at: usize, len: usize },
 }
 
 fn change() -> impl Strategy<Value = Change> {
@@ -35,9 +35,9 @@ fn change() -> impl Strategy<Value = Change> {
         prop::sample::select(b"\",\n\r0-9.=e[]".to_vec())
     ];
     prop_oneof![
-        8 => (any::<usize>(), byte).prop_map(|(at, byte)| Change::Overwrite(at, byte)),
+        8 => (any::<usize>(), byte).prop_map(|(at, byte)| Change::Overwrite { at, byte }),
         1 => any::<usize>().prop_map(Change::Truncate),
-        1 => (any::<usize>(), any::<usize>()).prop_map(|(at, len)| Change::AppendCopy(at, len)),
+        1 => (any::<usize>(), any::<usize>()).prop_map(|(at, len)| Change::AppendCopy { at, len }),
     ]
 }
 
@@ -61,17 +61,17 @@ proptest! {
             for change in &changes {
                 let len = bytes.len().max(1);
                 match change {
-                    Change::Overwrite(at, byte) => {
+                    Change::Overwrite { at, byte } => {
                         if let Some(old) = bytes.get_mut(at % len) {
                             *old = *byte;
                         }
                     }
                     Change::Truncate(at) => bytes.truncate(at % len),
-                    Change::AppendCopy(at, copy_len) => {
+                    Change::AppendCopy { at, len: copy_len } => {
                         let from = at % len;
-                        let part = bytes[from.min(bytes.len())..].to_vec();
-                        let part = &part[..part.len().min(copy_len % 2_000)];
-                        bytes.extend_from_slice(part);
+                        let copied = bytes[from.min(bytes.len())..].to_vec();
+                        let copied = &copied[..copied.len().min(copy_len % 2_000)];
+                        bytes.extend_from_slice(copied);
                     }
                 }
             }

@@ -24,6 +24,7 @@ fn set_column(dir: &Path, column: &str, text: &str, is_chosen: impl Fn(usize) ->
     let path = dir.join("runs.csv");
     if path.exists() {
         set_cells(&path, column, text, |row, _| {
+            // Line numbers start at 1, and the first line is the header.
             row.checked_sub(2).is_some_and(&is_chosen)
         });
     }
@@ -71,7 +72,7 @@ fn situations_get_a_report_and_the_worst_one_decides() {
 }
 
 #[test]
-fn the_error_of_a_formula_is_named_with_its_line_in_any_column() {
+fn a_spreadsheet_error_is_reported_with_its_line_in_any_column() {
     for column in ["ok_per_s", "workload", "audit"] {
         let dir = copy("open");
         set_column(dir.path(), column, "#REF!", |at| at == 0);
@@ -179,8 +180,12 @@ fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason()
 /// What happens to a result directory.
 #[derive(Clone, Debug)]
 enum Damage {
-    /// A column gets a text in some rows.
-    Cells(&'static str, &'static str, std::ops::Range<usize>),
+    /// Overwrites cells of `runs.csv`.
+    Cells {
+        column: &'static str,
+        text: &'static str,
+        rows: std::ops::Range<usize>,
+    },
     Remove(&'static str),
     CutInHalf(&'static str),
 }
@@ -203,7 +208,9 @@ fn damage() -> impl Strategy<Value = Damage> {
         1..40_usize,
     );
     prop_oneof![
-        3 => cells.prop_map(|(column, text, from, rows)| Damage::Cells(column, text, from..from + rows)),
+        3 => cells.prop_map(|(column, text, from, count)| {
+            Damage::Cells { column, text, rows: from..from + count }
+        }),
         2 => select(files.to_vec()).prop_map(Damage::Remove),
         1 => select(files[3..].to_vec()).prop_map(Damage::CutInHalf),
     ]
@@ -211,7 +218,9 @@ fn damage() -> impl Strategy<Value = Damage> {
 
 fn apply(damage: &Damage, dir: &Path) {
     match damage {
-        Damage::Cells(column, text, rows) => set_column(dir, column, text, |at| rows.contains(&at)),
+        Damage::Cells { column, text, rows } => {
+            set_column(dir, column, text, |at| rows.contains(&at))
+        }
         Damage::Remove(name) if dir.join(name).is_dir() => {
             fs::remove_dir_all(dir.join(name)).unwrap()
         }

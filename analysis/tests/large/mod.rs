@@ -1,7 +1,6 @@
 //! Writes large result directories quickly. Only one run uses the writers of the load generator;
 //! the others are copies of its rows and histograms with other names.
 
-use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
@@ -77,8 +76,9 @@ pub(crate) fn write(
 
     let rows: Vec<RunRow> = (0..runs)
         .flat_map(|run| {
-            let per_operation = histograms.iter().step_by(2);
-            per_operation.map(move |(op, histogram)| row(run, seconds, op, histogram))
+            // Each operation has a response histogram, followed by a service histogram.
+            let response_histograms = histograms.iter().step_by(2);
+            response_histograms.map(move |(op, histogram)| row(run, seconds, op, histogram))
         })
         .collect();
     dir.append_run(&rows)?;
@@ -127,11 +127,9 @@ fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow
         response: histogram.clone(),
         ..Counts::default()
     };
-    let mut hash = String::new();
-    let _ = write!(hash, "{configuration:08x}");
     RunRow {
         run_id: id(run),
-        config_hash: hash,
+        config_hash: format!("{configuration:08x}"),
         suite: "large".to_owned(),
         workload: format!("load-{}", configuration % 10),
         system: System::Telegraft.into(),

@@ -52,11 +52,11 @@ fn write_pages(dir: tempfile::TempDir) -> Pages {
 /// Returns the page without its collapsed blocks.
 fn visible_part(page: &str) -> String {
     let parts = page.split("<details>");
-    let open = parts.map(|part| match part.split_once("</details>") {
+    let visible = parts.map(|part| match part.split_once("</details>") {
         Some((_, after_fold)) => after_fold,
         None => part,
     });
-    open.collect()
+    visible.collect()
 }
 
 /// Returns the names of the plots before the first section.
@@ -105,9 +105,9 @@ fn searches_and_stress_runs_begin_with_their_own_plots() {
     assert!(top.contains("ops/s"), "{top}");
     let markdown = pages("stress").markdown;
     assert_eq!(first_plots(&markdown)[0], "stress-telegraft-3-stress-s8");
-    let open = visible_part(&markdown);
+    let visible = visible_part(&markdown);
     assert_order(
-        &open,
+        &visible,
         &["**Stress runs.**", "### Violated guarantees", "```text"],
     );
 }
@@ -135,9 +135,9 @@ fn a_question_shows_its_answer_and_plots_and_folds_its_tables() {
             section,
             &["\n**", "![", "<summary>Table: ", "\n| ", "<summary>Notes"],
         );
-        let open = visible_part(section);
-        assert!(!open.contains("\n| "), "{open}");
-        assert!(open.matches("![").count() <= 2, "{open}");
+        let visible = visible_part(section);
+        assert!(!visible.contains("\n| "), "{visible}");
+        assert!(visible.matches("![").count() <= 2, "{visible}");
     }
 }
 
@@ -223,7 +223,7 @@ fn a_single_workload_is_not_plotted_by_workload() {
 }
 
 #[test]
-fn a_single_point_is_no_ceiling_of_a_curve() {
+fn a_single_null_point_is_not_drawn_as_a_ceiling() {
     let pages = sweep_pages(|row, step| {
         row.clients = [16, 32, 64, 16][step - 1];
         if step == 4 {

@@ -236,8 +236,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     ] {
         assert!(generated("abstract").contains(expected), "{expected}");
     }
-    let words = generated("abstract");
-    let words = words.split([' ', '~']);
+    let abstract_text = generated("abstract");
+    let words = abstract_text.split([' ', '~']);
     let numbers: Vec<_> = words
         .filter(|word| word.contains(char::is_numeric))
         .collect();

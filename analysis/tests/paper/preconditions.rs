@@ -91,7 +91,7 @@ fn a_cpu_limit_is_advised_only_where_bench_accepts_it() {
 }
 
 #[test]
-fn only_a_reliable_bound_of_a_single_client_explains_the_latency() {
+fn only_a_reliable_lower_bound_of_a_single_client_explains_the_latency() {
     for (clients, bandwidth, median_ms, is_explained) in [
         (1, None, 90.0, true),
         (1, None, 400.0, false),
@@ -140,7 +140,7 @@ fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
 }
 
 #[test]
-fn a_bound_between_the_p10_and_the_median_is_unreliable() {
+fn a_lower_bound_between_the_p10_and_the_median_is_unreliable() {
     // The fixture's p10 is about 0.6 times its median.
     for (median_ms, is_unreliable) in [(90.0, true), (160.0, false)] {
         let with_rtt: Variant = Box::new(move |row| {
@@ -154,7 +154,7 @@ fn a_bound_between_the_p10_and_the_median_is_unreliable() {
 }
 
 #[test]
-fn a_paper_on_deliveries_leads_with_them() {
+fn a_delivery_paper_leads_with_delivery_latency() {
     let generated = paper(&crate::committed("delivery"));
     assert!(generated("abstract").contains("delivery latency"));
     assert!(generated("latency-table").contains("tab:delivery"));

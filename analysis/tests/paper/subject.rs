@@ -237,7 +237,7 @@ fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
             .contains("excluded from the findings: 1 situation")
     );
 
-    // No row of the other program can be read whole.
+    // Every row of `yours` has a malformed cell, but its violation is still reported.
     edit_rows(&paths[2], ",ok,", ",a message is lost,");
     edit_rows(&paths[2], "hash3", "#REF!");
     assert!(summary(&paths).verdict.contains("yours, failed"));

@@ -98,7 +98,7 @@ fn versions_are_compared_by_their_interleaved_trials() {
 }
 
 #[test]
-fn a_version_that_loses_messages_is_not_praised() {
+fn the_paper_reports_a_version_that_loses_messages() {
     for (first_failing_trial, name, expected) in [
         (4, "abstract.tex", "However, new violated its guarantees."),
         (
@@ -133,7 +133,7 @@ fn programs_without_interleaved_trials_are_not_versions() {
 }
 
 #[test]
-fn an_author_whose_file_lacks_the_section_is_told() {
+fn a_main_tex_without_the_versions_section_gets_a_note() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [versions(dir.path())];
     let out = dir.path().join("paper");

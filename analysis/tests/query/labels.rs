@@ -52,7 +52,7 @@ fn counts_keep_all_digits() {
 }
 
 #[test]
-fn long_names_of_bars_keep_what_tells_them_apart() {
+fn shortened_bar_labels_stay_distinct() {
     let rows = ["put", "get", "scan"].map(|name| format!("http://localhost:8080/api/{name},9\n"));
     let (_dir, path) = user_file(&format!("url,p99_ms\n{}", rows.concat()));
     let mut names = texts(&query(&path), &axes("url", "p99"));
@@ -117,7 +117,7 @@ fn a_missing_ratio_has_a_reason() {
 }
 
 #[test]
-fn a_rate_as_baseline_fits_its_sentence() {
+fn a_baseline_rate_is_shown_with_its_unit() {
     let mut query = query(&data("search"));
     query.relative_to = "rate=400".parse().ok();
     let text = text(&query);

@@ -19,7 +19,7 @@ fn has_flag(row: &Value, flag: &str) -> bool {
 
 /// Copies the fixture `well`, and replaces the rows of `file` by `rows` of the run [`CRASH_RUN`].
 /// Only `columns` have values.
-fn well_with(file: &str, columns: &str, rows: &[&str]) -> TempDir {
+fn results_with_rows(file: &str, columns: &str, rows: &[&str]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     copy_results(&data("well"), dir.path());
     let path = dir.path().join(file);
@@ -73,7 +73,7 @@ fn only_throughput_and_error_rate_include_runs_with_errors() {
 }
 
 #[test]
-fn a_ratio_that_reports_refuse_is_marked() {
+fn a_ratio_is_flagged_if_the_baseline_has_other_settings() {
     let mut query = filtered(&committed("peers"), "system=telegraft,etcd,nats");
     query.relative_to = "system=telegraft".parse().ok();
     let mut rows = table(&query, "", "", "throughput");
@@ -114,7 +114,7 @@ fn election_time_and_delivery_latency_equal_the_report() {
 
 #[test]
 fn resources_are_sums_over_the_cluster_and_means_by_role() {
-    let dir = well_with(
+    let dir = results_with_rows(
         "cluster.csv",
         "second,replica,role,cpu_cores,anon_bytes,raft_messages_per_s",
         &[
@@ -143,7 +143,7 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
 
 #[test]
 fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
-    let dir = well_with(
+    let dir = results_with_rows(
         "cluster.csv",
         "second,replica,role,cpu_cores",
         &[
@@ -160,8 +160,8 @@ fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
 }
 
 #[test]
-fn what_was_not_measured_on_every_replica_is_a_dash() {
-    let dir = well_with(
+fn a_metric_not_measured_on_every_replica_has_no_value() {
+    let dir = results_with_rows(
         "cluster.csv",
         "second,replica,role,anon_bytes",
         &["0,1,leader,500"],
@@ -191,7 +191,7 @@ fn catch_up_lasts_from_a_replicas_start_until_it_is_ready() {
     ];
     // The run ends after 10 s, before replica 3 is ready.
     for (count, ms, is_lower_bound) in [(4, 750.0, false), (5, 4_000.0, true)] {
-        let dir = well_with("events.csv", "at_s,event,replica", &events[..count]);
+        let dir = results_with_rows("events.csv", "at_s,event,replica", &events[..count]);
         let row = &table(&query(dir.path()), "", "", "catch-up")[0];
         assert_near(&row["catch_up_ms"], ms);
         assert_eq!(has_flag(row, "lower bound"), is_lower_bound);

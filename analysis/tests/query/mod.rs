@@ -147,19 +147,20 @@ fn assert_equal_to_report(path: &Path) -> usize {
         ("latency-typical", "p50_ms p50_95_ms p99_ms p99_95_ms"),
         ("failover", "failover_ms failover_95_ms"),
     ] {
-        let mut unused = rows.clone();
+        let mut unmatched = rows.clone();
         for row in reported[name]["rows"].as_array().into_iter().flatten() {
             let keys: Vec<&str> = keys
                 .split(' ')
                 .filter(|key| row.get(key).is_some())
                 .collect();
-            let found = unused.iter().position(|queried| {
+            let found = unmatched.iter().position(|queried| {
                 has_same_labels(queried, row)
                     && keys
                         .iter()
                         .all(|key| is_same_cell(&queried[key.replace("typical", "ops")], &row[key]))
             });
-            unused.remove(found.unwrap_or_else(|| panic!("{}: no row like {row}", path.display())));
+            unmatched
+                .remove(found.unwrap_or_else(|| panic!("{}: no row like {row}", path.display())));
             compared += keys.len();
         }
     }
@@ -182,7 +183,7 @@ fn cells_equal_the_report_for_committed_runs() {
 
 /// With one client, a send takes one added round trip, and needs one fsync.
 #[test]
-fn settings_label_their_own_values() {
+fn each_row_has_the_metrics_that_its_rtt_predicts() {
     let filters = ["clients=1", "rtt=20ms,0.08s"]
         .map(|filter| filter.parse().unwrap())
         .to_vec();

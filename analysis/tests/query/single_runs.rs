@@ -17,7 +17,7 @@ fn cdf() -> PlotLayout {
 }
 
 #[test]
-fn failed_operations_keep_a_cdf_below_the_top() {
+fn failed_operations_keep_a_cdf_below_100_percent() {
     let dir = tempfile::tempdir().unwrap();
     sweep(
         dir.path(),
@@ -39,7 +39,9 @@ fn the_filters_that_a_crowded_cdf_suggests_work() {
     let Err(QueryError::Crowded(options)) = query(&path).plot(&cdf()) else {
         panic!("the suite has more than ten configurations");
     };
-    assert!(!points(&filtered(&path, &options.replace("--where", "")), cdf()).is_empty());
+    let suggested_filters = options.replace("--where", "");
+    let curve = points(&filtered(&path, &suggested_filters), cdf());
+    assert!(!curve.is_empty());
 }
 
 #[test]
@@ -72,7 +74,7 @@ fn a_plot_over_time_has_the_seconds_of_the_chosen_trial() {
 }
 
 #[test]
-fn a_fault_names_its_line_unless_all_lines_have_it() {
+fn a_fault_label_names_its_series_unless_every_series_has_the_fault() {
     for (filters, label) in [
         ("workload=kill-leader", "kill 1"),
         ("workload=kill-leader trial=1,2", "kill leader"),

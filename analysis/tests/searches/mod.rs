@@ -1,4 +1,4 @@
-//! The report of `find-max` gives the answer of the command.
+//! The report of `find-max` shows the same highest passing rate as the command.
 
 use std::fs;
 use std::path::Path;
@@ -36,7 +36,7 @@ fn markdown(directories: &[&Path]) -> String {
 }
 
 #[test]
-fn the_answer_is_the_median_of_the_searches_and_the_plot_marks_it() {
+fn the_highest_rate_is_the_median_of_the_searches_and_the_plot_marks_it() {
     let dir = tempfile::tempdir().unwrap();
     probes(dir.path(), &THREE_SEARCHES);
     fs::write(dir.path().join("suite.toml"), SUITE).unwrap();
@@ -62,7 +62,7 @@ fn a_probe_that_met_the_slo_is_valid_although_the_generator_was_late() {
 }
 
 #[test]
-fn each_directory_has_its_own_answer() {
+fn each_directory_has_its_own_search_result() {
     let dir = tempfile::tempdir().unwrap();
     let [capped, slow, stopped] = ["capped", "slow", "stopped"].map(|name| dir.path().join(name));
     probes(&capped, &[(400, true), (500, true)]);

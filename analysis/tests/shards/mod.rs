@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::report::{self, Report};
 use tempfile::TempDir;
 
-use crate::fixtures::{self, RUN, ShardFixture, times_us, write_shard};
+use crate::fixtures::{self, RUN, ShardFixture, timings, write_shard};
 
 /// The whole load from one generator.
 const UNSHARDED: ShardFixture = ShardFixture {
@@ -112,7 +112,10 @@ fn failures_of_all_shards_count_in_percentiles() {
 #[test]
 fn percentiles_of_shards_match_the_latencies() {
     let sharded = report_on(&four_shards());
-    let mut send: Vec<u64> = times_us("send").into_iter().map(|(us, _)| us).collect();
+    let mut send: Vec<u64> = timings("send")
+        .into_iter()
+        .map(|timing| timing.response_us)
+        .collect();
     send.sort_unstable();
     let row = "| write-heavy | send | telegraft ×3 |";
     let latency = table(sharded.dir.path(), "latency");
@@ -136,7 +139,7 @@ fn percentiles_of_shards_match_the_latencies() {
 #[test]
 fn missing_duplicate_and_mismatched_shards_are_reported() {
     let [one, two, three, four] = four_shards();
-    let other = ShardFixture {
+    let wrong_count = ShardFixture {
         shard: "2/3",
         ..two
     };
@@ -150,7 +153,7 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
             "shard 2/4 is duplicated",
         ),
         (
-            vec![one, other, three, four],
+            vec![one, wrong_count, three, four],
             "3 of 4",
             "shard 2/3 has a different shard count; shard 2 of 4 is missing",
         ),
@@ -180,7 +183,7 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
 }
 
 #[test]
-fn the_worst_verdict_counts_and_failed_audits_name_their_shard() {
+fn a_run_gets_its_worst_shard_verdict_and_failed_audits_name_their_shard() {
     let [one, two, three, four] = four_shards();
     let lost = "1 acknowledged message is lost (room 7: 41)";
     let Reported { report, .. } = report_on(&[
@@ -259,7 +262,7 @@ fn set_nonce(path: &Path, nonce: &str) {
     fs::write(&suite, text.replace("5f3a", nonce)).unwrap();
 }
 
-/// Trials from several directories count together, unless they come from different machines or
+/// Trials from several directories are pooled, unless they come from different machines or
 /// builds.
 #[test]
 fn separate_directories_share_one_report() {

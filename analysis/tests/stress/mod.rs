@@ -33,7 +33,7 @@ fn report_with_verdict(change: impl FnOnce(&mut StressVerdict)) -> Report {
 }
 
 /// Returns the first sentence of the report.
-fn answer(report: &Report) -> &str {
+fn verdict_line(report: &Report) -> &str {
     let prefixes = ["- Consistent", "- ⚠ Inconclusive: ", "- ⚠ Violated: "];
     let mut lines = report.terminal.lines();
     let first_finding = lines.find(|line| line.starts_with("- "));
@@ -52,10 +52,10 @@ fn a_consistent_run_is_reported_as_consistent() {
     let (_dir, path) = consistent_run();
     let report = report::write(&path).unwrap();
     assert!(
-        answer(&report)
+        verdict_line(&report)
             .starts_with("- Consistent, but replicas lag: under faults, no acknowledged")
     );
-    assert!(answer(&report).contains("Local reads were stale by up to 3.9 s"));
+    assert!(verdict_line(&report).contains("Local reads were stale by up to 3.9 s"));
     assert!(
         !report.terminal.contains("was not audited"),
         "{}",
@@ -85,7 +85,7 @@ fn a_consistent_run_is_reported_as_consistent() {
 
 /// Each of these changes makes a run inconclusive, whatever judgement its file contains.
 #[test]
-fn runs_with_doubts_are_inconclusive() {
+fn incomplete_or_failed_stress_runs_are_inconclusive() {
     type Change = fn(&mut StressVerdict);
     let changes: [(Change, &str); 8] = [
         (|verdict| verdict.heal_ms = None, "no recovery was observed"),
@@ -120,7 +120,7 @@ fn runs_with_doubts_are_inconclusive() {
     ];
     for (change, reason) in changes {
         let report = report_with_verdict(change);
-        let answer = answer(&report);
+        let answer = verdict_line(&report);
         assert!(
             answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
             "{answer}"
@@ -182,7 +182,7 @@ fn partitions_in_namespaces_report_dropped_packets() {
 
 /// Each of these changes makes a run violated.
 #[test]
-fn any_violation_in_the_file_counts() {
+fn any_violation_in_the_verdict_file_is_reported() {
     type Change = fn(&mut StressVerdict);
     let changes: [Change; 3] = [
         |verdict| verdict.check.violated.extend([("lost".to_owned(), 1)]),
@@ -191,7 +191,7 @@ fn any_violation_in_the_file_counts() {
     ];
     for change in changes {
         let report = report_with_verdict(change);
-        let answer = answer(&report);
+        let answer = verdict_line(&report);
         assert!(
             answer.starts_with("- ⚠ Violated: in the only stress run"),
             "{answer}"
@@ -208,7 +208,7 @@ fn any_violation_in_the_file_counts() {
 fn unreadable_verdicts_are_reported_as_inconclusive() {
     let whole =
         serde_json::to_string_pretty(&StressFixture::consistent(5, 7).verdict_file()).unwrap();
-    let another = whole.replace(RUN, "telegraft-5-stress-s8");
+    let other_run = whole.replace(RUN, "telegraft-5-stress-s8");
     let newer_schema = whole.replacen("\"schema_version\": 1", "\"schema_version\": 9", 1);
     let half = &whole[..whole.len() / 2];
     let cases: [(&[u8], &str); 6] = [
@@ -217,7 +217,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
         (b"{\"schema_version\": 1}", ".json:1: missing field"),
         (b"\xff\xfe", ".json: it is not valid UTF-8"),
         (
-            another.as_bytes(),
+            other_run.as_bytes(),
             "it is the verdict of another run, \"telegraft-5-stress-s8\"",
         ),
         (newer_schema.as_bytes(), ".json:1: this is format version 9"),
@@ -247,7 +247,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
 }
 
 fn assert_inconclusive(report: &Report, expected: &str) {
-    let answer = answer(report);
+    let answer = verdict_line(report);
     assert!(
         answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
         "{answer}"
@@ -270,7 +270,7 @@ fn a_verdict_without_rows_is_still_reported() {
     let header = text.lines().next().unwrap();
     fs::write(&runs, format!("{header}\n")).unwrap();
     let report = report::write(&path).unwrap();
-    assert!(answer(&report).starts_with("- ⚠ Violated: in the only stress run"));
+    assert!(verdict_line(&report).starts_with("- ⚠ Violated: in the only stress run"));
     let expected = "runs.csv: telegraft-3-stress-s8 has a verdict (verdict/telegraft-3-stress-s8.json) but no row";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
 }

@@ -1,4 +1,4 @@
-//! The summary shows the whole answer, and warns only if a result may be wrong.
+//! The summary shows all findings, and warns only if a result may be wrong.
 
 use std::fs;
 use std::path::Path;
@@ -84,7 +84,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
+fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     let draft = draft(&committed("exam"));
     let text = printed(&draft);
     let lines = draft.report().markdown.lines();
@@ -121,8 +121,8 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
 }
 
 #[test]
-fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
-    for (trials, disturbed, ok, median_us, warns) in [
+fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_results() {
+    for (trials, disturbed_trials, ok, median_us, warns) in [
         (4, 1, 930, 1_000.0, false),
         (3, 1, 930, 1_000.0, true),
         (7, 3, 930, 1_000.0, false),
@@ -131,14 +131,14 @@ fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
         (12, 1, 930, 5_000.0, true),
     ] {
         let variant: Variant = Box::new(move |row| {
-            if row.trial <= disturbed {
+            if row.trial <= disturbed_trials {
                 row.machine_stolen = Some(0.3);
                 row.ok = ok;
                 row.response_mean_us = Some(median_us);
             }
         });
         let text = printed(&sweep_draft(trials, &[variant]));
-        let count = format!("{disturbed} of {trials} runs");
+        let count = format!("{disturbed_trials} of {trials} runs");
         assert_order(&text, &[if warns { "⚠ In" } else { "Noise" }, &count]);
         assert_eq!(
             [text.contains('⚠'), text.contains("Measure")],

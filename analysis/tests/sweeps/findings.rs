@@ -70,7 +70,7 @@ fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
 }
 
 #[test]
-fn a_peak_in_the_middle_has_its_rise_and_its_fall_and_null_has_no_peak() {
+fn ratios_are_shown_on_both_sides_of_a_peak_and_null_has_no_peak() {
     let mut variants = vec![variant(|row| {
         row.system = "null".into();
         row.replicas = 0;
@@ -174,7 +174,7 @@ fn the_section_on_systems_keeps_a_plot() {
 }
 
 #[test]
-fn a_fall_on_another_curve_is_not_hidden_by_equal_ends() {
+fn a_throughput_drop_is_reported_even_if_its_curve_has_equal_endpoints() {
     let mut variants = Vec::new();
     for (rtt_us, sends) in [(0, [930, 1_860, 4_650]), (5_000, [930, 3_720, 930])] {
         for (clients, ok) in [1, 4, 16].into_iter().zip(sends) {
@@ -219,7 +219,7 @@ fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
 }
 
 #[test]
-fn of_many_comparisons_a_terminal_names_the_extremes() {
+fn the_terminal_shows_only_the_extremes_of_many_comparisons() {
     let counts: Vec<usize> = (1..=9).collect();
     let mut variants = client_sweep(&counts, &[1]);
     variants.extend(counts.into_iter().map(|clients| {
@@ -348,7 +348,7 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
 }
 
 #[test]
-fn a_remark_leaves_room_for_the_ceiling_and_the_audit() {
+fn a_row_warning_does_not_displace_the_ceiling_and_audit_columns() {
     let null = variant(|row| {
         row.system = "null".into();
         row.replicas = 0;

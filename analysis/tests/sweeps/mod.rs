@@ -49,7 +49,8 @@ fn client_sweep(client_counts: &[usize], replica_counts: &[usize]) -> Vec<Varian
 /// Returns the file of the first plot.
 fn first_plot(markdown: &str) -> &str {
     let (_, rest) = markdown.split_once("](plots/").unwrap();
-    rest.split_once(')').unwrap().0
+    let (file, _) = rest.split_once(')').unwrap();
+    file
 }
 
 #[test]
@@ -149,7 +150,7 @@ fn rows_and_captions_name_settings_that_differ_from_the_default() {
 }
 
 #[test]
-fn a_comparison_of_systems_begins_with_their_picture() {
+fn a_comparison_of_systems_begins_with_the_plot_by_system() {
     let system = |name: &'static str| variant(move |row| row.system = name.into());
     let (_dir, draft) = reported(3, &[system("etcd"), system("telegraft")]);
     assert_eq!(
@@ -183,7 +184,7 @@ fn a_disturbed_trial_is_valid_and_gets_one_note() {
     let expected = "Noise: 1 of 20 runs had CPU steal; results agree with undisturbed runs.";
     assert!(summary.warnings.is_empty(), "{summary:?}");
     assert!(summary.notes.iter().any(|note| note.starts_with(expected)));
-    // The intervals of both clusters are wide, but the pairs agree.
+    // Each cluster's CI is wide, but all paired trials have about the same ratio.
     let expected =
         "Compared with 1 replica, throughput is 20 % lower with 3 (write-heavy, 64 clients).";
     assert_eq!(summary.answers[0].text, expected);
@@ -213,8 +214,8 @@ fn a_trial_that_stalled_throughout_is_valid_with_zero_throughput() {
 }
 
 #[test]
-fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
-    for (unsteady, seconds, is_named) in [(1, 2.0, false), (2, 2.0, true), (1, 20.0, true)] {
+fn unsteady_trials_are_valid_and_get_a_warning_if_they_are_long_or_the_majority() {
+    for (unsteady, seconds, expects_warning) in [(1, 2.0, false), (2, 2.0, true), (1, 20.0, true)] {
         let drifting = variant(move |row| {
             row.duration_s = seconds;
             if row.trial <= unsteady {
@@ -226,10 +227,10 @@ fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
         assert_eq!(trial_counts(draft.summary()), [3]);
         let warnings = draft.summary().warnings.concat();
         let expected = format!("{unsteady} of 3 runs did not reach a steady state");
-        assert_eq!(warnings.contains(&expected), is_named, "{warnings}");
+        assert_eq!(warnings.contains(&expected), expects_warning, "{warnings}");
         assert_eq!(
             warnings.contains("--duration. In one, the rate fell"),
-            is_named
+            expects_warning
         );
     }
 }

@@ -60,7 +60,7 @@ fn assert_has(text: &str, part: &str) {
 }
 
 #[test]
-fn the_table_of_systems_follows_from_promises_and_settings() {
+fn the_table_of_systems_follows_from_guarantees_and_settings() {
     let (_dir, paths) = write_systems(&SYSTEMS);
     let rows = table(&paths, "systems", &["system", "synced", "not_used_here"]);
     assert_eq!(rows.len(), 18);
@@ -97,7 +97,7 @@ fn local_reads_are_not_fresh_on_any_system() {
 }
 
 #[test]
-fn the_report_compares_throughput_and_fail_over_of_all_systems() {
+fn the_report_compares_throughput_and_failover_of_all_systems() {
     let (_dir, paths) = write_systems(&SYSTEMS);
     let draft = write_and_check_report(&paths);
     let summary = draft.summary();
@@ -141,7 +141,7 @@ fn systems_are_paired_only_with_equal_delays() {
     let rows = json["rows"].as_array().unwrap().iter();
     let mut pairs: Vec<_> = rows.map(|row| (&row["workload"], &row["system"])).collect();
     pairs.dedup();
-    // Two systems are compared with the third, in each of six parts.
+    // Two systems are compared with the third, in each of six configurations.
     assert_eq!(pairs.len(), 12, "{pairs:?}");
     assert!(!comparison.terminal().contains("delay was injected by"));
 }

@@ -16,7 +16,7 @@ fn report(table: &str) -> Result<String, AnalysisError> {
 }
 
 #[test]
-fn the_statistics_of_pandas_are_no_runs() {
+fn pandas_describe_output_is_rejected() {
     let table = ",nodes,tps\ncount,6.0,6.0\nmean,3.0,1000\nstd,1.79,20\nmin,1.0,970\n\
     25%,1.5,990\n50%,3.0,1000\n75%,4.5,1010\nmax,5.0,1030\n";
     let error = report(table).unwrap_err().to_string();
@@ -25,7 +25,7 @@ fn the_statistics_of_pandas_are_no_runs() {
 }
 
 #[test]
-fn a_rate_in_another_unit_gets_no_option_that_would_be_refused() {
+fn a_rate_in_another_unit_gets_advice_to_convert_it() {
     let convert = r#"If it is \"throughput_mbps\", convert it to ops/s"#;
     let alone = report("trial,throughput_mbps,p99_ms\n1,13.2,2\n2,13.7,3\n").unwrap();
     assert!(
@@ -38,7 +38,7 @@ fn a_rate_in_another_unit_gets_no_option_that_would_be_refused() {
 }
 
 #[test]
-fn a_guessed_setting_that_counts_up_may_number_the_trials() {
+fn a_column_that_counts_up_is_suggested_as_the_trial_number() {
     let text = report("nodes,lap,tps\n1,1,97\n1,2,93\n1,3,95\n3,1,71\n3,2,73\n3,3,69\n").unwrap();
     assert!(text.contains(r#"add --columns trial=\"lap\""#), "{text}");
 }

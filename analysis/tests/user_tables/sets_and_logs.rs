@@ -82,7 +82,7 @@ fn an_error_names_its_file() {
 }
 
 #[test]
-fn request_logs_need_a_choice_and_give_exact_percentiles() {
+fn request_logs_need_the_each_row_option_and_give_exact_percentiles() {
     // The headers of extra columns, and their cells in a given row.
     type ExtraColumns = (&'static str, fn(usize) -> String);
     let extras: [ExtraColumns; 10] = [
@@ -258,7 +258,7 @@ fn log_mean_ignores_running_averages_timestamps_and_missing_latencies() {
 }
 
 #[test]
-fn measured_columns_show_the_decimal_mark() {
+fn the_decimal_mark_is_inferred_from_measured_columns() {
     for table in [
         "version;tps;p99\n3.5;1.200;2,5ms\n",
         "nodes;tps;hits\n3;1.200;0,7312\n3;1.200;0,7345\n",

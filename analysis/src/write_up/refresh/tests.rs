@@ -28,10 +28,10 @@ fn document() -> Document {
         ]);
     }
     table.notes = vec![Text::warning("one <!-- /telegraft --> fails")];
-    let mut inner = Section::new("latency", "Latency");
-    inner.list(vec![Text::parse("It is `fast`."), Text::plain("Or *not*.")]);
-    inner.table(table);
-    inner.figures(vec![Figure {
+    let mut latency = Section::new("latency", "Latency");
+    latency.list(vec![Text::parse("It is `fast`."), Text::plain("Or *not*.")]);
+    latency.table(table);
+    latency.figures(vec![Figure {
         name: "nines".to_owned(),
         title: "Nines".to_owned(),
         alt: "A [curve]".to_owned(),
@@ -46,7 +46,7 @@ fn document() -> Document {
     threats.list(vec![Text::plain("It is small.")]);
     threats.warnings(vec![Text::warning("One failed."), Text::plain("Or two.")]);
     let mut section = Section::new("results", "Results");
-    section.section(inner);
+    section.section(latency);
     section.section(threats);
     Document {
         title: String::new(),
@@ -206,8 +206,8 @@ fn errors_name_the_line_and_the_known_names() {
     ] {
         assert_eq!(error(source), expected);
     }
-    let two = "<!-- /telegraft -->\n<!-- telegraft:table no --><!-- /telegraft -->";
-    assert_eq!(refreshed(two).expect_err("two are wrong").len(), 2);
+    let two_errors = "<!-- /telegraft -->\n<!-- telegraft:table no --><!-- /telegraft -->";
+    assert_eq!(refreshed(two_errors).expect_err("two are wrong").len(), 2);
 }
 
 #[test]
