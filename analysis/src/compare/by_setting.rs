@@ -21,7 +21,7 @@ use crate::report::wording::english;
 /// partner.
 pub(super) struct Matches {
     pub(super) pairs: Vec<Pair>,
-    /// The values with which the others are compared, for example `mailbox lanes`.
+    /// The baseline values of the setting, for example `mailbox lanes`.
     pub(super) baselines: Vec<String>,
     /// The names of the configurations without a partner.
     pub(super) unpaired: Vec<String>,
@@ -129,9 +129,17 @@ fn missing_partner_messages(
     names.map(gap).collect()
 }
 
+/// The sort key of a system. The fields are compared from first to last.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SystemOrder {
+    is_null: bool,
+    position_in_suite: usize,
+    first_run: usize,
+}
+
 /// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order.
-/// Without it, the first trial shows the order, unless a system could not run.
-fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
+/// Without that file, the first trial shows the order, unless a system could not run.
+fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<SystemOrder> {
     let row = configuration.row.as_ref()?;
     let runs = as_planned(data);
     let first_run = runs
@@ -139,11 +147,11 @@ fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<(bool, 
         .position(|run| run.config().system == row.system)?;
     let listed = &data.sources[runs[first_run].source].systems;
     let listed_at = listed.iter().position(|name| name == row.system.as_str());
-    Some((
-        is_null_system(row),
-        listed_at.unwrap_or(listed.len()),
+    Some(SystemOrder {
+        is_null: is_null_system(row),
+        position_in_suite: listed_at.unwrap_or(listed.len()),
         first_run,
-    ))
+    })
 }
 
 /// Returns the indexes of the directories from which a configuration's trials come.
@@ -151,7 +159,7 @@ fn directories(configuration: &Configuration) -> BTreeSet<usize> {
     configuration
         .trials
         .iter()
-        .map(|trial| trial.directory())
+        .map(|trial| trial.directory)
         .collect()
 }
 

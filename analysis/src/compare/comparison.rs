@@ -7,7 +7,7 @@ use telegraft_formats::workload::counted;
 
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};
-use super::rows::{self, MetricRow};
+use super::rows::{self, Correction, MetricRow};
 use super::side::Side;
 use super::stalls::Stalls;
 use super::trend_rows::Trend;
@@ -180,22 +180,24 @@ impl Comparison {
         self.pairs = pairs;
         // Intervals between the values of a setting are not widened for multiple tests, so that
         // they match the report's.
-        let is_corrected = !matches!(self.compared, Compared::Setting(_));
-        (self.rows, self.stalls) = self.compare(Selection::Valid, is_corrected);
+        let correction = match self.compared {
+            Compared::Setting(_) => Correction::Uncorrected,
+            _ => Correction::Bonferroni,
+        };
+        (self.rows, self.stalls) = self.compare(Selection::Valid, correction);
     }
 
-    /// Returns the rows and the stalls of the selected trials. `is_corrected` widens the intervals
-    /// for multiple tests.
+    /// Returns the rows and the stalls of the selected trials.
     pub(super) fn compare(
         &self,
         selection: Selection,
-        is_corrected: bool,
+        correction: Correction,
     ) -> (Vec<MetricRow>, Vec<Stalls>) {
         let mut rows = rows::rows(&self.pairs, selection, self.noise);
-        if is_corrected {
+        if correction == Correction::Bonferroni {
             rows::correct_for_multiple_tests(&mut rows);
         }
-        let stalls = Stalls::for_pairs(&self.pairs, selection, self.noise, is_corrected);
+        let stalls = Stalls::for_pairs(&self.pairs, selection, self.noise, correction);
         (rows, stalls)
     }
 

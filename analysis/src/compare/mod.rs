@@ -43,6 +43,7 @@ pub use comparison::Comparison;
 use comparison::{A_AND_B, Compared};
 use differs::BothSides;
 pub use judgement::{Judgement, Regressions};
+use pairs::SuiteParts;
 use side::Side;
 use telegraft_formats::results::SAME_BUILD;
 #[doc(inline)]
@@ -138,8 +139,12 @@ pub fn by(
     let data = Data::read(directories)?;
     let sides = ["left of the arrow", "right of the arrow"].map(str::to_owned);
     let mut comparison = Comparison::new(Compared::Setting(setting), sides, noise);
-    let configurations =
-        pairs::configurations_by_machine_and_build(&data, setting == Setting::Part);
+    let parts = if setting == Setting::Part {
+        SuiteParts::Separate
+    } else {
+        SuiteParts::Pooled
+    };
+    let configurations = pairs::configurations_by_machine_and_build(&data, parts);
     let matches = by_setting::pairs(&configurations, setting, &data);
     comparison.baseline = matches.baselines.join(" or ");
     if matches.pairs.iter().any(|pair| pair.directories_differ) {
@@ -181,8 +186,8 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let data = Data::read(directories)?;
     let sides = ["odd trials", "even trials"].map(str::to_owned);
     let mut comparison = Comparison::new(Compared::Halves, sides, noise);
-    let halves = pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
-
+    let configurations = pairs::configurations_by_machine_and_build(&data, SuiteParts::Pooled);
+    let halves = pairs::halves(&configurations);
     comparison.compare_pairs(halves.pairs);
     comparison.add_unpaired(A_AND_B[0], halves.unpaired);
     comparison.add_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);

@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn names_have_as_many_parts_as_they_need() {
+    fn names_use_the_fewest_path_components_that_differ() {
         for (sides, expected) in [
             (
                 [["results/before"], ["results/after/"]],
@@ -101,7 +101,7 @@ mod tests {
         let found = names(&[&[&long], &["b"]]).unwrap();
         assert_eq!(found[0].chars().count(), MAX_CHARS);
         assert!(found[0].starts_with("very-") && found[0].ends_with("-long"));
-        // What differs may be in the middle.
+        // Names that differ only in the middle become equal when they are shortened.
         let same_ends = long.replacen("very-very-very-very-very-", "very-very-very-very-quite", 1);
         assert_eq!(names(&[&[&long], &[&same_ends]]), None);
     }

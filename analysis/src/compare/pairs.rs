@@ -127,9 +127,9 @@ fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Tri
 }
 
 impl Pair {
-    /// Returns the shortest wait that counts as a stall. Both sides share this threshold, or the
-    /// faster one would stall sooner. It is at least twice the longest wait of the median trial, so
-    /// that a small change of that wait causes no stalls.
+    /// Returns the shortest wait that counts as a stall. Both sides use one threshold, because the
+    /// faster side would otherwise get a stricter one. The threshold is at least twice the longest
+    /// wait of the median trial, so that a slightly longer wait does not count as a stall.
     pub(super) fn stall_us(&self) -> u64 {
         let median_wait_us = self
             .sides
@@ -435,19 +435,26 @@ pub(super) fn name(workload: &str, system: &str) -> String {
     }
 }
 
+/// Whether equal configurations from different parts of a suite share their trials.
+#[derive(Clone, Copy)]
+pub(super) enum SuiteParts {
+    Pooled,
+    Separate,
+}
+
 /// Returns the configurations of one side of a comparison. Trials of equal configurations belong
 /// together wherever they were measured.
 pub(super) fn configurations(data: &Data) -> Vec<Configuration> {
-    group_into_configurations(data, |_| 0, false)
+    group_into_configurations(data, |_| 0, SuiteParts::Pooled)
 }
 
 /// Like [`configurations`], but keeps trials apart that were measured with different
-/// machines or builds. If `by_part`, also those of different parts of a suite.
+/// machines or builds.
 pub(super) fn configurations_by_machine_and_build(
     data: &Data,
-    by_part: bool,
+    parts: SuiteParts,
 ) -> Vec<Configuration> {
-    group_into_configurations(data, |run| run.machine_and_build, by_part)
+    group_into_configurations(data, |run| run.machine_and_build, parts)
 }
 
 /// Groups runs with the same hash, workload, system, replicas, machine and build into
@@ -458,12 +465,15 @@ pub(super) fn configurations_by_machine_and_build(
 fn group_into_configurations(
     data: &Data,
     machine_and_build: impl Fn(&Run) -> usize,
-    by_part: bool,
+    parts: SuiteParts,
 ) -> Vec<Configuration> {
     let groups = grouped_by(as_planned(data), |&run| {
         let row = run.config();
         let system = (&row.system, row.replicas, delay_mechanism(row));
-        let part = by_part.then(|| row.configuration_name());
+        let part = match parts {
+            SuiteParts::Separate => Some(row.configuration_name()),
+            SuiteParts::Pooled => None,
+        };
         let origin = machine_and_build(run);
         (&row.config_hash, &row.workload, system, part, origin)
     });
@@ -694,8 +704,7 @@ pub(super) fn halves(configurations: &[Configuration]) -> Halves {
     let mut unpaired = Vec::new();
     for configuration in configurations {
         let trials = configuration.trials.iter().cloned();
-        let (odd, even): (Vec<Trial>, Vec<Trial>) =
-            trials.partition(|trial| trial.number() % 2 == 1);
+        let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|trial| trial.number % 2 == 1);
         let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_invalid);
         if all_invalid(&odd) || all_invalid(&even) {
             unpaired.push(configuration.name());

@@ -9,7 +9,7 @@ use telegraft_formats::results::{Reason, Row as _, RunRow};
 use super::comparison::{Compared, Comparison};
 use super::judgement::{Judgement, Regressions};
 use super::pairs::{PairKind, Selection, name};
-use super::rows::{MetricRow, OperationKey, SideSample, Untestable};
+use super::rows::{Correction, MetricRow, OperationKey, SideSample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Statistic;
 use super::write::describe_row;
@@ -34,7 +34,7 @@ impl Comparison {
     /// above `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
         self.noise = self.noise.min(limit);
-        let (rows, stalls) = self.compare(Selection::Valid, true);
+        let (rows, stalls) = self.compare(Selection::Valid, Correction::Bonferroni);
         self.rows = rows;
         self.stalls = stalls;
         let mut regressions = self.check(&self.rows, &self.stalls, limit);
@@ -60,7 +60,7 @@ impl Comparison {
 
     /// Makes the check incomplete if it would not pass with the invalid runs included.
     fn recheck_with_invalid_runs(&self, regressions: &mut Regressions) {
-        let (rows, stalls) = self.compare(Selection::All, true);
+        let (rows, stalls) = self.compare(Selection::All, Correction::Bonferroni);
         let recheck = self.check(&rows, &stalls, regressions.limit);
         for line in recheck.found.iter().chain(&recheck.not_judged) {
             regressions
@@ -77,12 +77,12 @@ impl Comparison {
             .extend(recheck.cited_operations);
     }
 
-    /// Judges each row as it was measured, and again as if the machine had kept its speed. A row
-    /// regresses if both say so, and passes if neither does.
+    /// Judges each row as measured, and again corrected for machine drift. A row regresses if both
+    /// judgements find a loss, and passes if neither does.
     fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
         let mut regressions = Regressions::new(limit);
-        let machine = self.machine_drift(rows);
-        let speed_ratio = machine.map_or(1.0, |machine| machine.speed_ratio);
+        let drift = self.machine_drift(rows);
+        let speed_ratio = drift.map_or(1.0, |drift| drift.speed_ratio);
         let mut ambiguous_rows = 0;
         for (index, row) in rows.iter().enumerate() {
             if row.pair_kind != PairKind::UnderTest {
@@ -93,7 +93,7 @@ impl Comparison {
                 self.record_not_judged(row, &mut regressions);
             } else if !row.is_tested() {
                 regressions.without_baseline += 1;
-            } else if machine.is_some() && is_worse != is_loss(row, limit, speed_ratio) {
+            } else if drift.is_some() && is_worse != is_loss(row, limit, speed_ratio) {
                 ambiguous_rows += 1;
             } else {
                 regressions.judged += 1;
@@ -105,7 +105,7 @@ impl Comparison {
         }
         for (index, stalls) in stalls.iter().enumerate() {
             let is_worse = stalls.difference.verdict() == Verdict::Slower
-                && stalls.share_increase().value > limit;
+                && stalls.stall_rate_increase().value > limit;
             if is_worse && speed_ratio < 1.0 {
                 ambiguous_rows += 1;
             } else if is_worse {
@@ -114,12 +114,12 @@ impl Comparison {
                 regressions.stalls.push(index);
             }
         }
-        if let Some(machine) = machine
+        if let Some(drift) = drift
             && ambiguous_rows > 0
         {
             let rows = pluralize(ambiguous_rows, "row");
             let effect = if speed_ratio < 1.0 { "explain" } else { "hide" };
-            let change = self.describe_drift(machine);
+            let change = self.describe_drift(drift);
             let line = format!("{change}, which may {effect} a regression in {rows}");
             regressions.not_judged.insert(0, line);
         }
@@ -131,7 +131,7 @@ impl Comparison {
     /// interval until even a tenfold p99 lies within it. Only two trials may remain without stalls,
     /// so the p-value is used instead of the interval.
     fn unproven_losses(&self, limit: f64) -> Vec<UnprovenLoss> {
-        let (without_stalls, _) = self.compare(Selection::WithoutStalls, true);
+        let (without_stalls, _) = self.compare(Selection::WithoutStalls, Correction::Bonferroni);
         let mut losses = significant_losses(&without_stalls, limit);
         if losses.is_empty() {
             let severe = severe_losses(&self.rows, limit);

@@ -78,6 +78,13 @@ pub(super) enum Untestable {
     Zero(usize),
 }
 
+/// Whether confidence intervals are widened for multiple tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Correction {
+    Uncorrected,
+    Bonferroni,
+}
+
 /// Returns all rows of all pairs, with the 95 % intervals that a report has for them.
 pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<MetricRow> {
     pairs
@@ -171,18 +178,22 @@ pub(super) fn in_ratio_order(
     sides: [&[(Round, TrialValue)]; 2],
     may_be_interleaved: bool,
 ) -> [Vec<(Round, TrialValue)>; 2] {
-    [1, 0].map(|side| {
+    if may_be_interleaved {
+        [sides[1].to_vec(), sides[0].to_vec()]
+    } else {
+        unpaired_in_ratio_order(sides)
+    }
+}
+
+fn unpaired_in_ratio_order(sides: [&[(Round, TrialValue)]; 2]) -> [Vec<(Round, TrialValue)>; 2] {
+    [1, 0].map(|side: usize| {
         // Trials from different directories are never paired, so give each side its own directory.
-        let turn = |original_turn| {
-            if may_be_interleaved {
-                original_turn
-            } else {
-                (side, 0)
-            }
-        };
-        let values = sides[side].iter();
-        values
-            .map(|(original_turn, value)| (turn(*original_turn), value.clone()))
+        let directory = side;
+        let trial_number = 0;
+        let round = (directory, trial_number);
+        sides[side]
+            .iter()
+            .map(|(_, value)| (round, value.clone()))
             .collect()
     })
 }
@@ -204,7 +215,7 @@ fn difference(
 
 /// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
 pub(super) fn unpaired_difference(sides: [&SideSample; 2], noise: f64) -> Option<Difference> {
-    let values = in_ratio_order(sides.map(|sample| &sample.values[..]), false);
+    let values = unpaired_in_ratio_order(sides.map(|sample| &sample.values[..]));
     let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
     difference(sides, &shared, noise)
 }
@@ -268,7 +279,7 @@ impl MetricRow {
 
     /// If the ratio is not the quotient of the two columns, returns the values behind it:
     /// `4.82 → 3.88 in 9 paired trials`.
-    pub(super) fn ratio_operands(&self) -> Option<String> {
+    pub(super) fn ratio_operands_text(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
         let difference = self.difference?;
         let differs_from_quotient =
@@ -331,14 +342,15 @@ impl SideSample {
                 readings.find(|reading| reading.op == op && reading.statistic == statistic)
             {
                 resolution_us = resolution_us.max(reading.resolution_us);
-                values.push((trial.turn, reading.value.clone()));
+                values.push((trial.round(), reading.value.clone()));
                 lengths.push(reading.seconds);
             }
         }
         let total: Option<f64> = lengths.iter().copied().sum();
-        let seconds = total
-            .filter(|total| *total > 0.0)
-            .map(|total| total / lengths.len() as f64);
+        let seconds = match total {
+            Some(total) if total > 0.0 => Some(total / lengths.len() as f64),
+            _ => None,
+        };
         SideSample {
             seconds,
             ..SideSample::new(values, statistic, resolution_us)

@@ -1,7 +1,8 @@
 //! Measures the false alarm rate and the power of comparisons, on trials that are resampled from
 //! the committed runs.
 //!
-//! `cargo test --lib real_trials -- --ignored --nocapture` prints the shares of 2,000 draws each.
+//! `cargo test --lib real_trials -- --ignored --nocapture` prints how often each simulated change
+//! passes or regresses, in 2,000 draws.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -66,7 +67,10 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
         let mut readings = trial.readings.iter();
         let total =
             readings.find(|reading| reading.op == "all" && reading.statistic == Statistic::OkPerS);
-        (total.unwrap().value.known().unwrap(), 1.0)
+        let ok_per_s = total.unwrap().value.known().unwrap();
+        // All trials have the same weight.
+        let seconds = 1.0;
+        (ok_per_s, seconds)
     };
     let [first, second] = sides
         .each_ref()
@@ -78,8 +82,8 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
 /// Changes a trial of the current build.
 type InjectedChange = fn(&mut Trial, &mut Random);
 
-/// Adds rounds until the ratio is precise, as the regression check for CI does, or for a fixed
-/// number of `trials`. Each round has two different trials of one real configuration. Returns the
+/// Adds rounds until the ratio is precise, as the regression check for CI does, but at most
+/// `trials`. Each round has two different trials of one real configuration. Returns the
 /// judgement and the number of rounds.
 fn simulate_check(
     configuration: &Configuration,
@@ -94,7 +98,8 @@ fn simulate_check(
         let second = (first + 1 + random.below(count - 1)) % count;
         for (side, index) in sides.iter_mut().zip([first, second]) {
             side.push(Trial {
-                turn: (0, round),
+                directory: 0,
+                number: round,
                 ..configuration.trials[index].clone()
             });
         }
@@ -141,10 +146,11 @@ fn reports_a_difference(configurations: &[Configuration], random: &mut Random) -
             .map(&mut pair)
             .collect(),
     );
-    let warns = comparison.machine_drift(&comparison.rows).is_some();
+    let reports_drift = comparison.machine_drift(&comparison.rows).is_some();
+    // Read the sentence itself, because a false alarm is what the user is told.
     let sentence = comparison.sentence();
     let undecided = ["No significant difference", "The comparison of"];
-    warns || !undecided.iter().any(|start| sentence.starts_with(start))
+    reports_drift || !undecided.iter().any(|start| sentence.starts_with(start))
 }
 
 /// Checks power and false alarm rate. `slack` loosens the bounds by this many percentage points,
@@ -191,7 +197,7 @@ fn simulate(draws: usize, slack: f64) {
             judgements.push(judgement);
             total_rounds += rounds;
         }
-        let share = |wanted: Judgement| {
+        let percent_judged = |wanted: Judgement| {
             percent(
                 judgements
                     .iter()
@@ -199,8 +205,8 @@ fn simulate(draws: usize, slack: f64) {
                     .count(),
             )
         };
-        let passed = share(Judgement::Passed);
-        let regressed = share(Judgement::Regressed);
+        let passed = percent_judged(Judgement::Passed);
+        let regressed = percent_judged(Judgement::Regressed);
         let rounds = total_rounds / draws;
         let summary = format!(
             "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average. Wrong: {misjudged:?}"
@@ -250,12 +256,12 @@ fn simulate(draws: usize, slack: f64) {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn some_draws_of_real_trials() {
+fn power_and_false_alarm_rate_hold_on_real_trials() {
     simulate(30, 5.0);
 }
 
 #[test]
 #[ignore = "it takes minutes"]
-fn manual_many_draws_of_real_trials() {
+fn manual_error_rates_hold_in_many_draws_of_real_trials() {
     simulate(2_000, 0.0);
 }

@@ -5,7 +5,7 @@
 //! not, and the difference of the shares gets Student's interval.
 
 use super::pairs::{Pair, PairKind, Selection};
-use super::rows::in_ratio_order;
+use super::rows::{Correction, in_ratio_order};
 use super::trial::{Trial, TrialValue};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, SharedTrials};
@@ -18,8 +18,8 @@ pub(super) struct Stalls {
     pub(super) pair: usize,
     pub(super) sides: [StallCount; 2],
     /// The significance test. It compares mean logarithms, so a stalled trial enters as 1/e
-    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::share_increase`] converts back to
-    /// shares.
+    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::stall_rate_increase`] converts
+    /// back to fractions of the trials.
     pub(super) difference: Difference,
 }
 
@@ -31,19 +31,17 @@ pub(super) struct StallCount {
 }
 
 impl Stalls {
-    /// Returns the stalls of all systems under test. `is_corrected` widens their intervals for
-    /// multiple tests.
+    /// Returns the stalls of all systems under test.
     pub(super) fn for_pairs(
         pairs: &[Pair],
         selection: Selection,
         noise: f64,
-        is_corrected: bool,
+        correction: Correction,
     ) -> Vec<Stalls> {
         let under_test = (0..pairs.len()).filter(|index| pairs[*index].kind == PairKind::UnderTest);
-        let tests = if is_corrected {
-            under_test.clone().count()
-        } else {
-            1
+        let tests = match correction {
+            Correction::Bonferroni => under_test.clone().count(),
+            Correction::Uncorrected => 1,
         };
         under_test
             .filter_map(|index| Stalls::for_pair(index, &pairs[index], selection, noise, tests))
@@ -60,12 +58,12 @@ impl Stalls {
         let stall_us = pair.stall_us();
         let no_stall = TrialValue::Known(1.0);
         let score = |trial: &Trial| {
-            let stalled: f64 = if trial.waits?.has_stall(stall_us) {
-                1.0
+            let log_score: f64 = if trial.waits?.has_stall(stall_us) {
+                -1.0
             } else {
                 0.0
             };
-            Some((trial.turn, TrialValue::Known((-stalled).exp())))
+            Some((trial.round(), TrialValue::Known(log_score.exp())))
         };
         let sides = pair
             .trials(selection)
@@ -91,7 +89,7 @@ impl Stalls {
     }
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.
-    pub(super) fn share_increase(&self) -> Estimate {
+    pub(super) fn stall_rate_increase(&self) -> Estimate {
         let share = |ratio: f64| (0.0 - ratio.ln()).clamp(-1.0, 1.0);
         self.difference.ratio.converted(share)
     }

@@ -222,7 +222,11 @@ fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
             });
             let difference = rows::unpaired_difference([&before, &after], comparison.noise)?
                 .corrected_for(tests);
-            difference.is_significant().then_some(difference)
+            if difference.is_significant() {
+                Some(difference)
+            } else {
+                None
+            }
         };
         let mut ends = splits(&estimated_sides, &test);
         ends.push(estimated_sides.len());
@@ -243,7 +247,7 @@ fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
 /// The number of tests in [`splits`] for each possible position of a step.
 const TESTS_PER_POSITION: usize = 2;
 
-/// Returns the indexes of the sides that begin a new part, in ascending order.
+/// Returns the indexes of the sides that begin a new segment, in ascending order.
 fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> Vec<usize> {
     let tested = (1..sides.len()).flat_map(|index| {
         let pooled = test(&sides[..index], &sides[index..]);
@@ -293,7 +297,9 @@ fn add_warnings(comparison: &mut Comparison, measured: &[MeasuredSide]) {
 }
 
 /// The same configuration on all sides, or `None` where a side lacks it.
-struct ConfigurationHistory<'a>(Vec<Option<&'a Configuration>>);
+struct ConfigurationHistory<'a> {
+    by_side: Vec<Option<&'a Configuration>>,
+}
 
 /// Returns all configurations, in order of their first appearance.
 fn configuration_histories(measured: &[MeasuredSide]) -> Vec<ConfigurationHistory<'_>> {
@@ -305,11 +311,16 @@ fn configuration_histories(measured: &[MeasuredSide]) -> Vec<ConfigurationHistor
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
         for configuration in &measured_side.configurations {
             let matched = configuration.find_match(&measured_side.configurations, &latest);
-            let index = matched.unwrap_or_else(|| {
-                histories.push(ConfigurationHistory(vec![None; measured.len()]));
-                histories.len() - 1
-            });
-            histories[index].0[side] = Some(configuration);
+            let index = match matched {
+                Some(index) => index,
+                None => {
+                    histories.push(ConfigurationHistory {
+                        by_side: vec![None; measured.len()],
+                    });
+                    histories.len() - 1
+                }
+            };
+            histories[index].by_side[side] = Some(configuration);
         }
     }
     histories
@@ -318,7 +329,7 @@ fn configuration_histories(measured: &[MeasuredSide]) -> Vec<ConfigurationHistor
 impl<'a> ConfigurationHistory<'a> {
     /// The sides that have the configuration.
     fn members(&self) -> impl Iterator<Item = (usize, &'a Configuration)> {
-        let members = self.0.iter().enumerate();
+        let members = self.by_side.iter().enumerate();
         members.filter_map(|(side, member)| Some((side, (*member)?)))
     }
 
@@ -328,9 +339,9 @@ impl<'a> ConfigurationHistory<'a> {
 
     /// Pairs the first side with the last, if both have the configuration.
     fn first_and_last(&self) -> Option<Pair> {
-        let last = self.0.len() - 1;
-        let first = self.0[0]?;
-        let latest = self.0[last]?;
+        let last = self.by_side.len() - 1;
+        let first = self.by_side[0]?;
+        let latest = self.by_side[last]?;
         // Take the trials from the whole history: if any side lacks histograms, the first and last
         // must not use theirs.
         let valid = self.trials();
@@ -352,7 +363,7 @@ impl<'a> ConfigurationHistory<'a> {
                 .flat_map(|configuration| &configuration.trials);
             trials.filter(|trial| !trial.is_invalid).cloned().collect()
         };
-        let mut trials: Vec<Vec<Trial>> = self.0.iter().map(valid_trials).collect();
+        let mut trials: Vec<Vec<Trial>> = self.by_side.iter().map(valid_trials).collect();
         trial::unify_percentiles(&mut trials);
         trials
     }

@@ -38,7 +38,10 @@ pub(super) struct Reading {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Trial {
     pub(super) readings: Vec<Reading>,
-    pub(super) turn: Round,
+    /// The index of the directory that has the trial's run.
+    pub(super) directory: usize,
+    /// The trial's number within its configuration.
+    pub(super) number: u32,
     /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
     /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or
@@ -47,14 +50,9 @@ pub(super) struct Trial {
 }
 
 impl Trial {
-    /// The index of the directory that has the trial's run.
-    pub(super) fn directory(&self) -> usize {
-        self.turn.0
-    }
-
-    /// The trial's number within its configuration.
-    pub(super) fn number(&self) -> u32 {
-        self.turn.1
+    /// The key by which interleaved trials are paired.
+    pub(super) fn round(&self) -> Round {
+        (self.directory, self.number)
     }
 }
 
@@ -151,18 +149,23 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let mut readings = Vec::new();
     for op in operations {
         for &statistic in Statistic::VARIANTS {
-            readings.extend(statistic.value_in(run, op).map(|value| Reading {
+            let Some(value) = statistic.value_in(run, op) else {
+                continue;
+            };
+            readings.push(Reading {
                 op: op.to_string(),
                 statistic,
                 value,
                 resolution_us: 0.0,
                 seconds: Some(run.config().duration_s),
-            }));
+            });
         }
     }
+    let (directory, number) = run.turn();
     Trial {
         readings,
-        turn: run.turn(),
+        directory,
+        number,
         is_invalid: !run.valid(),
         waits: Waits::from_run(run, data),
     }

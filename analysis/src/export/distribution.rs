@@ -299,8 +299,8 @@ mod tests {
         let mut steps = Vec::new();
         distribution.each_step(|value, percentile, total| steps.push((value, percentile, total)));
         assert!((100..400).contains(&steps.len()), "{}", steps.len());
-        assert!(steps.is_sorted_by(|one, next| one.1 < next.1));
+        assert!(steps.is_sorted_by(|(_, percentile, _), (_, next, _)| percentile < next));
         assert_eq!(steps.last(), Some(&(11, 100.0, (1 << 60) + 2)));
-        assert!(steps.iter().rev().skip(1).all(|step| step.0 == 7));
+        assert!(steps.iter().rev().skip(1).all(|(value, _, _)| *value == 7));
     }
 }

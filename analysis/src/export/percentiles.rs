@@ -76,10 +76,11 @@ impl FileNames {
     fn add(&mut self, stem: String) -> String {
         let mut name = stem.clone();
         let mut number = 1_u64;
-        while !self.taken.insert(name.to_lowercase()) {
+        while self.taken.contains(&name.to_lowercase()) {
             number += 1;
             name = format!("{stem}-{number}");
         }
+        self.taken.insert(name.to_lowercase());
         name + ".hgrm"
     }
 }

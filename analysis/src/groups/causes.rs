@@ -7,7 +7,7 @@ use telegraft_formats::workload::counted;
 use crate::input::run::Run;
 use crate::stats::NOISE;
 
-/// A cause that hit some runs.
+/// One kind of disturbance, with its worst case and the number of runs that it affected.
 pub(crate) struct Occurrence {
     pub(crate) worst: Cause,
     pub(crate) runs: usize,

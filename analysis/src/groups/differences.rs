@@ -65,7 +65,12 @@ pub(crate) fn differ_only_in(
 /// Rounds the duration, because measured ones differ in their last digits. With an operation limit,
 /// the duration is a result, not a setting.
 fn planned_duration(row: &RunLine) -> Option<String> {
-    (!Setting::Operations.is_unusual(row)).then(|| all_digits(row.duration_s))
+    let has_operation_limit = Setting::Operations.is_unusual(row);
+    if has_operation_limit {
+        None
+    } else {
+        Some(all_digits(row.duration_s))
+    }
 }
 
 /// Returns the aspects that differ, with both values.
@@ -79,18 +84,19 @@ pub(crate) fn changed<'s>(
 
 /// Whether two groups of a report ran on the same machine and build, and differ only in the `free`
 /// aspects.
-fn same_but_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
-    let (a, b) = (one.runs[0], other.runs[0]);
+fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
+    let a = one.runs[0];
+    let b = other.runs[0];
     let sides = [one, other].map(|group| (group.config(), &group.settings));
     a.machine_and_build == b.machine_and_build
         && (a.pool() == b.pool() || a.config().system != b.config().system)
         && differ_only_in(sides, free, Policy::Report)
 }
 
-/// Like [`same_but_aspects`], for settings.
+/// Like [`differ_only_in_aspects`], for settings.
 pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
     let free: Vec<Aspect> = free.iter().copied().map(Aspect::Of).collect();
-    same_but_aspects(one, other, &free)
+    differ_only_in_aspects(one, other, &free)
 }
 
 pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
@@ -104,7 +110,7 @@ pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Sett
     if !changed.contains(&Setting::System) {
         free.extend([Aspect::WarmUp, Aspect::Connections]);
     }
-    same_but_aspects(one, other, &free)
+    differ_only_in_aspects(one, other, &free)
 }
 
 /// Whether two of `all` groups are points of one curve along a setting.
@@ -124,7 +130,7 @@ pub(crate) fn share_curve(
 /// are compared only if neither was interleaved with the other's system, because the machine may
 /// have changed in between.
 pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {
-    if !same_but_system(one, other) {
+    if !differ_only_in_system(one, other) {
         return false;
     }
     share_directory(&one.runs, &other.runs)
@@ -135,10 +141,12 @@ pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) 
 fn has_interleaved_rival(group: &Group<'_>, rival: &Group<'_>, all: &[Group<'_>]) -> bool {
     all.iter()
         .filter(|other| other.config().system == rival.config().system)
-        .any(|other| share_directory(&group.runs, &other.runs) && same_but_system(group, other))
+        .any(|other| {
+            share_directory(&group.runs, &other.runs) && differ_only_in_system(group, other)
+        })
 }
 
 /// Whether two clusters ran the same load under the same conditions, on different systems.
-fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
+fn differ_only_in_system(one: &Group<'_>, other: &Group<'_>) -> bool {
     one.config().system != other.config().system && are_comparable(one, other, &[Setting::System])
 }

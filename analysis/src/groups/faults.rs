@@ -52,7 +52,9 @@ pub(crate) fn lost_quorum(run: &Run) -> bool {
             // A `replace` event names the new replica, which counts as down until it is a voter.
             Some(EventKind::Vote) => {
                 let is_replacement = down.remove(&row.replica);
-                voters += usize::from(!is_replacement);
+                if !is_replacement {
+                    voters += 1;
+                }
             }
             _ => {}
         }

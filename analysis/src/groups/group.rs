@@ -33,7 +33,7 @@ pub(crate) struct Group<'a> {
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
-    /// The aspects in that label.
+    /// The aspects that `label` names.
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
     pub(crate) settings: Settings,
@@ -96,7 +96,7 @@ impl<'a> Group<'a> {
         }
     }
 
-    /// Whether it is an open loop that served its offered load in most trials.
+    /// Whether the group is an open loop that served its offered load in most trials.
     pub(crate) fn keeps_up(&self) -> bool {
         let falls_behind = |run: &&&Run| {
             let offered: f64 = run.operations().map(RunRow::due).sum();
@@ -107,8 +107,8 @@ impl<'a> Group<'a> {
         self.is_open() && runs.iter().filter(falls_behind).count() * 2 < runs.len()
     }
 
-    /// Whether it is an open loop that fell behind or had too many errors in at least half of its
-    /// trials, and not just because of a fault.
+    /// Whether the group is an open loop that fell behind or had too many errors in at least half
+    /// of its trials, and not just because of a fault.
     pub(crate) fn is_overloaded(&self) -> bool {
         if !self.is_open() {
             return false;
@@ -193,10 +193,9 @@ impl<'a> Group<'a> {
             // plots and tables agree.
             if let PooledValue::Known(estimate) = &mut pooled
                 && let Metric::Response(percentile) = metric
-                && let Some(without_histograms) = self
-                    .latencies(op, "")
-                    .filter(|pooled| !pooled.rows.is_empty())
-                && let LatencyUs::Known(us) = without_histograms.at(percentile)
+                && let Some(latencies) = self.latencies(op, "")
+                && !latencies.rows.is_empty()
+                && let LatencyUs::Known(us) = latencies.at(percentile)
             {
                 estimate.value = us as f64;
                 if let Some(interval) = &mut estimate.interval {
@@ -355,7 +354,9 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                 }
             }
             let rows = similar.iter().map(|other| groups[*other].config());
-            label.extend(delay_label(groups[*at].config(), rows).map(|delay| format!(", {delay}")));
+            if let Some(delay) = delay_label(groups[*at].config(), rows) {
+                label += &format!(", {delay}");
+            }
             if pools_differ {
                 label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }

@@ -21,7 +21,8 @@ impl Group<'_> {
         }
     }
 
-    /// Returns the leading metric of the load alone. An open loop's throughput is given.
+    /// Returns the leading metric of the load alone. The generator sets an open loop's throughput,
+    /// so latency leads there.
     pub(crate) fn load_metric(&self) -> Metric {
         if self.is_open() {
             Metric::P50

@@ -62,10 +62,14 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let mut is_behind = false;
     for cause in run.causes() {
         match cause {
-            Cause::Generator(share) => return Some(Limit::By(Resource::Generator, share.min(1.0))),
+            Cause::Generator(utilization) => {
+                return Some(Limit::By(Resource::Generator, utilization.min(1.0)));
+            }
             Cause::Connections(..) if is_capped_by_disk(run) => is_behind = true,
             Cause::Connections(..) => return Some(Limit::Connections),
-            Cause::OtherPrograms(share) => cpu_bottleneck = (Resource::OtherPrograms, share),
+            Cause::OtherPrograms(utilization) => {
+                cpu_bottleneck = (Resource::OtherPrograms, utilization)
+            }
             Cause::Overload(_) | Cause::Backlog(..) => is_behind = true,
             _ => {}
         }
@@ -94,7 +98,11 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         cpu_bottleneck
     } else {
         let is_disk_use_known = is_null_system(row) || row.promises().has(Promise::Metrics);
-        return is_disk_use_known.then_some(Limit::Nothing);
+        return if is_disk_use_known {
+            Some(Limit::Nothing)
+        } else {
+            None
+        };
     };
     Some(Limit::By(resource, utilization.min(1.0)))
 }
@@ -128,7 +136,11 @@ fn cpu_limit_used(run: &Run) -> Option<f64> {
         .as_ref()
         .and_then(|cluster| cluster.leader_cores);
     let mean = row.cluster_cpu_cores / row.replicas.max(1) as f64;
-    Some(leader.map_or(mean, |cores| cores.per_s().max(mean)) / row.cpus()?)
+    let used_cores = match leader {
+        Some(cores) => cores.per_s().max(mean),
+        None => mean,
+    };
+    Some(used_cores / row.cpus()?)
 }
 
 /// Whether the CPUs were saturated in at least half of these runs.
@@ -181,8 +193,8 @@ fn quorum_disk(run: &Run) -> Option<DiskUse> {
     disks.into_iter().nth(row.replicas / 2)
 }
 
-/// Returns the share of a send's response time that the added round trips take, and those between
-/// its hosts.
+/// Returns the fraction of a send's response time that is spent in round trips, both simulated
+/// ones and real ones between hosts.
 fn network_fraction(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;
@@ -226,8 +238,8 @@ mod tests {
 
     /// Tests with real processes cover the other resources.
     #[test]
-    fn a_busy_generator_is_the_limit_even_if_all_processors_are_busy() {
-        let by = |resource, share| Some(Limit::By(resource, share));
+    fn a_busy_generator_is_the_limit_even_if_all_cpus_are_busy() {
+        let by = |resource, utilization| Some(Limit::By(resource, utilization));
         assert_eq!(limit(&run(0.96, 0.99)), by(Resource::Generator, 0.96));
         assert_eq!(limit(&run(0.6, 0.99)), by(Resource::Processor, 0.99));
         assert_eq!(limit(&run(0.1, 0.4)), Some(Limit::Nothing));
@@ -237,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limited_link_may_have_been_the_limit() {
+    fn a_bandwidth_limit_leaves_the_bottleneck_undetermined() {
         for machine_busy in [0.4, 0.99] {
             let mut limited = run(0.1, machine_busy);
             limited.rows[0].bandwidth_bytes_per_s = Some(1_000_000);
@@ -253,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn one_of_several_generators_is_not_called_the_generator() {
+    fn with_several_generators_the_limiting_host_is_named_the_first_generator() {
         let mut busy = run(0.6, 0.99);
         busy.rows[0].hosts = Some("a b c".to_owned());
         assert_eq!(

@@ -139,8 +139,13 @@ impl Metric {
             None if op == ALL => run.operations().collect(),
             None => Vec::new(),
         };
-        let quotient =
-            |amount: f64, per: f64| (per > 0.0).then(|| TrialValue::Rate(amount / per, per));
+        let quotient = |amount: f64, per: f64| {
+            if per > 0.0 {
+                Some(TrialValue::Rate(amount / per, per))
+            } else {
+                None
+            }
+        };
         let per_op = |per_s: f64| quotient(per_s * seconds, run.ok_per_s() * seconds);
         match self {
             Metric::OkPerS if config.arrival != CLOSED => None,
@@ -289,9 +294,10 @@ impl Metric {
             {
                 PooledValue::Missing
             }
-            None => trial_sample.map_or(PooledValue::Zero, |sample| {
-                PooledValue::Known(sample.estimate())
-            }),
+            None => match trial_sample {
+                Some(sample) => PooledValue::Known(sample.estimate()),
+                None => PooledValue::Zero,
+            },
         }
     }
 

@@ -67,8 +67,8 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
     Some(reduced)
 }
 
-fn has_valid_trial(group: &Group<'_>, turn: Round) -> bool {
-    group.valid_runs.iter().any(|run| run.turn() == turn)
+fn has_valid_trial(group: &Group<'_>, round: Round) -> bool {
+    group.valid_runs.iter().any(|run| run.turn() == round)
 }
 
 /// Returns the trials that have a value. A percentile beyond the timeout has no logarithm. If at
@@ -86,12 +86,12 @@ fn usable_trials(side: &[(Round, TrialValue)]) -> Vec<&(Round, TrialValue)> {
         .collect()
 }
 
-fn turns(side: &[&(Round, TrialValue)]) -> BTreeSet<Round> {
-    side.iter().map(|(turn, _)| *turn).collect()
+fn rounds(side: &[&(Round, TrialValue)]) -> BTreeSet<Round> {
+    side.iter().map(|(round, _)| *round).collect()
 }
 
-fn directories(turns: &BTreeSet<Round>) -> BTreeSet<usize> {
-    turns.iter().map(|(directory, _)| *directory).collect()
+fn directories(rounds: &BTreeSet<Round>) -> BTreeSet<usize> {
+    rounds.iter().map(|(directory, _)| *directory).collect()
 }
 
 /// The trials that two rows both have, by directory and trial number.
@@ -102,19 +102,19 @@ pub(crate) struct SharedTrials<'a> {
 }
 
 impl<'a> SharedTrials<'a> {
-    /// Rows from different directories have no turns in common, and keep all their trials. A suite
-    /// that lists a configuration twice has two trials in a turn, which make no independent pairs.
+    /// Rows from different directories have no rounds in common, and keep all their trials. A suite
+    /// that lists a configuration twice has two trials per round, which make no independent pairs.
     pub(crate) fn new(sides: [&'a [(Round, TrialValue)]; 2]) -> Self {
         let mut sides = sides.map(usable_trials);
-        let numerator_turns = turns(&sides[0]);
-        let denominator_turns = turns(&sides[1]);
+        let numerator_rounds = rounds(&sides[0]);
+        let denominator_rounds = rounds(&sides[1]);
         let interleaved =
-            !directories(&numerator_turns).is_disjoint(&directories(&denominator_turns));
-        let common = &numerator_turns & &denominator_turns;
+            !directories(&numerator_rounds).is_disjoint(&directories(&denominator_rounds));
+        let common = &numerator_rounds & &denominator_rounds;
         if interleaved {
             for side in &mut sides {
-                side.retain(|(turn, _)| common.contains(turn));
-                side.sort_by_key(|(turn, _)| *turn);
+                side.retain(|(round, _)| common.contains(round));
+                side.sort_by_key(|(round, _)| *round);
             }
         }
         SharedTrials {
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ratio_has_the_trials_that_both_rows_have() {
+    fn a_ratio_uses_only_trials_that_are_valid_on_both_sides() {
         let result = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
         assert!(result.is_significant() && result.differs_from_rows);
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_that_ran_twice_in_each_turn_has_no_pairs() {
+    fn a_configuration_that_ran_twice_in_each_round_has_no_pairs() {
         let twice = |rate| [trials(0, "....", rate), trials(0, "....", rate)].concat();
         assert!(!throughput(&twice(0.8), &twice(1.0)).is_significant());
     }

@@ -80,7 +80,11 @@ impl<'a> Capacity<'a> {
     pub(crate) fn rate_per_s(&self) -> Option<f64> {
         let median = self.median()?;
         let is_judged = median.rate_per_s > 0.0 || median.above.is_some_and(|probe| probe.valid);
-        is_judged.then_some(median.rate_per_s)
+        if is_judged {
+            Some(median.rate_per_s)
+        } else {
+            None
+        }
     }
 
     pub(crate) fn rates_per_s(&self) -> Vec<f64> {
@@ -103,9 +107,11 @@ impl<'a> Capacity<'a> {
             Some(probe) if !probe.valid => Some(Cap::Generator),
             Some(probe) => {
                 let mut causes = self.run(probe)?.causes().into_iter();
-                causes
-                    .any(|cause| matches!(cause, Cause::Connections(..)))
-                    .then_some(Cap::Connections)
+                if causes.any(|cause| matches!(cause, Cause::Connections(..))) {
+                    Some(Cap::Connections)
+                } else {
+                    None
+                }
             }
         }
     }
@@ -118,9 +124,9 @@ impl<'a> Capacity<'a> {
             .iter()
             .flat_map(|workload| &workload.slo);
         let mut described = Vec::new();
-        for with_same_goals in grouped_by(slos, |(_, slo)| goals(slo)) {
-            let (_, slo) = with_same_goals[0];
-            let operations = listed(with_same_goals.iter().map(|(op, _)| op), "and");
+        for with_same_limits in grouped_by(slos, |(_, slo)| goals(slo)) {
+            let (_, slo) = with_same_limits[0];
+            let operations = listed(with_same_limits.iter().map(|(op, _)| op), "and");
             described.push(format!("{} for {operations}", listed(goals(slo), "and")));
         }
         described.join("; ")

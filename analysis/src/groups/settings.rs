@@ -48,8 +48,8 @@ impl Aspect {
         }
     }
 
-    /// Returns its name for prose. [`Aspect::name`] is part of the ids of rows, so it never
-    /// changes.
+    /// Returns the aspect's name for prose. Unlike [`Aspect::name`], the title is in no row id and
+    /// may change.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Aspect::Of(Setting::Rtt) => "added RTT",
@@ -77,12 +77,12 @@ impl Aspect {
         }
     }
 
-    /// Whether it is a setting with this property.
+    /// Whether the aspect is a setting with this property.
     pub(crate) fn is(self, property: impl Fn(Setting) -> bool) -> bool {
         matches!(self, Aspect::Of(setting) if property(setting))
     }
 
-    /// Whether a report names it only if it does not have its default.
+    /// Whether a report omits the aspect when its value is the default.
     pub(crate) fn is_optional(self) -> bool {
         !ALWAYS_NAMED.contains(&self)
     }
@@ -92,8 +92,8 @@ impl Aspect {
         self.is_optional() && self.is(|setting| setting.is_usual_text(value))
     }
 
-    /// Whether the other aspects imply it: each client has its own connection, unless the workload
-    /// says otherwise.
+    /// Whether this aspect follows from the others: each client has its own connection, unless the
+    /// workload says otherwise.
     pub(crate) fn is_implied(self, row: &RunLine) -> bool {
         self == Aspect::Connections && row.connections == row.clients
     }

@@ -45,7 +45,11 @@ impl Waits {
         let had_no_response = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {
             median_us: longest(|row| row.response_p50_us),
-            longest_us: (!had_no_response).then(|| longest_us.unwrap_or(0)),
+            longest_us: if had_no_response {
+                None
+            } else {
+                Some(longest_us.unwrap_or(0))
+            },
         })
     }
 

@@ -327,15 +327,21 @@ impl ReplicaTotals {
 mod tests {
     use super::*;
 
-    fn row(second: u32, replica: u64, role: &str, term: u64, indexes: [u64; 2]) -> ClusterRow {
+    fn row(
+        second: u32,
+        replica: u64,
+        role: &str,
+        term: u64,
+        [commit, applied]: [u64; 2],
+    ) -> ClusterRow {
         ClusterRow {
             second,
             replica,
             role: role.into(),
             term: Some(term),
-            commit_index: Some(indexes[0]),
-            applied_index: Some(indexes[1]),
-            last_index: Some(indexes[0]),
+            commit_index: Some(commit),
+            applied_index: Some(applied),
+            last_index: Some(commit),
             lag_entries: Some(u64::from(second)),
             cpu_cores: Some(0.5),
             anon_bytes: Some(1_000 + u64::from(second)),
@@ -363,8 +369,8 @@ mod tests {
         ];
         for (line, row) in (2..).zip(given) {
             // A replica's first second has no rates.
-            let known = row.second > 0 && row.role != ReplicaRole::Unreachable;
-            let log_bytes_per_s = known.then_some(10.0);
+            let has_rates = row.second > 0 && row.role != ReplicaRole::Unreachable;
+            let log_bytes_per_s = if has_rates { Some(10.0) } else { None };
             let row = ClusterRow {
                 log_bytes_per_s,
                 ..row

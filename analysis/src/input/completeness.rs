@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_lacks_what_another_trial_has() {
+    fn a_row_is_missing_if_another_trial_has_its_operation() {
         let runs = [
             run_with_rows(&["send", "read", "all"], 0, "a"),
             run_with_rows(&["send"], 1, "a"),

@@ -35,7 +35,7 @@ const DEPTH: usize = 3;
 /// The most directories that are searched. A benchmark has about five.
 const MAX_DIRECTORIES: usize = 50_000;
 
-/// The most benchmarks. Each is in a plot.
+/// The limit on benchmarks, because a report plots every one.
 const MAX_BENCHMARKS: usize = 5_000;
 
 /// The most bytes of a file. Criterion writes about 1,000.
@@ -55,7 +55,7 @@ pub(crate) struct Benchmark {
     pub(crate) id: Id,
     /// The time of an iteration in nanoseconds, as criterion prints it.
     pub(crate) time: Statistic,
-    /// When criterion wrote it.
+    /// When criterion wrote the estimates.
     pub(crate) measured_at: SystemTime,
     /// None if no baseline was chosen, or if this benchmark lacks it.
     pub(crate) baseline: Option<Baseline>,
@@ -99,7 +99,7 @@ pub(crate) struct Bounds {
 #[derive(Debug, Deserialize, PartialEq)]
 struct Estimates {
     mean: Statistic,
-    /// Only linear sampling has it.
+    /// Criterion estimates a slope only with linear sampling.
     slope: Option<Statistic>,
 }
 
@@ -264,7 +264,11 @@ fn benchmark(
             let (old, measured_at) = estimates(&path)?;
             Some(Baseline {
                 measured_at,
-                ratio: (old != new).then(|| ratio(directory, new.mean, old.mean)),
+                ratio: if old == new {
+                    None
+                } else {
+                    Some(ratio(directory, new.mean, old.mean))
+                },
             })
         }
         None => None,

@@ -94,12 +94,11 @@ impl Source {
     /// Returns the nonce in `suite.toml`, which is above the first table.
     pub(crate) fn nonce(&self) -> Option<&str> {
         let lines = self.suite.as_ref()?.lines();
-        lines
+        let (_, value) = lines
             .take_while(|line| !line.starts_with('['))
-            .find_map(|line| {
-                let (key, value) = line.split_once('=')?;
-                (key.trim() == "nonce").then(|| value.trim().trim_matches('"'))
-            })
+            .filter_map(|line| line.split_once('='))
+            .find(|(key, _)| key.trim() == "nonce")?;
+        Some(value.trim().trim_matches('"'))
     }
 }
 

@@ -68,17 +68,24 @@ mod tests {
     use super::*;
     use crate::input::shards::tests::run;
 
-    /// A trial of a configuration.
-    fn trial(configuration: usize, trial: u32, valid: bool, faults: bool) -> Run {
+    /// A valid trial of a configuration, without faults.
+    fn trial(configuration: usize, trial: u32) -> Run {
         let mut run = run("", &[1_000, 2_000], 0);
         let row = &mut run.rows[0];
         row.run_id = format!("c{configuration}-t{trial}");
         row.config_hash = configuration.to_string();
         row.trial = trial;
-        row.failover_ms = faults.then_some(500.0);
-        if !valid {
-            row.verdict = "invalid:errors".into();
-        }
+        row.failover_ms = None;
+        run
+    }
+
+    fn invalid(mut run: Run) -> Run {
+        run.rows[0].verdict = "invalid:errors".into();
+        run
+    }
+
+    fn with_fault(mut run: Run) -> Run {
+        run.rows[0].failover_ms = Some(500.0);
         run
     }
 
@@ -91,16 +98,16 @@ mod tests {
     }
 
     #[test]
-    fn the_first_valid_trial_of_each_configuration_and_those_with_faults() {
+    fn chooses_the_first_valid_trial_of_each_configuration_and_those_with_faults() {
         let runs = [
-            trial(1, 1, false, false),
-            trial(1, 2, true, false),
-            trial(1, 3, true, false),
-            trial(2, 1, false, false),
-            trial(2, 2, false, false),
-            trial(3, 1, true, true),
-            trial(3, 2, false, true),
-            trial(3, 3, true, false),
+            invalid(trial(1, 1)),
+            trial(1, 2),
+            trial(1, 3),
+            invalid(trial(2, 1)),
+            invalid(trial(2, 2)),
+            with_fault(trial(3, 1)),
+            with_fault(invalid(trial(3, 2))),
+            trial(3, 3),
         ];
         assert_eq!(chosen(&runs), ["c1-t2", "c2-t1", "c3-t1", "c3-t2"]);
         assert_eq!(chosen(&[]), Vec::<String>::new());
@@ -108,10 +115,10 @@ mod tests {
 
     #[test]
     fn the_number_of_runs_is_bounded() {
-        let plain: Vec<Run> = (0..100).map(|c| trial(c, 1, true, false)).collect();
+        let plain: Vec<Run> = (0..100).map(|c| trial(c, 1)).collect();
         assert_eq!(chosen(&plain).len(), MAX_RUNS);
         // With many of both kinds, each kind gets half of the runs.
-        let faults = (0..100).map(|c| trial(0, 2 + c, true, true));
+        let faults = (0..100).map(|c| with_fault(trial(0, 2 + c)));
         let both: Vec<Run> = plain.into_iter().chain(faults).collect();
         let found = chosen(&both);
         assert_eq!(found.len(), MAX_RUNS);
@@ -125,7 +132,7 @@ mod tests {
     fn all_shards_of_a_run_are_chosen_and_count_as_one() {
         let shards: Vec<Run> = (0..60)
             .map(|index| {
-                let mut run = trial(index % 30, 1, true, false);
+                let mut run = trial(index % 30, 1);
                 run.rows[0].shard = format!("{}/2", 1 + index / 30).as_str().into();
                 run
             })

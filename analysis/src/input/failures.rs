@@ -54,14 +54,16 @@ fn sentence(attempts: &[FailureRow], predicate: &str) -> Option<String> {
         let word_end = reason[..end].rfind(' ').unwrap_or(end);
         reason.replace_range(word_end.., " …");
     }
-    let names = runs
+    let mut names: Vec<String> = runs
         .iter()
         .take(MAX_NAMED_RUNS)
-        .map(|run| run[0].run_id.clone());
-    let more =
-        (runs.len() > MAX_NAMED_RUNS).then(|| format!("{} more", runs.len() - MAX_NAMED_RUNS));
+        .map(|run| run[0].run_id.clone())
+        .collect();
+    if runs.len() > MAX_NAMED_RUNS {
+        names.push(format!("{} more", runs.len() - MAX_NAMED_RUNS));
+    }
     let count = counted(runs.len(), "run");
-    let names = listed(names.chain(more), "and");
+    let names = listed(&names, "and");
     let first = text_if(runs.len() > 1, "first ");
     Some(format!(
         "{count}{predicate}: {names}. The {first}reason was “{reason}” (see failures.csv)."

@@ -170,7 +170,8 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
             let canonical = directory
                 .canonicalize()
                 .unwrap_or_else(|_| directory.clone());
-            if known.insert(canonical) {
+            let is_new = known.insert(canonical);
+            if is_new {
                 directories.push(directory);
             } else {
                 let reason = "it was given twice: the duplicate is ignored";

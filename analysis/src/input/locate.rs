@@ -111,8 +111,10 @@ pub fn default_out(path: &Path) -> PathBuf {
 /// is. A file with another name stays alone, because the files beside it may be those of another
 /// measurement with the same names of runs.
 fn enclosing_results(path: &Path) -> &Path {
-    let parent = path.parent().filter(|parent| *parent != Path::new(""));
-    let parent = parent.unwrap_or(Path::new("."));
+    let parent = match path.parent() {
+        Some(parent) if parent != Path::new("") => parent,
+        _ => Path::new("."),
+    };
     let is_runs_file = path.is_file() && path.ends_with(RunRow::FILE);
     let has_siblings =
         has_companion_files(parent) || has_verdicts(parent) || exists(parent, "latency");

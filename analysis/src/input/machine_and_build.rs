@@ -23,9 +23,9 @@ pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool
 
 /// One `bench --resume` of a suite.
 pub(super) struct Resume {
-    /// Whether it had the same machines and build as the first start.
+    /// Whether the resume had the same machines and build as the first start.
     pub(super) has_same_setup: bool,
-    /// The runs that were still missing when it began.
+    /// The runs that were still missing when the resume began.
     pub(super) pending_runs: Vec<String>,
 }
 
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_of_machine_and_build_counts() {
+    fn a_change_in_any_machine_or_build_property_is_detected() {
         let here = environment();
         let later = Environment {
             started_at: "2026-03-02T12:30:05Z".to_owned(),

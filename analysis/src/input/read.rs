@@ -119,7 +119,9 @@ impl Directory {
 
     fn read_failures(&mut self, dir: &ResultDir) {
         for (_, row) in self.rows::<FailureRow>(dir) {
-            self.failed_audits.extend(AuditRow::from_failure(&row));
+            if let Some(violation) = AuditRow::from_failure(&row) {
+                self.failed_audits.push(violation);
+            }
             if self.run_index_by_id.contains_key(&row.run_id) {
                 self.source.repeated.push(row);
             } else {
@@ -140,8 +142,8 @@ impl Directory {
         Some(suite::open(path, &Overrides::default()).ok()?.suite)
     }
 
-    /// Returns the most trials that `suite.toml` plans for a configuration. If it cannot be loaded,
-    /// returns the fewest that it names.
+    /// Returns the most trials that `suite.toml` plans for a configuration. If the suite cannot be
+    /// loaded, returns the lowest `trials` value in the file's text.
     pub(crate) fn planned_trials(&self, suite: Option<&Suite>) -> Option<u32> {
         if let Some(Ok(configurations)) = suite.map(Suite::resolve) {
             return configurations.iter().map(|config| config.trials).max();

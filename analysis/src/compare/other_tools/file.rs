@@ -2,6 +2,7 @@
 
 use super::error::{ParseError, Reason};
 use super::line::lines;
+use super::operation::RateWeight;
 use super::run::{ParsedFile, ToolRun};
 use super::warning::{Gap, Warning};
 use super::{summary, unsupported, ycsb};
@@ -19,12 +20,14 @@ pub(super) fn parse(text: &str) -> Result<ParsedFile, ParseError> {
     let has_results = |run: &ToolRun| {
         run.operations
             .iter()
-            .any(|op| !op.readings(true).is_empty())
+            .any(|op| !op.readings(RateWeight::RunLength).is_empty())
     };
     if !content.runs.iter().any(has_results) {
-        return Err(unsupported
-            .map_or(Reason::UnknownFormat, Reason::Unsupported)
-            .into());
+        let reason = match unsupported {
+            Some(format) => Reason::Unsupported(format),
+            None => Reason::UnknownFormat,
+        };
+        return Err(reason.into());
     }
     for run in &content.runs[1..] {
         run.check_same_workload(&content.runs[0])?;
@@ -33,14 +36,14 @@ pub(super) fn parse(text: &str) -> Result<ParsedFile, ParseError> {
         let count = content.runs.len();
         content.warnings.push(Warning::SeveralRuns(count));
     }
-    content
-        .warnings
-        .extend(unsupported.map(Warning::Unsupported));
+    if let Some(format) = unsupported {
+        content.warnings.push(Warning::Unsupported(format));
+    }
     let lacks_rate = |run: &ToolRun| run.warnings.contains(&Gap::Throughput.into());
-    if !content.runs.iter().any(lacks_rate) {
-        content
-            .warnings
-            .extend(find_unfinished_run(text).map(Warning::Gap));
+    if !content.runs.iter().any(lacks_rate)
+        && let Some(gap) = find_unfinished_run(text)
+    {
+        content.warnings.push(Warning::Gap(gap));
     }
     Ok(content)
 }
@@ -58,10 +61,11 @@ fn find_unfinished_run(text: &str) -> Option<Gap> {
             .into_iter()
             .find(|start| line.text.starts_with(start))
         {
-            if pending.is_some_and(|(earlier, _)| earlier == start) {
-                break;
+            match pending {
+                None => pending = Some((start, line.number)),
+                Some((earlier, _)) if earlier == start => break,
+                Some(_) => {}
             }
-            pending = pending.or(Some((start, line.number)));
         }
     }
     pending.map(|(_, line)| Gap::Unfinished(line))

@@ -28,6 +28,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use error::{ParseError, Reason};
+use operation::RateWeight;
 use run::{ParsedFile, ToolRun};
 pub(super) use text::unreadable;
 use tool::Tool;
@@ -71,7 +72,9 @@ impl Output {
         let trials_before = self.trials.len();
         let has_several_runs = content.runs.len() > 1;
         for (number, run) in (1..).zip(content.runs) {
-            if let Some(expected) = self.tool().filter(|tool| *tool != run.tool) {
+            if let Some(expected) = self.tool()
+                && expected != run.tool
+            {
                 let found = run.tool;
                 return Err(Reason::OtherTool { found, expected }.at(run.line));
             }
@@ -111,7 +114,7 @@ impl Output {
             if operation.failure_ratio > 0.0 && (run.operations.len() == 1 || !operation.is_total) {
                 let warning = Warning::Failures {
                     op: operation.name.clone(),
-                    share: operation.failure_ratio,
+                    ratio: operation.failure_ratio,
                 };
                 self.warn(&name, &warning);
             }
@@ -178,11 +181,16 @@ impl Output {
         let mut operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
         let all_have_durations =
             operations.all(|op| op.seconds.is_some_and(|seconds| seconds > 0.0));
+        let weight = if all_have_durations {
+            RateWeight::RunLength
+        } else {
+            RateWeight::OneSecond
+        };
         let trial = |(_, run): &(String, ToolRun)| Trial {
             readings: run
                 .operations
                 .iter()
-                .flat_map(|op| op.readings(all_have_durations))
+                .flat_map(|op| op.readings(weight))
                 .collect(),
             ..Trial::default()
         };

@@ -24,11 +24,17 @@ pub(super) struct Operation {
     pub(super) p99: Option<PrintedLatency>,
 }
 
+/// The weight of a run's rate when trials are pooled.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum RateWeight {
+    RunLength,
+    OneSecond,
+}
+
 impl Operation {
     /// Returns the measurements that are compared. Failures count as slower than all other
-    /// operations, as in Telegraft's own runs. If `is_weighted`, the rate is weighted by its run's
-    /// length; otherwise its weight is one second.
-    pub(super) fn readings(&self, is_weighted: bool) -> Vec<Reading> {
+    /// operations, as in Telegraft's own runs.
+    pub(super) fn readings(&self, rate_weight: RateWeight) -> Vec<Reading> {
         let reading = |statistic, value, resolution_us| Reading {
             op: self.name.clone(),
             statistic,
@@ -39,7 +45,7 @@ impl Operation {
         let mut readings = Vec::new();
         if let Some(ok_per_s) = self.ok_per_s {
             let weight = match self.seconds {
-                Some(seconds) if is_weighted => seconds,
+                Some(seconds) if rate_weight == RateWeight::RunLength => seconds,
                 _ => 1.0,
             };
             readings.push(reading(

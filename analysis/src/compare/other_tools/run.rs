@@ -52,7 +52,7 @@ impl ToolRun {
         }
         let is_in_first = |op: &Operation| {
             first.operation(&op.name).is_some_and(|other| {
-                (self.share_of(op) - first.share_of(other)).abs() <= MAX_MIX_DIFFERENCE
+                (self.mix_fraction(op) - first.mix_fraction(other)).abs() <= MAX_MIX_DIFFERENCE
             })
         };
         if self.operations.len() == first.operations.len()
@@ -68,7 +68,7 @@ impl ToolRun {
         self.operations.iter().find(|op| op.name == name)
     }
 
-    fn share_of(&self, op: &Operation) -> f64 {
+    fn mix_fraction(&self, op: &Operation) -> f64 {
         let all: f64 = self.operations.iter().map(|op| op.mix_count).sum();
         op.mix_count / all.max(1.0)
     }

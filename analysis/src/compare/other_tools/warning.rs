@@ -9,9 +9,9 @@ pub(super) enum Warning {
     #[error(
         "{} % of the operations ({op}) failed; they are excluded from throughput, and rank slowest in \
          percentiles",
-        sig3(share * 100.0)
+        sig3(ratio * 100.0)
     )]
-    Failures { op: String, share: f64 },
+    Failures { op: String, ratio: f64 },
     #[error(
         "hey's percentiles and statuses cover only the first million of {} responses; the others \
          are assumed to be alike",

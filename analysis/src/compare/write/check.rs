@@ -94,7 +94,7 @@ impl Comparison {
         let largest_rise = self
             .stalls
             .iter()
-            .filter_map(|stalls| stalls.share_increase().interval)
+            .filter_map(|stalls| stalls.stall_rate_increase().interval)
             .map(|interval| interval.high)
             .filter(|high| *high > 0.0)
             .reduce(f64::max);

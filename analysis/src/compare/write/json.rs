@@ -102,7 +102,7 @@ impl Comparison {
             "ratio_from": null,
             "noise": difference.noise,
             "why": null,
-            "rise": estimate(stalls.share_increase()),
+            "rise": estimate(stalls.stall_rate_increase()),
             "paired": difference.is_paired,
             "p": difference.p(),
             "p_adjusted": difference.adjusted_p(),
@@ -151,9 +151,10 @@ fn trend(trend: &Trend) -> Value {
 }
 
 fn side(sample: &SideSample) -> Value {
-    let mut value = sample
-        .estimate
-        .map_or_else(|| json!({"value": null}), estimate);
+    let mut value = match sample.estimate {
+        Some(pooled) => estimate(pooled),
+        None => json!({"value": null}),
+    };
     value["trials"] = json!(sample.count());
     value["trial_s"] = json!(sample.seconds);
     value["trials_beyond_timeout"] = json!(sample.trials_beyond_timeout);

@@ -49,10 +49,10 @@ impl TableLine<'_> {
 
 /// States the number and the length of the trials: `5 trials of 10 s`.
 pub(super) fn trials_text(sample: &SideSample, is_paired: bool) -> String {
-    let seconds = sample
-        .seconds
-        .map(|seconds| all_digits(Number::sig3(seconds).rounded()));
-    let length = seconds.map_or(String::new(), |seconds| format!(" of {seconds} s"));
+    let length = match sample.seconds {
+        Some(seconds) => format!(" of {} s", all_digits(Number::sig3(seconds).rounded())),
+        None => String::new(),
+    };
     match sample.count() {
         1 => format!("1 trial{length}"),
         count if is_paired => format!("{count} paired trials{length}"),
@@ -134,7 +134,7 @@ impl Comparison {
         let any_row = |predicate: fn(&MetricRow) -> bool| self.rows.iter().any(predicate);
         let mut lines = Vec::new();
         lines.extend(self.confidence_note());
-        if any_row(|row| row.statistic.is_percentile() && row.ratio_operands().is_some()) {
+        if any_row(|row| row.statistic.is_percentile() && row.ratio_operands_text().is_some()) {
             lines.push(POOLING_NOTE.to_owned());
         }
         if any_row(|row| row.sides.iter().any(SideSample::is_mean_of_percentiles)) {
@@ -190,14 +190,14 @@ impl Comparison {
         let [a, b] = self.letters;
         let [stalled_a, stalled_b] = stalls.sides.map(|side| side.stalled);
         let [trials_a, trials_b] = stalls.sides.map(|side| side.trials);
-        let range = stalls
-            .share_increase()
-            .interval
-            .map_or(String::new(), |interval| {
+        let range = match stalls.stall_rate_increase().interval {
+            Some(interval) => {
                 let [low, high] =
                     [interval.low, interval.high].map(|share| signed_percent(1.0 + share));
                 format!(" ({low} to {high} % of the trials)")
-            });
+            }
+            None => String::new(),
+        };
         let configuration = name(&pair.workload, &pair.system);
         let trials_a = pluralize(trials_a, "trial");
         format!(

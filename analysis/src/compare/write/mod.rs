@@ -47,9 +47,11 @@ impl Comparison {
     /// Returns the facts that may invalidate the comparison, beginning with a change of the
     /// machine.
     fn all_warnings(&self) -> Vec<String> {
-        let machine = self.machine_drift(&self.rows);
-        let machine = machine.map(|change| self.describe_drift(change));
-        machine.into_iter().chain(self.warnings.clone()).collect()
+        let mut warnings = self.warnings.clone();
+        if let Some(drift) = self.machine_drift(&self.rows) {
+            warnings.insert(0, self.describe_drift(drift));
+        }
+        warnings
     }
 
     /// Lists what the table does not contain, and why. Of each kind, it names at most `max_names`,

@@ -136,10 +136,11 @@ impl Comparison {
     }
 
     fn cells(&self, line: &TableLine<'_>) -> Vec<Cell> {
+        let is_paired = false;
         let mut counts: Vec<String> = line
             .values
             .iter()
-            .map(|sample| trials_text(sample, false))
+            .map(|sample| trials_text(sample, is_paired))
             .collect();
         if counts.iter().all(|count| *count == counts[0]) {
             counts.truncate(1);
@@ -163,7 +164,7 @@ impl Comparison {
                 .map(p_value),
             line.change.and_then(|row| self.verdict_text(row)),
             steps.reduce(|earlier, step| format!("{earlier}, {step}")),
-            line.change.and_then(MetricRow::ratio_operands),
+            line.change.and_then(MetricRow::ratio_operands_text),
         ];
         cells.extend(results.map(|text| text.map_or(Cell::Unknown, Cell::Text)));
         cells

@@ -40,7 +40,10 @@ fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
         let row = rows
             .iter()
             .find(|row| row.is_total && row.statistic == statistic);
-        row.map_or_else(|| vec![None; trend.sides.len()], |row| changes(&row.values))
+        match row {
+            Some(row) => changes(&row.values),
+            None => vec![None; trend.sides.len()],
+        }
     };
     Series {
         label: name(&rows[0].workload, &rows[0].system),

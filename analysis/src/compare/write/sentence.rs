@@ -29,6 +29,13 @@ struct ConfigurationRows<'a> {
     rows: Vec<&'a MetricRow>,
 }
 
+/// A row whose percentile is unknown on exactly one side, because too many operations failed.
+#[derive(Clone, Copy)]
+struct OneSidedFailure<'a> {
+    row: &'a MetricRow,
+    side: usize,
+}
+
 /// The combined verdict of all rows of one configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CombinedVerdict {
@@ -128,7 +135,7 @@ impl Comparison {
         if let (Some(_), Some(one_sided_failure)) = (first, one_sided_failure) {
             text += &format!("; only {}", self.one_sided_failure_text(one_sided_failure));
         }
-        let one_sided_failure = one_sided_failure.map(|(row, _)| row);
+        let one_sided_failure = one_sided_failure.map(|failure| failure.row);
         let named_pairs = [first, second, one_sided_failure].map(|row| row.map(|row| row.pair));
         let others = groups
             .iter()
@@ -258,7 +265,7 @@ impl Comparison {
 
     /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`,
     /// where `after` is a side.
-    fn one_sided_failure_text(&self, (row, side): (&MetricRow, usize)) -> String {
+    fn one_sided_failure_text(&self, OneSidedFailure { row, side }: OneSidedFailure<'_>) -> String {
         let side_name = match self.compared {
             Compared::Setting(_) => self.letters[side],
             _ => &self.short_names[side],
@@ -505,14 +512,13 @@ impl<'a> ConfigurationRows<'a> {
             })
     }
 
-    /// Returns the first row whose percentile is unknown on exactly one side because of failures,
-    /// and that side's index.
-    fn one_sided_failure(&self) -> Option<(&'a MetricRow, usize)> {
+    /// Returns the configuration's first one-sided failure.
+    fn one_sided_failure(&self) -> Option<OneSidedFailure<'a>> {
         for &row in &self.rows {
             let [a, b] = &row.sides;
             match (a.trials_beyond_timeout > 0, b.trials_beyond_timeout > 0) {
-                (true, false) if b.count() > 0 => return Some((row, 0)),
-                (false, true) if a.count() > 0 => return Some((row, 1)),
+                (true, false) if b.count() > 0 => return Some(OneSidedFailure { row, side: 0 }),
+                (false, true) if a.count() > 0 => return Some(OneSidedFailure { row, side: 1 }),
                 _ => {}
             }
         }

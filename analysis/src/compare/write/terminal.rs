@@ -115,7 +115,7 @@ impl Comparison {
                 }));
                 cells.push(Cell::Text(self.outcome(line)));
                 table.row(cells);
-                if let Some(operands) = line.change.and_then(MetricRow::ratio_operands) {
+                if let Some(operands) = line.change.and_then(MetricRow::ratio_operands_text) {
                     let mut cells = vec![Cell::text(""); columns.len() - 1];
                     cells.push(Cell::Text(format!("  {operands}")));
                     table.row(cells);

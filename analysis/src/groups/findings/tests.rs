@@ -41,8 +41,8 @@ fn random_experiment(seed: u64, truth: Truth, noise: f64) -> Experiment {
     let swept_settings = 1 + random.below(3);
     let trials = [1, 2, 3, 4, 5][random.below(5)];
     let is_open = random.below(2) == 0;
-    let level_counts = [0, 1, 2].map(|nth| {
-        if nth < swept_settings {
+    let level_counts = [0, 1, 2].map(|setting_index| {
+        if setting_index < swept_settings {
             2 + random.below(5 - swept_settings)
         } else {
             1
@@ -63,7 +63,10 @@ fn random_experiment(seed: u64, truth: Truth, noise: f64) -> Experiment {
             cell / level_counts[0] % level_counts[1],
             cell / level_counts[0] / level_counts[1],
         ];
-        let mut value = 10_000.0 * (0..3).map(|nth| factors[nth][levels[nth]]).product::<f64>();
+        let mut value = 10_000.0
+            * (0..3)
+                .map(|setting_index| factors[setting_index][levels[setting_index]])
+                .product::<f64>();
         if truth == Truth::Interacting && !levels[..swept_settings].contains(&0) {
             value *= interaction;
         }
@@ -122,10 +125,10 @@ impl Experiment {
         self.cells[usize::try_from(group.config().seed).unwrap()]
     }
 
-    /// Returns the true ratio of two valid cells that differ in no other setting than the `nth`.
-    fn ratio(&self, from: &Group<'_>, to: &Group<'_>, nth: usize) -> Option<f64> {
+    /// Returns the true ratio of two valid cells that differ only in the given setting.
+    fn ratio(&self, from: &Group<'_>, to: &Group<'_>, setting_index: usize) -> Option<f64> {
         let [(one, before), (other, after)] = [from, to].map(|group| self.cell(group));
-        let others_agree = (0..3).all(|at| at == nth || one[at] == other[at]);
+        let others_agree = (0..3).all(|at| at == setting_index || one[at] == other[at]);
         if !others_agree || from.valid_runs.is_empty() || to.valid_runs.is_empty() {
             return None;
         }
@@ -157,10 +160,14 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
         let context = Context::new(&experiment.data);
         let groups = &context.groups;
         let is_tested = experiment.trials >= 3;
-        for (nth, setting) in SETTINGS.into_iter().enumerate() {
+        for (setting_index, setting) in SETTINGS.into_iter().enumerate() {
             let effects = find(&context, setting);
             let case = format!("seed {seed}, {setting:?}");
-            let truth = |step: &Step<'_>| experiment.ratio(step.from, step.to, nth).expect(&case);
+            let truth = |step: &Step<'_>| {
+                experiment
+                    .ratio(step.from, step.to, setting_index)
+                    .expect(&case)
+            };
             for step in effects
                 .iter()
                 .flat_map(|effect| [&effect.largest, &effect.smallest])
@@ -171,7 +178,7 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
                 .iter()
                 .flat_map(|a| groups.iter().map(move |b| (a, b)));
             let largest = all_pairs
-                .filter_map(|(a, b)| experiment.ratio(a, b, nth))
+                .filter_map(|(a, b)| experiment.ratio(a, b, setting_index))
                 .fold(1.0, f64::max);
             if largest < 2.0 {
                 continue;
@@ -223,17 +230,17 @@ fn false_positive_rate(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64
 }
 
 #[test]
-fn about_one_in_20_settings_without_an_effect_is_significant() {
-    let share = false_positive_rate(Truth::NoEffect, |effect| {
+fn the_false_positive_rate_is_below_6_percent() {
+    let rate = false_positive_rate(Truth::NoEffect, |effect| {
         effect.largest.difference.is_significant() || effect.smallest.difference.is_significant()
     });
-    assert!(share < 0.06, "{share}");
+    assert!(rate < 0.06, "{rate}");
 }
 
 #[test]
 fn independent_effects_are_seldom_called_dependent() {
-    let share = false_positive_rate(Truth::Independent, |effect| effect.is_dependent);
-    assert!(share < 0.06, "{share}");
+    let rate = false_positive_rate(Truth::Independent, |effect| effect.is_dependent);
+    assert!(rate < 0.06, "{rate}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Derives the throughput and the failure ratio from a summary's printed values.
 
-use super::printed::{Responses, ToolSummary, parse_time};
+use super::printed::{PrintedTotalTime, Responses, ToolSummary, parse_time};
 use crate::compare::other_tools::error::{ParseError, Reason};
 use crate::compare::other_tools::operation::{Operation, PrintedLatency, failure_ratio};
 use crate::compare::other_tools::run::ToolRun;
@@ -74,13 +74,13 @@ fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>)
     let tool = if summary.is_oha {
         Tool::Oha
     } else if summary.responses.is_some()
-        || total_time.is_some_and(|(text, _)| !text.ends_with('.'))
+        || total_time.is_some_and(|total| !total.text.ends_with('.'))
     {
         Tool::Hey
     } else {
         Tool::EtcdBenchmark
     };
-    let Some((text, line)) = total_time else {
+    let Some(PrintedTotalTime { text, line }) = total_time else {
         return Ok((tool, None));
     };
     match parse_time(text) {
@@ -117,14 +117,15 @@ fn http_outcome(
     responses: Responses,
 ) -> Result<ToolOutcome, ParseError> {
     let listed = responses.succeeded + responses.failed;
-    let unanswered = summary.errors + summary.abandoned;
+    let without_response = summary.errors + summary.abandoned;
     check_success_rate(summary, listed)?;
     let (Some(rate), Some(total_time)) = (summary.requests_per_s, total_time) else {
-        let seconds = total_time.map(|total_time| total_time.us / US_PER_S);
+        let ok_per_s = match total_time {
+            Some(time) if time.us > 0.0 => Some(responses.succeeded / (time.us / US_PER_S)),
+            _ => None,
+        };
         return Ok(ToolOutcome {
-            ok_per_s: seconds
-                .filter(|seconds| *seconds > 0.0)
-                .map(|seconds| responses.succeeded / seconds),
+            ok_per_s,
             failure_ratio: failure_ratio(responses.failed + summary.errors, responses.succeeded),
             warning: None,
         });
@@ -133,28 +134,28 @@ fn http_outcome(
     // The rounding of the printed time changes `stated` by at most this many requests.
     let rounding_error = 1.0 + rate * total_time.step_us / US_PER_S;
     let is_capped = tool == Tool::Hey && (listed - HEY_MAX_RESPONSES).abs() < 0.5;
-    let answered = if is_capped && stated - unanswered > listed + rounding_error {
-        stated - unanswered
+    let with_response = if is_capped && stated - without_response > listed + rounding_error {
+        stated - without_response
     } else {
         listed
     };
-    let with_errors = answered + unanswered;
+    let with_errors = with_response + without_response;
     // For hey, take the count that is closer to the stated one, because old versions omit errors.
-    let requests = if tool == Tool::Hey && stated - answered < with_errors - stated {
-        answered
+    let requests = if tool == Tool::Hey && stated - with_response < with_errors - stated {
+        with_response
     } else {
         with_errors
     };
     if !counts_agree(stated, requests) && (stated - requests).abs() > rounding_error {
-        let listed = listed + unanswered;
+        let listed = listed + without_response;
         return Err(Reason::CountMismatch { stated, listed }.at(summary.line));
     }
-    let succeeded = answered * (1.0 - failure_ratio(responses.failed, responses.succeeded));
+    let succeeded = with_response * (1.0 - failure_ratio(responses.failed, responses.succeeded));
     Ok(ToolOutcome {
         ok_per_s: Some(rate * succeeded / requests.max(1.0)),
-        failure_ratio: failure_ratio(answered - succeeded + summary.errors, succeeded),
-        warning: if tool == Tool::Hey && answered > HEY_MAX_RESPONSES {
-            Some(Warning::FirstMillion(answered))
+        failure_ratio: failure_ratio(with_response - succeeded + summary.errors, succeeded),
+        warning: if tool == Tool::Hey && with_response > HEY_MAX_RESPONSES {
+            Some(Warning::FirstMillion(with_response))
         } else {
             None
         },

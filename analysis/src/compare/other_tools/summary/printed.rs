@@ -28,8 +28,7 @@ pub(super) struct ToolSummary {
     pub(super) is_oha: bool,
     /// The number of operations that the title states.
     pub(super) title_count: Option<f64>,
-    /// The time of the whole run as printed, and its line.
-    pub(super) total_time: Option<(String, u64)>,
+    pub(super) total_time: Option<PrintedTotalTime>,
     pub(super) requests_per_s: Option<f64>,
     /// The fraction of oha's requests that got a response of any status.
     pub(super) success_rate: Option<f64>,
@@ -42,6 +41,12 @@ pub(super) struct ToolSummary {
     /// The number of requests that were in flight when oha's time was over.
     pub(super) abandoned: f64,
     section: SummarySection,
+}
+
+/// The duration of a whole run, still unparsed because its format identifies the tool.
+pub(super) struct PrintedTotalTime {
+    pub(super) text: String,
+    pub(super) line: u64,
 }
 
 /// The numbers of HTTP responses.
@@ -118,7 +123,11 @@ impl ToolSummary {
         match label {
             "Summary" => self.has_heading = true,
             "Total" if self.section == SummarySection::Numbers => {
-                line.set(&mut self.total_time, (value.to_owned(), line.number))?;
+                let total_time = PrintedTotalTime {
+                    text: value.to_owned(),
+                    line: line.number,
+                };
+                line.set(&mut self.total_time, total_time)?;
             }
             "Requests/sec" => line.set(&mut self.requests_per_s, line.value(value)?)?,
             "Total Read Ops" | "Total Write Ops" => self.title_count = Some(line.value(value)?),

@@ -4,12 +4,32 @@ mod summary;
 mod ycsb;
 
 use super::file::parse;
+use super::operation::RateWeight;
 use super::run::ToolRun;
 use super::tool::Tool;
 use crate::compare::trial::{Reading, Statistic};
 
-/// Each value with its operation; `None` for unknown percentiles.
-type Values = Vec<(String, Statistic, Option<f64>)>;
+/// One parsed statistic of one operation.
+#[derive(Clone, Debug, PartialEq)]
+struct Entry {
+    op: String,
+    statistic: Statistic,
+    /// `None` for an unknown percentile.
+    value: Option<f64>,
+}
+
+impl Entry {
+    /// Whether both entries give the same statistic of the same operation, within 1 %.
+    fn agrees_with(&self, other: &Entry) -> bool {
+        let is_close = match (self.value, other.value) {
+            (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
+            (value, other) => value == other,
+        };
+        self.op == other.op && self.statistic == other.statistic && is_close
+    }
+}
+
+type Values = Vec<Entry>;
 
 /// Returns the tool and the values of a file with one run.
 fn read(text: &str) -> (Tool, Values) {
@@ -30,14 +50,17 @@ fn trials(text: &str) -> Vec<Values> {
 }
 
 fn values(run: &ToolRun) -> Values {
-    let readings = run.operations.iter().flat_map(|op| op.readings(true));
+    let readings = run
+        .operations
+        .iter()
+        .flat_map(|op| op.readings(RateWeight::RunLength));
     let rounded = |reading: Reading| {
         // Removes the rounding error of a sum of fractions.
         let value = reading
             .value
             .known()
             .map(|value| (value * 1e6).round() / 1e6);
-        (reading.op, reading.statistic, value)
+        entry(&reading.op, reading.statistic, value)
     };
     readings.map(rounded).collect()
 }
@@ -53,12 +76,12 @@ fn warnings(text: &str) -> String {
         .join("\n")
 }
 
-fn entry(
-    op: &str,
-    statistic: Statistic,
-    value: impl Into<Option<f64>>,
-) -> (String, Statistic, Option<f64>) {
-    (op.to_owned(), statistic, value.into())
+fn entry(op: &str, statistic: Statistic, value: impl Into<Option<f64>>) -> Entry {
+    Entry {
+        op: op.to_owned(),
+        statistic,
+        value: value.into(),
+    }
 }
 
 /// Returns the line and the reason of the error.
@@ -79,24 +102,14 @@ fn cut_off_output_is_never_misread() {
                 continue;
             }
             let found = read_values(cut);
-            for (op, statistic, value) in &found {
-                let is_same = |(other_op, other_statistic, other_value): &(
-                    String,
-                    Statistic,
-                    Option<f64>,
-                )| {
-                    let is_close = match (*value, *other_value) {
-                        (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
-                        (value, other) => value == other,
-                    };
-                    op == other_op && statistic == other_statistic && is_close
-                };
+            for entry in &found {
                 assert!(
-                    whole.iter().any(is_same),
-                    "{op} {statistic:?} {value:?}: {cut}"
+                    whole.iter().any(|other| entry.agrees_with(other)),
+                    "{entry:?}: {cut}"
                 );
             }
-            let lacks_p99 = |value| !found.contains(value) && value.1 == Statistic::P99;
+            let lacks_p99 =
+                |entry: &Entry| entry.statistic == Statistic::P99 && !found.contains(entry);
             assert!(
                 !whole.iter().any(lacks_p99) || !warnings(cut).is_empty(),
                 "{cut}"

@@ -215,7 +215,8 @@ fn parses_oha() {
 #[test]
 fn errors_of_oha_are_failures() {
     let errors = OHA.replace("aborted due to deadline", "timeout");
-    assert!(parse_error(&errors).1.contains("success rate"));
+    let (_, message) = parse_error(&errors);
+    assert!(message.contains("success rate"));
     let found = read_values(&errors.replace("100.00%", "95.24%"));
     assert_eq!(found[0], entry("all", Statistic::OkPerS, 500.0));
     assert_eq!(found[2], entry("all", Statistic::P99, None));

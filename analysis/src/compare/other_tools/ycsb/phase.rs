@@ -62,7 +62,7 @@ struct Counts {
 }
 
 impl Counts {
-    fn failed_share(self) -> f64 {
+    fn failed_fraction(self) -> f64 {
         failure_ratio(self.failed, self.all - self.failed)
     }
 }
@@ -100,13 +100,16 @@ impl<'a> YcsbPhase<'a> {
             _ if self.repeats_hdr(section) => {}
             _ => {
                 let section = section.strip_prefix("Hdr").unwrap_or(section);
-                let count = self.sections.len();
-                let at = self.sections.iter().position(|other| other.name == section);
-                if at.is_none() {
-                    check_limit(count, MAX_SECTIONS, "sections in a run", line.number)?;
-                    self.sections.push(YcsbSection::new(section));
-                }
-                self.sections[at.unwrap_or(count)].read_line(name, value, line)?;
+                let index = match self.sections.iter().position(|other| other.name == section) {
+                    Some(index) => index,
+                    None => {
+                        let count = self.sections.len();
+                        check_limit(count, MAX_SECTIONS, "sections in a run", line.number)?;
+                        self.sections.push(YcsbSection::new(section));
+                        count
+                    }
+                };
+                self.sections[index].read_line(name, value, line)?;
             }
         }
         Ok(())
@@ -177,21 +180,20 @@ impl<'a> YcsbPhase<'a> {
     }
 
     /// Returns the counts of read-modify-writes. YCSB does not say which of them failed, so each
-    /// failure of a part counts as one.
+    /// failed read or update counts as one failed read-modify-write.
     fn read_modify_writes(&self) -> Counts {
         let all = self.counts(READ_MODIFY_WRITE).all;
-        let failed = all * self.read_modify_write_failed_share();
+        let failed = all * self.read_modify_write_failed_fraction();
         Counts { all, failed }
     }
 
-    fn read_modify_write_failed_share(&self) -> f64 {
-        let parts = [READ, UPDATE].map(|part| self.counts(part).failed_share());
-        (parts[0] + parts[1]).min(1.0)
+    fn read_modify_write_failed_fraction(&self) -> f64 {
+        (self.counts(READ).failed_fraction() + self.counts(UPDATE).failed_fraction()).min(1.0)
     }
 
     /// Returns the counts of the operations that the throughput covers: a read-modify-write is one.
     fn total(&self) -> Counts {
-        let is_part = |name| [READ, UPDATE].contains(&name);
+        let is_read_or_update = |name| [READ, UPDATE].contains(&name);
         let is_request = self
             .request_sections()
             .any(|other| other.name == READ_MODIFY_WRITE);
@@ -200,20 +202,19 @@ impl<'a> YcsbPhase<'a> {
         } else {
             self.read_modify_writes()
         };
-        self.request_sections()
-            .fold(read_modify_writes, |total, section| {
-                let counts = self.counts(section.name);
-                let in_read_modify_writes = if is_part(section.name) {
-                    read_modify_writes.all
-                } else {
-                    0.0
-                };
-                let standalone = (counts.all - in_read_modify_writes).max(0.0);
-                Counts {
-                    all: total.all + standalone,
-                    failed: total.failed + standalone * counts.failed_share(),
-                }
-            })
+        let mut total = read_modify_writes;
+        for section in self.request_sections() {
+            let counts = self.counts(section.name);
+            let in_read_modify_writes = if is_read_or_update(section.name) {
+                read_modify_writes.all
+            } else {
+                0.0
+            };
+            let standalone = (counts.all - in_read_modify_writes).max(0.0);
+            total.all += standalone;
+            total.failed += standalone * counts.failed_fraction();
+        }
+        total
     }
 
     /// Returns the phase's results, with `prefix` before the names of its operations.
@@ -227,12 +228,12 @@ impl<'a> YcsbPhase<'a> {
         let mut operations = Vec::new();
         let mut warnings = Vec::new();
         for section in self.latency_sections() {
-            let failed_share = match without_intended(section.name) {
-                name if requests.contains(&name) => self.counts(name).failed_share(),
-                READ_MODIFY_WRITE => self.read_modify_write_failed_share(),
+            let failed_fraction = match without_intended(section.name) {
+                name if requests.contains(&name) => self.counts(name).failed_fraction(),
+                READ_MODIFY_WRITE => self.read_modify_write_failed_fraction(),
                 // For other sections without statuses, the requests behind them are unknown, so use
                 // the overall share.
-                _ => total.failed_share(),
+                _ => total.failed_fraction(),
             };
             let name = format!("{prefix}{}", section.name.to_lowercase());
             let [p50, p99] = section.percentiles();
@@ -254,7 +255,7 @@ impl<'a> YcsbPhase<'a> {
                 is_total: false,
                 ok_per_s: None,
                 seconds,
-                failure_ratio: failed_share,
+                failure_ratio: failed_fraction,
                 has_timed_failures: false,
                 mix_count,
                 p50,
@@ -275,7 +276,7 @@ impl<'a> YcsbPhase<'a> {
             is_total: true,
             ok_per_s,
             seconds,
-            failure_ratio: total.failed_share(),
+            failure_ratio: total.failed_fraction(),
             has_timed_failures: false,
             mix_count: 0.0,
             p50: None,
@@ -295,7 +296,7 @@ impl<'a> YcsbPhase<'a> {
         let Some(ops_per_s) = self.ops_per_s else {
             return (None, Some(Gap::Throughput.into()));
         };
-        let without_failures = Some(ops_per_s * (1.0 - total.failed_share()));
+        let without_failures = Some(ops_per_s * (1.0 - total.failed_fraction()));
         if total.all < 1.0 && ops_per_s > 0.0 {
             return (without_failures, Some(Warning::NoCounts));
         }

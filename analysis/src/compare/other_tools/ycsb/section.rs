@@ -83,16 +83,16 @@ impl<'a> YcsbSection<'a> {
     }
 
     pub(super) fn successes(&self) -> f64 {
-        self.count_by_outcome(true)
+        self.count_where(|status| SUCCEEDED.contains(&status))
     }
 
     pub(super) fn failures(&self) -> f64 {
-        self.count_by_outcome(false)
+        self.count_where(|status| !SUCCEEDED.contains(&status))
     }
 
-    fn count_by_outcome(&self, succeeded: bool) -> f64 {
+    fn count_where(&self, is_counted: impl Fn(&str) -> bool) -> f64 {
         let statuses = self.statuses.iter();
-        let statuses = statuses.filter(|(status, _)| SUCCEEDED.contains(status) == succeeded);
+        let statuses = statuses.filter(|(status, _)| is_counted(status));
         statuses.map(|(_, count)| count).sum()
     }
 
