@@ -75,7 +75,7 @@ pub(crate) fn span(
     Some(distinct([found.min, found.max].map(digits)).join(" to "))
 }
 
-/// Returns the items that exist.
+/// Returns the values of the items that are `Some`.
 pub(crate) fn present<T, const N: usize>(items: [Option<T>; N]) -> Vec<T> {
     items.into_iter().flatten().collect()
 }

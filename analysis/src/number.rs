@@ -166,7 +166,7 @@ pub(crate) fn change_in_words(ratio: f64, [less, more, much]: [&str; 3]) -> Stri
     }
 }
 
-/// Returns the word between [`change_in_words`] and the other side.
+/// Returns the word between [`change_in_words`] and the name of the baseline.
 pub(crate) fn than_or_as(ratio: f64) -> &'static str {
     if ratio >= MIN_RATIO_AS_FACTOR {
         "as"

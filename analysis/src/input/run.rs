@@ -61,7 +61,7 @@ pub(crate) struct Run {
     pub(crate) rows: Vec<RunLine>,
     /// The latencies of each tag that could be read.
     pub(crate) latencies: BTreeMap<String, Latencies>,
-    /// The sums over the replicas' seconds, if the replicas were scraped.
+    /// The totals of the replicas' per-second samples, if the replicas were scraped.
     pub(crate) cluster: Option<Cluster>,
     /// The per-second values. Only runs that are plotted over time have them.
     pub(crate) timeline: Option<Timeline>,
@@ -156,8 +156,8 @@ impl Run {
     }
 
     /// The index of the first directory in which the system had the same code on an equal machine.
-    /// Only runs that agree in it are pooled or put on one curve. The files do not record the code
-    /// of a user's program, so it may differ in each directory.
+    /// Only runs with equal indexes are pooled or put on one curve. The files do not record the
+    /// code of a user's program, so it may differ in each directory.
     pub(crate) fn pool(&self) -> usize {
         if has_system_file(self.config()) {
             self.source
@@ -265,7 +265,7 @@ impl Run {
         !self.audit_ok_or_skipped() && !self.rows.iter().any(|row| is_violation(&row.audit))
     }
 
-    /// Whether it measured a cluster whose replicas can be audited.
+    /// Whether the run measured a cluster whose replicas can be audited.
     pub(crate) fn has_replicas_to_audit(&self) -> bool {
         !is_null_system(self.config())
     }
@@ -373,9 +373,15 @@ impl Run {
     pub(crate) fn verdict(&self) -> String {
         let valid = RunVerdict::Valid.name();
         let verdict = unusual_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
-        let shards = self.shards.as_ref().filter(|shards| !shards.complete());
-        let shard_problems = shards.map(Shards::problem_text).into_iter();
-        let problems: Vec<String> = shard_problems.chain(self.missing_rows()).collect();
+        let mut problems = Vec::new();
+        if let Some(shards) = &self.shards
+            && !shards.complete()
+        {
+            problems.push(shards.problem_text());
+        }
+        if let Some(missing_rows) = self.missing_rows() {
+            problems.push(missing_rows);
+        }
         let problems = problems.join("; ");
         if problems.is_empty() {
             verdict
@@ -398,7 +404,10 @@ impl Run {
             .map(|row| row.verdict.known())
             .filter(|verdict| *verdict != Some(RunVerdict::Valid));
         let first = invalid.next().unwrap_or(Some(RunVerdict::Valid))?;
-        invalid.all(|other| other == Some(first)).then_some(first)
+        if invalid.any(|other| other != Some(first)) {
+            return None;
+        }
+        Some(first)
     }
 
     /// Lists the missing rows: `its row "all" is missing`. None if no row is missing.
@@ -464,7 +473,10 @@ impl Run {
         };
         Some(Responses {
             latencies,
-            missed: row.map_or_else(|| self.total(missed), missed),
+            missed: match row {
+                Some(row) => missed(row),
+                None => self.total(missed),
+            },
         })
     }
 

@@ -34,20 +34,31 @@ pub(crate) fn merge(data: &mut Data) {
         .collect();
     let in_directories = data.runs.iter().filter(|run| !is_file[run.source]);
     let mut known: BTreeSet<Fingerprint> = in_directories.map(fingerprint).collect();
-    let mut runs = std::mem::take(&mut data.runs);
-    let is_copy = |run: &mut Run| is_file[run.source] && !known.insert(fingerprint(run));
-    let mut copies: Vec<Run> = runs.extract_if(.., is_copy).collect();
+    let mut runs = Vec::new();
+    let mut copies: Vec<Run> = Vec::new();
+    for run in std::mem::take(&mut data.runs) {
+        if is_file[run.source] {
+            let is_new = known.insert(fingerprint(&run));
+            if !is_new {
+                copies.push(run);
+                continue;
+            }
+        }
+        runs.push(run);
+    }
     // A run without a nonce is keyed by its index, so it is merged with no other.
-    let same_run = |(index, run): &(usize, Run)| {
-        let nonce = data.sources[run.source].nonce();
-        nonce.map(|nonce| key(nonce, run)).ok_or(*index)
+    let run_identity = |(index, run): &(usize, Run)| match data.sources[run.source].nonce() {
+        Some(nonce) => RunIdentity::Key(key(nonce, run)),
+        None => RunIdentity::Index(*index),
     };
-    for runs in grouped_by(runs.into_iter().enumerate(), same_run) {
+    for runs in grouped_by(runs.into_iter().enumerate(), run_identity) {
         let runs = runs.into_iter().map(|(_, run)| run);
         let (unsharded, shards): (Vec<Run>, Vec<Run>) =
             runs.partition(|run| run.config().shard.is_whole());
         let mut unsharded = unsharded.into_iter();
-        data.runs.extend(unsharded.next());
+        if let Some(original) = unsharded.next() {
+            data.runs.push(original);
+        }
         copies.extend(unsharded);
         if !shards.is_empty() {
             let run = merge_shards(data, shards);
@@ -67,6 +78,13 @@ pub(crate) fn merge(data: &mut Data) {
             counted(copies.len(), "run")
         ));
     }
+}
+
+/// Runs with equal identities are shards or copies of one run.
+#[derive(PartialEq, Eq, Hash)]
+enum RunIdentity {
+    Key(RunKey),
+    Index(usize),
 }
 
 /// The values that are equal in all shards of a run.
@@ -142,14 +160,14 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
     for run in shards {
         let shard = run.config().shard.as_str();
         let reason = match run.config().shard.share() {
-            Some(share) if share.of != count => {
+            Some(parsed) if parsed.of != count => {
                 format!("shard {shard} has a different shard count")
             }
-            Some(share) if by_number.contains_key(&(share.nth + 1)) => {
+            Some(parsed) if by_number.contains_key(&(parsed.nth + 1)) => {
                 format!("shard {shard} is duplicated")
             }
-            Some(share) => {
-                by_number.insert(share.nth + 1, run);
+            Some(parsed) => {
+                by_number.insert(parsed.nth + 1, run);
                 continue;
             }
             None => format!("shard {shard:?} is not of the form 2/4"),
@@ -190,7 +208,11 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
         found: names,
         problems,
         start_skew,
-        uneven_s: (longest > shortest * MAX_DURATION_RATIO).then_some(longest - shortest),
+        uneven_s: if longest > shortest * MAX_DURATION_RATIO {
+            Some(longest - shortest)
+        } else {
+            None
+        },
     };
     let mut run = add_shards(&runs, shards, window_s);
     if let Some(workload) = data.workload_of(&run) {
@@ -222,7 +244,7 @@ fn check_slos(run: &mut Run, workload: &Workload) {
 
 /// Adds up at least one shard. Rates are per second of `window_s`.
 fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
-    let latencies = latencies(runs);
+    let latencies = merged_latencies(runs);
     let ops = runs.iter().flat_map(Run::operations).map(|row| &row.op);
     let mut ops = distinct(ops.filter(|op| *op != ALL));
     // If a shard lacks this row, the sum would be too low.
@@ -267,8 +289,8 @@ fn first_non_empty<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> 
     found.cloned().unwrap_or_default()
 }
 
-/// Returns the measured time of all shards together in seconds, and how far apart they began if
-/// that is too much.
+/// Returns the measured time of all shards together in seconds, and their start skew if the
+/// time exceeds [`MAX_DURATION_RATIO`] times the longest shard.
 ///
 /// The time is that from the first start to the last end, by the cluster's clock. Without the
 /// offsets of their clocks, the generators' own clocks are used. If the time is then much longer
@@ -311,7 +333,7 @@ fn measurement_window(runs: &[Run]) -> (f64, Option<StartSkew>) {
 
 /// Adds the histograms of each tag. A tag is left out if a shard has such operations but no
 /// histogram, because the percentiles would be wrong.
-fn latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
+fn merged_latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
     let tags: BTreeSet<&String> = runs.iter().flat_map(|run| run.latencies.keys()).collect();
     let mut merged = BTreeMap::new();
     'tags: for tag in tags {
@@ -338,7 +360,10 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
     let latencies = |suffix: &str| {
         let found = run.latencies_of(&first.op, suffix);
         // Without successful operations there are no latencies, even if the histogram is missing.
-        found.or_else(|| (ok == 0).then(Latencies::default))
+        match found {
+            None if ok == 0 => Some(Latencies::default()),
+            found => found,
+        }
     };
     let response = latencies("");
     let service = match latencies(SERVICE_SUFFIX) {
@@ -386,7 +411,7 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         // The outage ended when the first generator's write succeeded.
         failover_ms: gaps.reduce(f64::min),
         audit: merged_audit(rows),
-        verdict: verdict(rows),
+        verdict: worst_verdict(rows),
         steady: common_value_or_texts(rows, |row| &row.steady),
         slo: merged_slo(rows),
         // Each generator audited the replicas that it had as targets.
@@ -409,7 +434,10 @@ fn per_s(count: f64, seconds: f64) -> f64 {
 
 fn merged_mean_us(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
     if let Some(histogram) = histogram {
-        return (histogram.count() > 0).then(|| histogram.mean_us());
+        if histogram.count() == 0 {
+            return None;
+        }
+        return Some(histogram.mean_us());
     }
     let mut total_us = 0.0;
     let mut count = 0.0;
@@ -417,7 +445,11 @@ fn merged_mean_us(histogram: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64
         total_us += row.response_mean_us? * row.ok as f64;
         count += row.ok as f64;
     }
-    (count > 0.0).then(|| total_us / count)
+    if count > 0.0 {
+        Some(total_us / count)
+    } else {
+        None
+    }
 }
 
 /// `ok` only if every shard's audit is `ok`: one shard without an audit makes the whole `skipped`.
@@ -432,7 +464,7 @@ fn merged_audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
 }
 
 /// The worst verdict. One that this version does not know is worse than all others.
-fn verdict(rows: &[&RunRow]) -> OrOther<RunVerdict> {
+fn worst_verdict(rows: &[&RunRow]) -> OrOther<RunVerdict> {
     let verdicts = rows.iter().map(|row| &row.verdict);
     let worst = verdicts.min_by_key(|verdict| verdict.known());
     worst.cloned().unwrap_or_default()

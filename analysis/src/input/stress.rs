@@ -44,14 +44,14 @@ pub(crate) enum StressOutcome {
 
 impl Stress {
     /// Returns the system in the run's name, `SYSTEM-3-stress-s1`, because a verdict may have no
-    /// row. Empty for another name.
+    /// row. Empty if the name has another form.
     pub(crate) fn system(&self) -> &str {
         let (cluster, _seed) = self.run_id.rsplit_once("-stress").unwrap_or_default();
         let (system, _replicas) = cluster.rsplit_once('-').unwrap_or_default();
         system
     }
 
-    /// Returns the run's answer. It is the file's judgement, unless something in the file is worse.
+    /// Returns the file's judgement, unless the file's details show a worse outcome.
     pub(crate) fn outcome(&self) -> StressOutcome {
         let has_violation = |verdict: &StressVerdict| {
             verdict.judgement == Judgement::Violated
@@ -124,7 +124,7 @@ impl Stress {
         sum(operations.flat_map(|counts| [counts.ok, counts.failed, counts.unknown]))
     }
 
-    /// The number of violations of all rules, including wrong answers.
+    /// The number of violations of all rules, including wrong responses.
     pub(crate) fn violations(&self) -> u64 {
         let violations = |verdict: &StressVerdict| {
             let rules = verdict.check.violated.values().copied();

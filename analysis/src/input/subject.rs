@@ -176,7 +176,7 @@ impl Data {
         let prefix = self.sources.remove(source).name + "/";
         self.problems
             .retain(|problem| !problem.file.starts_with(&prefix));
-        // Returns whether the index was that of another directory.
+        // Returns false if the index refers to the removed directory.
         let renumber = |index: &mut usize| {
             let is_kept = *index != source;
             if *index > source {
@@ -193,7 +193,8 @@ impl Data {
         // over.
         let mut next_with_same_setup = None;
         for run in &mut self.runs {
-            if !renumber(&mut run.machine_and_build) {
+            let is_kept = renumber(&mut run.machine_and_build);
+            if !is_kept {
                 run.machine_and_build = *next_with_same_setup.get_or_insert(run.source);
             }
         }

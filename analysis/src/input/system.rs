@@ -99,5 +99,9 @@ pub(crate) fn delay_label<'a>(
 ) -> Option<String> {
     let mechanism = delay_mechanism(row)?;
     let differs = others.any(|other| delays_differ(row, other));
-    differs.then(|| format!("delayed by {mechanism}"))
+    if differs {
+        Some(format!("delayed by {mechanism}"))
+    } else {
+        None
+    }
 }

@@ -8,7 +8,7 @@ use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::{ALL, Op, is_pseudo_operation};
 
-/// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show
+/// The 100 ms bins are kept only for this many seconds. A plot of a longer run could not show
 /// them.
 const MAX_SECONDS_WITH_TENTHS: u32 = 60;
 
@@ -16,15 +16,15 @@ const MAX_SECONDS_WITH_TENTHS: u32 = 60;
 /// seconds.
 const MIN_PARTIAL_SECOND_S: f64 = 0.2;
 
-/// The seconds of a run. They count from the start of the measured time.
+/// The per-second samples of a run. Seconds count from the start of the measured time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Timeline {
-    /// The seconds of each operation, in the order of time.
+    /// The samples of each operation, in the order of time.
     pub(crate) operations: BTreeMap<Op, Vec<OpSecond>>,
     /// The successes in the tenths of the first [`MAX_SECONDS_WITH_TENTHS`] seconds, by operation
     /// and second.
     pub(crate) tenths: BTreeMap<Op, BTreeMap<u32, Tenths>>,
-    /// The seconds of each replica, in the order of time.
+    /// The samples of each replica, in the order of time.
     pub(crate) replicas: BTreeMap<u64, Vec<ReplicaSecond>>,
 }
 
@@ -75,7 +75,7 @@ impl OpSecond {
         self.missed = self.missed.saturating_add(other.missed);
     }
 
-    /// Returns a percentile of the successes. It is beyond the timeout if a share of at least
+    /// Returns a percentile of the successes. It is beyond the timeout if at least
     /// 1 / `one_in` of the operations did not succeed.
     fn percentile_or_timeout(&self, percentile_us: Option<u64>, one_in: u128) -> LatencyUs {
         let missed = u128::from(self.missed);

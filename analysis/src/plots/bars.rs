@@ -106,7 +106,7 @@ fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {
             &[(frame.left, y), (frame.right, y)],
             line(Role::Grid.into(), 1.0),
         );
-        canvas.marker((x(estimate.value), y), Marker::Circle, paint, false, 4.6);
+        canvas.marker((x(estimate.value), y), Marker::Circle, paint, 4.6);
     } else {
         let top_left = (frame.left, y - HALF_BAR);
         let bottom_right = (x(estimate.value), y + HALF_BAR);

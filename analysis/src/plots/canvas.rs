@@ -98,11 +98,12 @@ impl Canvas {
         role: Role,
         font: FontStyle,
     ) {
+        let (x, y) = at;
         self.elements.borrow_mut().push(Element::Text(Label {
             text: text.to_owned(),
-            x: tenths(at.0),
+            x: tenths(x),
             // This centres the text: the baseline is half a capital letter below `at`.
-            baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * FONT_SIZE,
+            baseline: f64::from(tenths(y)) / TENTHS + 0.36 * FONT_SIZE,
             anchor,
             bold: font == FontStyle::Bold,
             has_halo: true,
@@ -122,15 +123,25 @@ impl Canvas {
     }
 
     /// Draws the rectangle between two corners, usually as an outline.
-    pub(super) fn draw_rect(&self, one: (f64, f64), other: (f64, f64), ink: Ink) {
-        let top_left = self.position((one.0.min(other.0), one.1.min(other.1)));
-        let bottom_right = self.position((one.0.max(other.0), one.1.max(other.1)));
+    pub(super) fn draw_rect(&self, (x1, y1): (f64, f64), (x2, y2): (f64, f64), ink: Ink) {
+        let top_left = self.position((x1.min(x2), y1.min(y2)));
+        let bottom_right = self.position((x1.max(x2), y1.max(y2)));
         self.draw(drawing::Shape::Rect(top_left, bottom_right), ink);
     }
 
-    /// Draws a marker with a radius of about `size` pixels. Hollow markers are filled with the
-    /// colour of the page.
-    pub(super) fn marker(
+    /// Draws a filled marker with a radius of about `size` pixels.
+    pub(super) fn marker(&self, at: (f64, f64), shape: Marker, paint: Paint, size: f64) {
+        let hollow = false;
+        self.draw_marker(at, shape, paint, hollow, size);
+    }
+
+    /// Like [`Canvas::marker`], but filled with the colour of the page.
+    pub(super) fn hollow_marker(&self, at: (f64, f64), shape: Marker, paint: Paint, size: f64) {
+        let hollow = true;
+        self.draw_marker(at, shape, paint, hollow, size);
+    }
+
+    pub(super) fn draw_marker(
         &self,
         at: (f64, f64),
         shape: Marker,
@@ -138,6 +149,7 @@ impl Canvas {
         hollow: bool,
         size: f64,
     ) {
+        let (x, y) = at;
         let paint = paint.solid();
         let fill = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
@@ -152,10 +164,7 @@ impl Canvas {
             Marker::Cross => {
                 let size = size * 0.95;
                 for slope in [-1.0, 1.0] {
-                    let ends = [
-                        (at.0 - size, at.1 - slope * size),
-                        (at.0 + size, at.1 + slope * size),
-                    ];
+                    let ends = [(x - size, y - slope * size), (x + size, y + slope * size)];
                     self.path(&ends, line(paint, 2.2));
                 }
                 return;
@@ -167,7 +176,7 @@ impl Canvas {
         };
         let corners: Vec<(f64, f64)> = corners
             .into_iter()
-            .map(|(x, y)| (at.0 + x * size, at.1 + y * size))
+            .map(|(dx, dy)| (x + dx * size, y + dy * size))
             .collect();
         self.draw(drawing::Shape::Polygon(self.positions(&corners)), fill);
         if hollow {

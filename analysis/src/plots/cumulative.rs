@@ -99,9 +99,10 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     // The scale ends at the next round number above 95, which is 100 %.
     let y = Scale::linear([95.0].into_iter(), 5);
     let frame = Frame::column(&[&y], top, bottom, 0.0, header.width);
-    let x_name = axis_name(&input.axes[0], &x, frame.right - frame.left);
+    let [x_name, y_name] = &input.axes;
+    let x_name = axis_name(x_name, &x, frame.right - frame.left);
     let panel = Panel::new(&canvas, frame, x, y);
-    panel.axes(Some(&x_name), &input.axes[1]);
+    panel.axes(Some(&x_name), y_name);
     panel.lines(&lines, &styles, |index| &shown[index].label, ["ms", "%"]);
     custom.finish(canvas)
 }

@@ -9,7 +9,7 @@ use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
 use super::style::{Marker, Paint, Role, series_styles};
 use super::text::{finite, fit, float, list, three_digits, width};
-use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, bucket_and_end_s, describe_rates, rate_curve};
+use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, rate_curve};
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
 use crate::number::all_digits;
@@ -69,14 +69,19 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let shown = &input.series[..input.series.len().min(MAX_SERIES)];
     let replicas = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
     let lanes = input.lanes.iter().take(MAX_LANES);
-    let lanes: Vec<_> = lanes.map(|lane| (lane, drawable(&lane.bands_s))).collect();
+    let lanes: Vec<_> = lanes
+        .map(|lane| Lane {
+            label: lane.label.clone(),
+            bands_s: drawable(&lane.bands_s),
+        })
+        .collect();
     let leader_changes_s = input.leaders_s.iter().copied().filter_map(finite);
     let leader_changes_s: Vec<f64> = leader_changes_s.take(MAX_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
-    let (bucket_s, end_s) = bucket_and_end_s(seconds.map(|&(at_s, _)| at_s));
+    let TimeAxis { bucket_s, end_s } = TimeAxis::covering(seconds.map(|&(at_s, _)| at_s));
     let fault_ends_s = lanes
         .iter()
-        .flat_map(|(_, bands)| bands)
+        .flat_map(|lane| &lane.bands_s)
         .map(|&(_, to_s)| to_s);
     let axis_end_s = fault_ends_s
         .chain(finite(input.end_s))
@@ -95,7 +100,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         .iter()
         .map(|replica| replica.label.clone())
         .collect();
-    labels.extend(lanes.iter().map(|(lane, _)| lane.label.clone()));
+    labels.extend(lanes.iter().map(|lane| lane.label.clone()));
     if !leader_changes_s.is_empty() {
         labels.push("new leader".to_owned());
     }
@@ -111,7 +116,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         entries.extend(series_entries(names, &styles));
     }
     let band = Paint::from(Role::Ink);
-    if lanes.iter().any(|(_, bands)| !bands.is_empty())
+    if lanes.iter().any(|lane| !lane.bands_s.is_empty())
         || replicas.iter().any(|replica| !replica.faults.is_empty())
     {
         let symbol = Symbol::Area {
@@ -210,19 +215,13 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
 }
 
 /// Draws a lane for each kind of fault, and one for leader changes if there are any.
-fn draw_lanes(
-    panel: &Panel,
-    top: f64,
-    lanes: &[(&Lane, Vec<(f64, f64)>)],
-    leaders_s: &[f64],
-    labels: &[String],
-) {
+fn draw_lanes(panel: &Panel, top: f64, lanes: &[Lane], leaders_s: &[f64], labels: &[String]) {
     let band = Paint::from(Role::Ink);
     let mut y = top + LANE_HEIGHT / 2.0;
     let mut labels = labels.iter();
-    for (_, bands) in lanes {
+    for lane in lanes {
         draw_lane_name(panel, y, labels.next());
-        for (from, to) in bands {
+        for (from, to) in &lane.bands_s {
             let left = panel.pixel_x(*from);
             let right = panel.pixel_x(*to);
             // Even very short faults must be visible.
@@ -240,7 +239,7 @@ fn draw_lanes(
         for at_s in leaders_s {
             let at = (panel.pixel_x(*at_s), y);
             let paint = Role::Ink.into();
-            panel.canvas.marker(at, Marker::Diamond, paint, false, 4.6);
+            panel.canvas.marker(at, Marker::Diamond, paint, 4.6);
         }
     }
 }
@@ -284,7 +283,7 @@ fn describe_series(series: &Series) -> String {
     format!("{}: {summary}", series.label)
 }
 
-fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leader_changes: usize) -> String {
+fn alt(shown: &[Series], lanes: &[Lane], leader_changes: usize) -> String {
     let described: Vec<String> = shown.iter().map(describe_series).collect();
     let described = if described.is_empty() {
         "no data".to_owned()
@@ -292,9 +291,9 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leader_changes: usi
         list(&described, 6)
     };
     let mut event_texts = Vec::new();
-    for (lane, bands) in lanes {
-        let seconds: f64 = bands.iter().map(|(from, to)| to - from).sum();
-        let times = times(bands.len());
+    for lane in lanes {
+        let seconds: f64 = lane.bands_s.iter().map(|(from, to)| to - from).sum();
+        let times = times(lane.bands_s.len());
         let seconds = three_digits(seconds);
         event_texts.push(format!("{} {times}, {seconds} s in total", lane.label));
     }

@@ -7,9 +7,9 @@ use super::scale::Scale;
 use super::stack::Stack;
 use super::style::series_styles;
 use super::text::{finite, list, not_drawn, three_digits};
-use super::time::{Marks, bucket_and_end_s, in_buckets, maximum, mean};
+use super::time::{Marks, TimeAxis, in_buckets, maximum, mean};
 use super::{Colour, Heading, Mark, Plot};
-use crate::number::all_digits;
+use crate::number::{Number, all_digits};
 
 /// The data for the plot of lag over time.
 #[derive(Clone, Debug, Default)]
@@ -64,7 +64,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let shown = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
     let styles = series_styles(shown.iter().map(|replica| replica.colour));
     let seconds = shown.iter().flat_map(|replica| &replica.seconds);
-    let (bucket_s, end_s) = bucket_and_end_s(seconds.map(|second| second.at_s));
+    let TimeAxis { bucket_s, end_s } = TimeAxis::covering(seconds.map(|second| second.at_s));
     let lines = [
         worst_per_bucket(shown, bucket_s, |second| second.lag_entries),
         worst_per_bucket(shown, bucket_s, |second| second.stale_entries),
@@ -74,10 +74,9 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         .map(|lines| Scale::counts(values(lines), 7));
     let commit_rate = input.commits_per_s.and_then(finite);
     let commit_rate = commit_rate.filter(|commit_rate| *commit_rate > 1e-3);
-    let ms_ticks = scales.each_ref().map(|scale| {
-        commit_rate
-            .map(|commit_rate| scale.scaled_ticks(1000.0 / commit_rate))
-            .unwrap_or_default()
+    let ms_ticks = scales.each_ref().map(|scale| match commit_rate {
+        Some(commit_rate) => scale.scaled_ticks(1000.0 / commit_rate),
+        None => Vec::new(),
     });
 
     let labels = input.replicas.iter().map(|replica| &*replica.label);
@@ -151,9 +150,12 @@ fn describe_metric(
         None => String::new(),
     };
     let mean = three_digits(mean(&values));
-    let max = all_digits(max);
-    // The noun agrees with the number as it is printed.
-    let entries = if max == "1" { "entry" } else { "entries" };
+    let max = Number::setting(max);
+    let entries = if max.rounded() == 1.0 {
+        "entry"
+    } else {
+        "entries"
+    };
     format!("{name} at most {max} {entries}{ms}, mean {mean}")
 }
 

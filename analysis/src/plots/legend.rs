@@ -94,13 +94,11 @@ pub(super) fn series_entries<'a>(
     let mut entries: Vec<(Symbol, String)> = shown
         .map(|(label, style)| (Symbol::series(*style), (*label).to_owned()))
         .collect();
-    entries.extend(and_more(labels.len() - entries.len()));
+    let omitted = labels.len() - entries.len();
+    if omitted > 0 {
+        entries.push((Symbol::None, format!("… and {omitted} more")));
+    }
     entries
-}
-
-/// Returns the entry with the number of series that were left out; `None` if none was.
-pub(super) fn and_more(omitted: usize) -> Option<(Symbol, String)> {
-    (omitted > 0).then(|| (Symbol::None, format!("… and {omitted} more")))
 }
 
 impl Legend {
@@ -158,12 +156,13 @@ impl Legend {
             let left = entry.left;
             let label_x = left + entry.symbol.width();
             let right = label_x - LABEL_GAP;
-            let middle = (f64::midpoint(left, right), y);
+            let middle_x = f64::midpoint(left, right);
+            let middle = (middle_x, y);
             match entry.symbol {
                 Symbol::Line(paint, shape) => {
                     canvas.path(&[(left, y), (right, y)], line(paint, 2.2));
                     if let Some(shape) = shape {
-                        canvas.marker(middle, shape, paint, false, 4.6);
+                        canvas.marker(middle, shape, paint, 4.6);
                     }
                 }
                 Symbol::Marker {
@@ -171,7 +170,7 @@ impl Legend {
                     shape,
                     hollow,
                 } => {
-                    canvas.marker(middle, shape, paint, hollow, 5.0);
+                    canvas.draw_marker(middle, shape, paint, hollow, 5.0);
                 }
                 Symbol::Area { fill, outline } => {
                     let top_left = (left, y - 6.5);
@@ -185,7 +184,7 @@ impl Legend {
                     let ink = line(Role::Axis.into(), 1.6);
                     let top = y - 7.0;
                     let bottom = y + 7.0;
-                    canvas.path(&[(middle.0, top), (middle.0, bottom)], ink);
+                    canvas.path(&[(middle_x, top), (middle_x, bottom)], ink);
                     for end in [top, bottom] {
                         canvas.path(&[(left, end), (right, end)], ink);
                     }

@@ -70,6 +70,13 @@ fn interpolate(from: f64, to: f64, fraction: f64) -> f64 {
     (from + (fraction * (to - from)).round()) / TENTHS
 }
 
+/// The position of a label relative to its reference line.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum LabelSide {
+    AboveRight,
+    BelowLeft,
+}
+
 /// A panel on a canvas.
 pub(super) struct Panel<'a> {
     pub(super) canvas: &'a Canvas,
@@ -195,8 +202,7 @@ impl<'a> Panel<'a> {
                 [] => {}
                 [(x, y)] => {
                     let at = self.at(x, y);
-                    self.canvas
-                        .marker(at, Marker::Circle, paint, false, thickness);
+                    self.canvas.marker(at, Marker::Circle, paint, thickness);
                 }
                 _ => {
                     let points: Vec<_> = segment.iter().map(|(x, y)| self.at(*x, *y)).collect();
@@ -216,7 +222,7 @@ impl<'a> Panel<'a> {
         self.curve(segments, style.line, 2.2);
         for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
-            self.canvas.marker(at, style.shape, style.line, false, 4.6);
+            self.canvas.marker(at, style.shape, style.line, 4.6);
             self.canvas.tooltip(at, tooltip(x, y));
         }
     }
@@ -237,12 +243,13 @@ impl<'a> Panel<'a> {
         let has_few_points = segments.iter().flatten().count() * series_count <= MAX_TOOLTIPS;
         for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
-            if at.0 >= next_marker_x || has_few_points {
+            let (pixel_x, _) = at;
+            if pixel_x >= next_marker_x || has_few_points {
                 self.canvas.tooltip(at, tooltip(x, y));
             }
-            if at.0 >= next_marker_x {
-                self.canvas.marker(at, style.shape, style.line, false, 4.2);
-                while next_marker_x <= at.0 {
+            if pixel_x >= next_marker_x {
+                self.canvas.marker(at, style.shape, style.line, 4.2);
+                while next_marker_x <= pixel_x {
                     next_marker_x += spacing;
                 }
             }
@@ -271,18 +278,18 @@ impl<'a> Panel<'a> {
         }
     }
 
-    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the
-    /// label below its left end, because another line is close above it.
-    pub(super) fn reference_line(&self, value: f64, label: &str, paint: Paint, is_crowded: bool) {
+    /// Draws a horizontal line at a value. At the top of the panel, the label is always below
+    /// the line.
+    pub(super) fn reference_line(&self, value: f64, label: &str, paint: Paint, side: LabelSide) {
         let Frame {
             left, right, top, ..
         } = self.frame;
         let y = self.pixel_y(value);
         self.canvas.path(&[(left, y), (right, y)], line(paint, 1.6));
         let label = fit(label, right - left - 8.0);
-        let below = is_crowded || y - top < 16.0;
+        let below = side == LabelSide::BelowLeft || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
-        if is_crowded {
+        if side == LabelSide::BelowLeft {
             self.canvas.text((left + 6.0, y), &label, Anchor::Start);
         } else {
             self.canvas.text((right - 4.0, y), &label, Anchor::End);

@@ -33,7 +33,7 @@ pub(crate) struct Series {
 }
 
 /// The quantiles with markers, and their names.
-const MARKED: [(f64, &str); 7] = [
+const MARKED_QUANTILES: [(f64, &str); 7] = [
     (0.5, "p50"),
     (0.9, "p90"),
     (0.99, "p99"),
@@ -104,12 +104,10 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     panel.axes(Some("percentile"), y_name);
     for ((line, style), series) in lines.iter().zip(panel_styles(series)).zip(series) {
         panel.curve(&[downsample(line, panel)], style.line, 2.2);
-        for (quantile, name) in MARKED {
+        for (quantile, name) in MARKED_QUANTILES {
             if let Some(ms) = value_at(line, quantile, &panel.x) {
                 let at_point = panel.at(quantile, ms);
-                panel
-                    .canvas
-                    .marker(at_point, style.shape, style.line, false, 4.4);
+                panel.canvas.marker(at_point, style.shape, style.line, 4.4);
                 // The line is interpolated, but the tooltip must agree with the tables.
                 let ms = three_digits(nearest_rank(line, quantile).unwrap_or(ms));
                 let tooltip = labelled(&series.label, &format!("{name} {ms} ms"));
@@ -120,7 +118,7 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
             && let Some((quantile, ms)) = line.last()
         {
             let end = panel.at(*quantile, *ms);
-            panel.canvas.marker(end, Marker::Up, style.line, true, 6.5);
+            panel.canvas.hollow_marker(end, Marker::Up, style.line, 6.5);
         }
     }
     if lines.iter().all(Vec::is_empty) {
@@ -169,7 +167,7 @@ fn downsample(line: &[(f64, f64)], panel: &Panel) -> Vec<(f64, f64)> {
 
 /// Returns the value of a drawn line at a quantile; `None` beyond its ends.
 fn value_at(line: &[(f64, f64)], quantile: f64, x: &Scale) -> Option<f64> {
-    let after = line.partition_point(|point| point.0 < quantile);
+    let after = line.partition_point(|&(point_quantile, _)| point_quantile < quantile);
     let (right, right_ms) = *line.get(after)?;
     if right <= quantile {
         // The line has a point here.

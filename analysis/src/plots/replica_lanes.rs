@@ -41,12 +41,12 @@ pub(crate) struct Second {
     pub(crate) lag: f64,
 }
 
-fn role_paint(leads: bool) -> Paint {
-    if leads {
-        Paint::from(Role::Data(Colour::Hue(1))).faint(0.5)
-    } else {
-        Paint::from(Role::Data(Colour::Hue(0))).faint(0.18)
-    }
+fn leader_paint() -> Paint {
+    Paint::from(Role::Data(Colour::Hue(1))).faint(0.5)
+}
+
+fn non_leader_paint() -> Paint {
+    Paint::from(Role::Data(Colour::Hue(0))).faint(0.18)
 }
 
 fn lag_paint() -> Paint {
@@ -75,8 +75,8 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     match replicas {
         [] => Vec::new(),
         _ => vec![
-            area(role_paint(true), "leader".to_owned()),
-            area(role_paint(false), "not leader".to_owned()),
+            area(leader_paint(), "leader".to_owned()),
+            area(non_leader_paint(), "not leader".to_owned()),
             area(lag_paint(), format!("lag, up to {lag} entries")),
             area(unapplied_paint(), format!("unapplied, up to {unapplied}")),
         ],
@@ -150,7 +150,12 @@ fn draw_roles(panel: &Panel<'_>, top: f64, replica: &Replica) {
         let right = time_to_x(panel, last.begins_s + 1.0);
         let top_left = (left, top);
         let bottom_right = ((right - 1.0).max(left + 1.0), top + STRIP_HEIGHT);
-        canvas.rect(top_left, bottom_right, role_paint(first.leads));
+        let paint = if first.leads {
+            leader_paint()
+        } else {
+            non_leader_paint()
+        };
+        canvas.rect(top_left, bottom_right, paint);
         let term = first.term.to_string();
         let role = if first.leads { "leads" } else { "is in" };
         canvas.tooltip_within(

@@ -224,7 +224,11 @@ impl Scale {
         };
         let tick = |(index, at): (usize, &f64)| Tick {
             at: *at,
-            label: (index % stride == 0).then(|| log_label(*at)),
+            label: if index % stride == 0 {
+                Some(log_label(*at))
+            } else {
+                None
+            },
         };
         let mut ticks: Vec<Tick> = shown.iter().enumerate().map(tick).collect();
         // Minor ticks fit only if the axis spans few decades.
@@ -235,7 +239,11 @@ impl Scale {
                     let has_tick = shown.iter().any(|tick| (tick / at - 1.0).abs() < 1e-6);
                     if at > low && at < high && !has_tick {
                         // With only two labels, there is room for more.
-                        let label = (shown.len() <= 2).then(|| log_label(at));
+                        let label = if shown.len() <= 2 {
+                            Some(log_label(at))
+                        } else {
+                            None
+                        };
                         ticks.push(Tick { at, label });
                     }
                 }
@@ -301,7 +309,11 @@ impl Scale {
             .filter(|(at, _)| *at <= highest)
             .map(|(at, name)| Tick {
                 at,
-                label: (!name.is_empty()).then(|| name.to_owned()),
+                label: if name.is_empty() {
+                    None
+                } else {
+                    Some(name.to_owned())
+                },
             });
         Scale::new(Spacing::Nines, 0.0, highest, ticks.collect())
     }

@@ -3,7 +3,7 @@
 use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
-use super::panel::{Frame, Panel, Y_NAME_HEIGHT};
+use super::panel::{Frame, LabelSide, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::{Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{finite, fit, list, three_digits};
@@ -83,7 +83,7 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
     let reference = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     if let Some(ms) = input.limit_ms.and_then(finite) {
         let label = format!("SLO: {} ms", all_digits(ms));
-        panel.reference_line(ms, &label, reference, true);
+        panel.reference_line(ms, &label, reference, LabelSide::BelowLeft);
         alt += &format!(" A line marks the {label}.");
     }
     if let Some(rate) = input.answer_per_s.and_then(finite) {
@@ -119,7 +119,7 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
             None => continue,
         };
         let at = (panel.pixel_x(point.offered_per_s), y);
-        canvas.marker(at, style.shape, style.paint, style.hollow, 4.6);
+        canvas.draw_marker(at, style.shape, style.paint, style.hollow, 4.6);
         canvas.tooltip(at, format!("{}: {}", describe(point), style.label));
     }
     let described: Vec<String> = points.iter().map(describe).collect();

@@ -33,21 +33,40 @@ pub(crate) struct StageMeans {
 /// The height of a configuration with a short label: its label, the bar, the thin bar and a gap.
 const LANE_HEIGHT: f64 = 74.0;
 
-/// Returns the label, the fill and the outline of each stage. The fills also differ in lightness.
-fn fills() -> [(&'static str, Paint, Paint); 4] {
+#[derive(Clone, Copy)]
+struct StageStyle {
+    name: &'static str,
+    fill: Paint,
+    outline: Paint,
+}
+
+/// Returns the style of each stage. The fills also differ in lightness.
+fn stage_styles() -> [StageStyle; 4] {
     let ink = Paint::from(Role::Ink);
     // These hues are late in the palette, so they rarely clash with the colour of a workload.
     let blue = Paint::from(Role::Data(Colour::Hue(4)));
     let pink = Paint::from(Role::Data(Colour::Hue(3)));
     [
-        ("queueing", blue.faint(0.18), blue),
-        ("commit (proposal to commit)", blue, blue),
-        ("apply", ink.faint(0.0), ink),
-        (
-            "leader's log write (overlaps the commit)",
-            pink.faint(0.45),
-            pink,
-        ),
+        StageStyle {
+            name: "queueing",
+            fill: blue.faint(0.18),
+            outline: blue,
+        },
+        StageStyle {
+            name: "commit (proposal to commit)",
+            fill: blue,
+            outline: blue,
+        },
+        StageStyle {
+            name: "apply",
+            fill: ink.faint(0.0),
+            outline: ink,
+        },
+        StageStyle {
+            name: "leader's log write (overlaps the commit)",
+            fill: pink.faint(0.45),
+            outline: pink,
+        },
     ]
 }
 
@@ -86,9 +105,15 @@ pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
         [configuration.sequential_ms(), log_write_end_ms]
     });
     let x = Scale::linear(ends, 5);
-    let entries: Vec<(Symbol, String)> = fills()
+    let entries: Vec<(Symbol, String)> = stage_styles()
         .into_iter()
-        .map(|(name, fill, outline)| (Symbol::Area { fill, outline }, name.to_owned()))
+        .map(
+            |StageStyle {
+                 name,
+                 fill,
+                 outline,
+             }| (Symbol::Area { fill, outline }, name.to_owned()),
+        )
         .collect();
     let legend = Legend::new(entries);
 
@@ -129,7 +154,7 @@ pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
 fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let canvas = panel.canvas;
     let stages = configuration.stages();
-    let [_, _, _, log_write] = stages;
+    let [queue, _, _, log_write] = stages;
     let sum_text = fit(&sum_text(configuration), WIDTH - 130.0);
     let label = configuration.label_lines();
     let at = (panel.frame.left + 6.0, top + 17.0);
@@ -138,7 +163,11 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let sum_y = top + 17.0;
     canvas.text((WIDTH - 8.0, sum_y), &sum_text, Anchor::End);
     let draw_bar = |from: f64, to: f64, top: f64, height: f64, index: usize| {
-        let (name, fill, outline) = fills()[index];
+        let StageStyle {
+            name,
+            fill,
+            outline,
+        } = stage_styles()[index];
         let top_left = (panel.pixel_x(from), top);
         let bottom_right = (panel.pixel_x(to), top + height);
         canvas.rect(top_left, bottom_right, Role::Paper.into());
@@ -157,7 +186,7 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
         elapsed_ms += ms;
     }
     if let Some(ms) = log_write {
-        let from = stages[0].unwrap_or(0.0);
+        let from = queue.unwrap_or(0.0);
         draw_bar(from, from + ms, top + 55.0, 9.0, 3);
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
         let label_x = panel.pixel_x(from + ms) + 6.0;

@@ -7,7 +7,7 @@ use super::canvas::{WIDTH, line};
 use super::custom::{Custom, axis_name};
 use super::drawing::Anchor;
 use super::legend::Symbol;
-use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
+use super::panel::{Frame, LabelSide, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
 use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{
@@ -56,7 +56,7 @@ pub(crate) struct Sweep {
     /// evenly spaced, and no line joins them.
     pub(crate) numbers: Vec<f64>,
     /// If x is a metric, each point has its own x value, and a line joins the points in their
-    /// order. This has the text beside each point, which may be empty.
+    /// order. The field holds the text beside each point, which may be empty.
     pub(crate) measured_x: Option<Vec<String>>,
     /// Whether the values are names. Names get bars, and numbers get lines.
     pub(crate) bars: bool,
@@ -252,7 +252,11 @@ impl Sweep {
         let bounds_and_trials =
             points().flat_map(|point| point.ci_bounds().chain(point.trials.iter().copied()));
         // The mark of a lower bound needs room above its point.
-        let headroom = points().any(Point::is_lower_bound).then_some(max * 1.1);
+        let headroom = if points().any(Point::is_lower_bound) {
+            Some(max * 1.1)
+        } else {
+            None
+        };
         let axis_values = bounds_and_trials
             .filter(|value| near_values.contains(value))
             .chain(values)
@@ -514,7 +518,11 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
             labels: input.measured_x.as_deref().unwrap_or_default(),
             tooltip: &tooltip,
             x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
-            bar_width: input.bars.then_some(0.85 * series_width),
+            bar_width: if input.bars {
+                Some(0.85 * series_width)
+            } else {
+                None
+            },
             style: **style,
         };
         let is_on_axis = |point: &&Point| point.x_index < x_labels.len();
@@ -534,7 +542,13 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     for (label, DrawnEstimate { value, interval }) in ceilings {
         let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
-        panel.reference_line(value, label, paint, y - previous_y < 24.0);
+        let is_close_to_previous = y - previous_y < 24.0;
+        let side = if is_close_to_previous {
+            LabelSide::BelowLeft
+        } else {
+            LabelSide::AboveRight
+        };
+        panel.reference_line(value, label, paint, side);
         let top_left = (panel.frame.left, y - 3.0);
         let bottom_right = (panel.frame.right, y + 3.0);
         let tooltip = labelled(label, &with_interval(value, interval));
@@ -593,8 +607,9 @@ impl SeriesLayout<'_> {
         let y_scale = &self.panel.y;
         let solid = self.style.line.solid();
         if point.beyond_timeout() {
-            let position = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
-            canvas.marker(position, Marker::Up, solid, true, 6.0);
+            let (x, _) = self.at(point, 0.0);
+            let position = (x, self.panel.frame.top + 7.0);
+            canvas.hollow_marker(position, Marker::Up, solid, 6.0);
             canvas.tooltip(position, (self.tooltip)(point));
         }
         let Some(estimate) = point.estimate() else {
@@ -617,7 +632,7 @@ impl SeriesLayout<'_> {
             canvas.text((left, middle), &label, Anchor::Start);
         }
         if point.is_lower_bound() {
-            canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
+            canvas.hollow_marker((x, top - 7.0), Marker::Up, solid, 6.0);
         }
         let trial_offset = self
             .bar_width
@@ -636,7 +651,7 @@ impl SeriesLayout<'_> {
             .take(100)
         {
             let position = (x + trial_offset, self.panel.pixel_y(*trial));
-            canvas.marker(position, Marker::Circle, dot, false, 2.3);
+            canvas.marker(position, Marker::Circle, dot, 2.3);
         }
         // A CI that leaves the axis is faint: it would be the longest line, but is the least
         // informative.
@@ -652,9 +667,9 @@ impl SeriesLayout<'_> {
             canvas.path(&[(x - 5.0, end), (x + 5.0, end)], ink);
         }
         if point.has_errors() {
-            canvas.marker((x, top), Marker::Circle, solid, true, 5.0);
+            canvas.hollow_marker((x, top), Marker::Circle, solid, 5.0);
         } else if self.bar_width.is_none() {
-            canvas.marker((x, top), self.style.shape, solid, false, 4.6);
+            canvas.marker((x, top), self.style.shape, solid, 4.6);
         }
         if self.bar_width.is_none() {
             canvas.tooltip((x, top), (self.tooltip)(point));

@@ -44,7 +44,8 @@ fn check(plot: &Plot) {
         .descendants()
         .filter_map(|node| node.attribute("id"))
     {
-        assert!(id.starts_with(&plot.name) && ids.insert(id));
+        let is_unique = ids.insert(id);
+        assert!(id.starts_with(&plot.name) && is_unique);
     }
 
     let texts = root.children().filter(|node| node.has_tag_name("text"));
@@ -149,7 +150,7 @@ fn equal_inputs_produce_equal_bytes() {
 fn style_rules_apply_only_to_plots() {
     let css = super::style::sheet();
     for rule in css.split('}').filter(|rule| !rule.is_empty()) {
-        let selector = rule.rsplit_once('{').unwrap().0;
+        let (selector, _) = rule.rsplit_once('{').unwrap();
         let selector = selector.rsplit('{').next().unwrap();
         assert!(selector.starts_with(".telegraft-plot"), "{selector}");
     }
@@ -172,14 +173,13 @@ fn every_series_has_a_line_and_a_label() {
 }
 
 #[test]
-fn omissions_are_mentioned() {
+fn captions_mention_bucketing_and_unlabelled_marks() {
     let plot = timeline::draw(&timeline_input(3_600));
     assert!(plot.caption.contains("preceding 15 s"), "{}", plot.caption);
-    assert!(
-        extremes()[6].caption.contains("no room for a label"),
-        "{}",
-        extremes()[6].caption
-    );
+    let plots = extremes();
+    let crowded = plots.iter().find(|plot| plot.name == "extreme-marks");
+    let caption = &crowded.unwrap().caption;
+    assert!(caption.contains("no room for a label"), "{caption}");
 }
 
 #[test]
@@ -408,18 +408,16 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
         });
         let [fault_x, _] = lines_of_class(&plot, "l-ink")[0][0];
         let lines = first_hue_lines(&plot);
-        let sloped_segments = lines
-            .iter()
-            .flat_map(|line| line.windows(2))
-            .filter(|ends| ends[0][1] != ends[1][1]);
-        assert!(
-            sloped_segments
-                .map(|ends| ends[0][0])
-                .reduce(f64::min)
-                .unwrap()
-                >= fault_x,
-            "{at_s}"
-        );
+        let mut slope_starts_x = Vec::new();
+        for ends in lines.iter().flat_map(|line| line.windows(2)) {
+            let [from_x, from_y] = ends[0];
+            let [_, to_y] = ends[1];
+            if from_y != to_y {
+                slope_starts_x.push(from_x);
+            }
+        }
+        let first_slope_x = slope_starts_x.into_iter().reduce(f64::min).unwrap();
+        assert!(first_slope_x >= fault_x, "{at_s}");
     }
 }
 
@@ -469,7 +467,7 @@ fn labels_are_escaped() {
 }
 
 #[test]
-fn a_pdf_shows_the_text_of_users() {
+fn pdf_labels_keep_parentheses_and_backslashes() {
     let mut input = percentiles_input();
     let labels = ["a (b) \\ c", "open (", ") closed", "≥ 3 × (µs)"];
     for (series, label) in input.panels[0].iter_mut().zip(labels) {

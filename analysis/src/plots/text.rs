@@ -32,9 +32,10 @@ const SLUG_CHARS: usize = 120;
 /// Returns a number that can be drawn, or `None` for NaN and infinity. Clamps numbers beyond any
 /// measurement, so that sums cannot overflow.
 pub(super) fn finite(value: f64) -> Option<f64> {
-    value
-        .is_finite()
-        .then(|| value.clamp(-MAX_VALUE, MAX_VALUE))
+    if !value.is_finite() {
+        return None;
+    }
+    Some(value.clamp(-MAX_VALUE, MAX_VALUE))
 }
 
 /// Estimates the width of a text in the plot's units. The reader's font is unknown; the estimate is

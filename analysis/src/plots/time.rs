@@ -19,21 +19,34 @@ const ROW_HEIGHT: f64 = 19.0;
 const MAX_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
-fn bucket_width_s(seconds: f64) -> f64 {
+fn bucket_width_s(duration_s: f64) -> f64 {
     let round_sizes_s = [
         1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 3_600.0,
     ];
-    let min_bucket_s = seconds / MAX_POINTS;
+    let min_bucket_s = duration_s / MAX_POINTS;
     let smallest_fitting = round_sizes_s
         .into_iter()
         .find(|bucket_s| *bucket_s >= min_bucket_s);
     smallest_fitting.unwrap_or_else(|| min_bucket_s.ceil())
 }
 
-/// Returns how many seconds one point represents, and the end of the last point.
-pub(super) fn bucket_and_end_s(times_s: impl Iterator<Item = f64>) -> (f64, f64) {
-    let last = times_s.filter_map(finite).fold(0.0, f64::max);
-    (bucket_width_s(last), last + bucket_width_s(last))
+/// The resolution and the length of a plot over time.
+pub(super) struct TimeAxis {
+    /// How many seconds one point represents.
+    pub(super) bucket_s: f64,
+    /// The end of the last bucket.
+    pub(super) end_s: f64,
+}
+
+impl TimeAxis {
+    pub(super) fn covering(times_s: impl Iterator<Item = f64>) -> TimeAxis {
+        let last_s = times_s.filter_map(finite).fold(0.0, f64::max);
+        let bucket_s = bucket_width_s(last_s);
+        TimeAxis {
+            bucket_s,
+            end_s: last_s + bucket_s,
+        }
+    }
 }
 
 /// Groups points into buckets of `bucket_s` seconds. `combine` merges the known values of a bucket;
@@ -60,7 +73,11 @@ pub(super) fn in_buckets(
             first_s + 1.0
         };
         let known: Vec<f64> = chunk.iter().filter_map(|(_, value)| *value).collect();
-        let value = (!known.is_empty()).then(|| combine(&known));
+        let value = if known.is_empty() {
+            None
+        } else {
+            Some(combine(&known))
+        };
         buckets.push((end_s, value));
     }
     buckets
@@ -69,18 +86,20 @@ pub(super) fn in_buckets(
 /// Returns the curve of a rate: by tenths of a second if there are any, or else by buckets of
 /// `bucket_s` seconds.
 pub(super) fn rate_curve(
-    seconds: impl Iterator<Item = (f64, Option<f64>)>,
-    tenths: &[(f64, f64)],
+    rates_1s: impl Iterator<Item = (f64, Option<f64>)>,
+    rates_100ms: &[(f64, f64)],
     bucket_s: f64,
 ) -> Segments {
-    if tenths.is_empty() {
+    if rates_100ms.is_empty() {
         return segments(
-            in_buckets(seconds, bucket_s, mean).into_iter(),
+            in_buckets(rates_1s, bucket_s, mean).into_iter(),
             bucket_s * 1.5,
         );
     }
     segments(
-        tenths.iter().map(|(at_s, rate)| (at_s + 0.1, Some(*rate))),
+        rates_100ms
+            .iter()
+            .map(|(at_s, rate)| (at_s + 0.1, Some(*rate))),
         0.15,
     )
 }
@@ -211,7 +230,7 @@ impl<'a> Marks<'a> {
             };
             let x = first.pixel_x(mark.at_s);
             let y = labels_top + row * ROW_HEIGHT + 8.0;
-            canvas.marker((x, y), shape, Role::Ink.into(), false, 4.6);
+            canvas.marker((x, y), shape, Role::Ink.into(), 4.6);
             // The width of a label is only an estimate, so one on the left ends at its symbol.
             if *left < x {
                 canvas.text((x - 10.0, y), text, Anchor::End);
@@ -258,10 +277,17 @@ mod tests {
     fn long_runs_are_grouped_into_buckets() {
         assert_eq!(bucket_width_s(60.0), 1.0);
         assert_eq!(bucket_width_s(3_600.0), 15.0);
-        let seconds = (0..6).map(|s| (f64::from(s), (s != 4 && s != 5).then_some(f64::from(s))));
-        let maxima = in_buckets(seconds.clone(), 2.0, maximum);
+        let points = [
+            (0.0, Some(0.0)),
+            (1.0, Some(1.0)),
+            (2.0, Some(2.0)),
+            (3.0, Some(3.0)),
+            (4.0, None),
+            (5.0, None),
+        ];
+        let maxima = in_buckets(points.into_iter(), 2.0, maximum);
         assert_eq!(maxima, [(2.0, Some(1.0)), (4.0, Some(3.0)), (6.0, None)]);
-        let means = in_buckets(seconds, 4.0, mean);
+        let means = in_buckets(points.into_iter(), 4.0, mean);
         assert_eq!(means, [(4.0, Some(1.5)), (8.0, None)]);
     }
 }

@@ -10,7 +10,7 @@ pub(crate) use super::stack::SECONDS;
 use super::style::{Marker, Paint, SeriesStyle, series_styles};
 use super::text::{finite, float, list, not_drawn, three_digits};
 use super::time::{
-    Marks, SECONDS_CAPTION, TENTHS_CAPTION, bucket_and_end_s, describe_rates, in_buckets, maximum,
+    Marks, SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, in_buckets, maximum,
     rate_curve,
 };
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
@@ -40,8 +40,8 @@ pub(crate) struct Series {
     pub(crate) colour: Colour,
     /// The line has a gap where a second is missing.
     pub(crate) seconds: Vec<Second>,
-    /// The time of each tenth of a second, and its successful operations per second. If there are
-    /// any, they are drawn instead of those of seconds.
+    /// The start and the ops/s of each 100 ms bin. If there are any bins, they replace the
+    /// throughput of `seconds`.
     pub(crate) tenths: Vec<(f64, f64)>,
 }
 
@@ -84,14 +84,13 @@ impl TimelinePlot {
         &self.series[..self.series.len().min(MAX_SERIES)]
     }
 
-    /// Returns how many seconds one point represents, and the end of the last point.
-    fn bucket_and_end_s(&self) -> (f64, f64) {
+    fn time_axis(&self) -> TimeAxis {
         let seconds = self.shown().iter().flat_map(|series| &series.seconds);
-        bucket_and_end_s(seconds.map(|second| second.at_s))
+        TimeAxis::covering(seconds.map(|second| second.at_s))
     }
 
     pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
-        let (bucket_s, _) = self.bucket_and_end_s();
+        let bucket_s = self.time_axis().bucket_s;
         let curve = |series| match quantity {
             Quantity::Throughput => (throughput(series, bucket_s), Vec::new()),
             Quantity::P50 => latency(series, bucket_s, |second| second.p50),
@@ -169,7 +168,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     }
     let header = custom.header(entries);
 
-    let (bucket_s, end_s) = input.bucket_and_end_s();
+    let TimeAxis { bucket_s, end_s } = input.time_axis();
     let x = Scale::seconds(end_s, 6);
     let sides = Frame::column(
         &scales.iter().collect::<Vec<_>>(),
@@ -196,7 +195,11 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         };
         let (_, name) = &axes.panels[index];
         let y_name = axis_name(name, &y, header.width - 4.0);
-        let x_name = (index + 1 == panel_count).then_some(axes.x.as_str());
+        let x_name = if index + 1 == panel_count {
+            Some(axes.x.as_str())
+        } else {
+            None
+        };
         let panel = Panel::new(&canvas, frame, x.clone(), y);
         panel.axes_below(if index == 0 { labels_top } else { top }, x_name, &y_name);
         panels.push(panel);
@@ -244,7 +247,7 @@ fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x
         drawn_x.push(x);
         let y_offset = float(row.min(9)) * 12.0;
         let position = (x, panel.frame.top + 7.0 + y_offset);
-        panel.canvas.marker(position, Marker::Up, paint, true, 5.0);
+        panel.canvas.hollow_marker(position, Marker::Up, paint, 5.0);
     }
     occupied_x.append(&mut drawn_x);
 }
@@ -297,7 +300,10 @@ fn latency(
         in_buckets(points, bucket_s, maximum)
     };
     // A bucket gets a value only if one of its seconds is beyond the timeout.
-    let timeouts = buckets(|latency| (latency == Latency::BeyondTimeout).then_some(1.0));
+    let timeouts = buckets(|latency| match latency {
+        Latency::BeyondTimeout => Some(1.0),
+        Latency::Ms(_) | Latency::Unknown => None,
+    });
     let beyond_s: Vec<f64> = timeouts
         .into_iter()
         .filter(|(_, timeout)| timeout.is_some())

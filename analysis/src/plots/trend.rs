@@ -85,35 +85,35 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
         .collect();
     let all_scales: Vec<&Scale> = scales.iter().collect();
 
-    // Many series are split into parts, each with its own legend and small panels side by side.
+    // Many series are split into groups, each with its own legend and small panels side by side.
     let is_small = shown.len() > MAX_LINES;
     let columns = if is_small { metrics.len() } else { 1 };
     let panel_height = if is_small { SMALL_HEIGHT } else { HEIGHT };
-    let mut parts: Vec<&[Series]> = evenly(shown, MAX_LINES).collect();
-    if parts.is_empty() {
-        parts.push(&[]);
+    let mut groups: Vec<&[Series]> = evenly(shown, MAX_LINES).collect();
+    if groups.is_empty() {
+        groups.push(&[]);
     }
     let styles = series_styles((0..MAX_LINES).map(Colour::Hue));
-    let legend = |part: &&[Series]| {
+    let legend = |group: &&[Series]| {
         Legend::new(series_entries(
-            part.iter().map(|series| &*series.label),
+            group.iter().map(|series| &*series.label),
             &styles,
         ))
     };
-    let legends: Vec<Legend> = parts.iter().map(legend).collect();
+    let legends: Vec<Legend> = groups.iter().map(legend).collect();
     let row_height = Y_NAME_HEIGHT + panel_height + X_TICKS_HEIGHT + 8.0;
     let rows = metrics.len() / columns;
-    let part_height = |legend: &Legend| {
+    let group_height = |legend: &Legend| {
         legend.height + float(rows) * row_height - 4.0 + X_AXIS_HEIGHT - X_TICKS_HEIGHT
     };
-    let canvas = Canvas::new(legends.iter().map(part_height).sum());
-    let mut part_top = 0.0;
-    for (part, legend) in parts.iter().zip(&legends) {
-        legend.draw(&canvas, part_top + 2.0);
+    let canvas = Canvas::new(legends.iter().map(group_height).sum());
+    let mut group_top = 0.0;
+    for (group, legend) in groups.iter().zip(&legends) {
+        legend.draw(&canvas, group_top + 2.0);
         for (index, (metric, y)) in metrics.iter().zip(&scales).enumerate() {
             let row = index / columns;
             let column = index % columns;
-            let top = part_top + legend.height + Y_NAME_HEIGHT + 4.0 + float(row) * row_height;
+            let top = group_top + legend.height + Y_NAME_HEIGHT + 4.0 + float(row) * row_height;
             let edge = float(column) * WIDTH / float(columns);
             let end = float(column + 1) * WIDTH / float(columns);
             let frame = Frame::column(&all_scales, top, top + panel_height, edge, end);
@@ -125,16 +125,17 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
                 ("measurements in time order", metric.axis_name)
             };
             let is_last_row = row + 1 == rows;
-            panel.axes(is_last_row.then_some(x_name), y_name);
-            for (index, (series, style)) in part.iter().zip(&styles).enumerate() {
+            let x_name = if is_last_row { Some(x_name) } else { None };
+            panel.axes(x_name, y_name);
+            for (index, (series, style)) in group.iter().zip(&styles).enumerate() {
                 let changes = (metric.changes)(series);
-                draw_series(&panel, &series.label, changes, *style, index, part.len());
+                draw_series(&panel, &series.label, changes, *style, index, group.len());
             }
-            if points(part, metric.changes).next().is_none() {
+            if points(group, metric.changes).next().is_none() {
                 panel.draw_no_data();
             }
         }
-        part_top += part_height(legend);
+        group_top += group_height(legend);
     }
     let has_intervals = metrics
         .iter()
@@ -221,7 +222,7 @@ fn draw_series(
         }
         panel
             .canvas
-            .marker(at(x, change.value), style.shape, paint, false, 4.2);
+            .marker(at(x, change.value), style.shape, paint, 4.2);
         let tooltip = format!(
             "{label}: {} %",
             with_interval(change.value, change.interval)
@@ -332,10 +333,10 @@ mod tests {
     #[test]
     fn every_input_can_be_drawn() {
         let many = draw(&input("", 12));
-        let count = |part: &str| {
+        let count = |needle: &str| {
             texts(&many)
                 .iter()
-                .filter(|text| text.contains(part))
+                .filter(|text| text.contains(needle))
                 .count()
         };
         assert_eq!(

@@ -82,9 +82,11 @@ impl ForeignReport {
     /// way.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
         let tables = out.join("tables").canonicalize();
-        let existing = out.ancestors().find_map(|path| path.canonicalize().ok());
+        let existing_ancestor = out.ancestors().find_map(|path| path.canonicalize().ok());
         let overlaps_output = |input: &&PathBuf| {
-            existing.as_ref().is_some_and(|out| out.starts_with(input))
+            existing_ancestor
+                .as_ref()
+                .is_some_and(|out| out.starts_with(input))
                 || tables
                     .as_ref()
                     .is_ok_and(|tables| input.starts_with(tables))

@@ -1,4 +1,4 @@
-//! Reads the large files: the seconds of all runs, and the histograms of whole runs.
+//! Reads the large files: the per-second rows of all runs, and the histograms of whole runs.
 //!
 //! Each file is read once, in its own thread. Only one decoded histogram per thread is in memory at
 //! a time, because [`Latencies`] leave out the empty buckets.
@@ -36,7 +36,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let Some(dir) = &directory.dir else { return };
     let packed = read_packed(dir, &directory.run_index_by_id, &mut directory.problems);
     let next_run = AtomicUsize::new(0);
-    let decoders = thread::available_parallelism().map_or(1, usize::from);
+    let cpus = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {
         let intervals = scope.spawn(|| {
             let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
@@ -63,8 +63,8 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
                 decoded.push((index, RunHistograms::read(dir, run, packed.get(&index))));
             }
         };
-        let threads = decoders.clamp(1, MAX_DECODERS);
-        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(decode)).collect();
+        let thread_count = cpus.clamp(1, MAX_DECODERS);
+        let threads: Vec<_> = (0..thread_count).map(|_| scope.spawn(decode)).collect();
         // The map restores the order of the runs.
         let decoded: BTreeMap<usize, RunHistograms> =
             threads.into_iter().flat_map(join_thread).collect();
@@ -178,13 +178,16 @@ impl<'a> SecondsReader<'a> {
                         .entry(id.to_owned())
                         .or_insert_with(first_mention);
                 }
-                Some(run) if !self.visited_runs.insert(run) => {
+                None => {}
+                Some(run) if self.visited_runs.contains(&run) => {
                     self.run = None;
                     self.skipped.add(line, || {
                         format!("the rows of {id} are not contiguous: the later ones are skipped")
                     });
                 }
-                _ => {}
+                Some(run) => {
+                    self.visited_runs.insert(run);
+                }
             }
         }
         self.run
@@ -196,7 +199,8 @@ impl<'a> SecondsReader<'a> {
         };
         let rows = &self.directory.runs[index].rows;
         let Some(op) = rows.iter().position(|known| known.op == row.op) else {
-            if self.unknown_ops.len() < MAX_WITHOUT_ROW && self.unknown_ops.insert(row.op.clone()) {
+            if self.unknown_ops.len() < MAX_WITHOUT_ROW && !self.unknown_ops.contains(&row.op) {
+                self.unknown_ops.insert(row.op.clone());
                 self.skipped.add(line, || {
                     let IntervalRow { op, run_id: id, .. } = row;
                     format!("{} has no row of {op} for {id}: skipped", RunRow::FILE)
@@ -204,7 +208,8 @@ impl<'a> SecondsReader<'a> {
             }
             return;
         };
-        if !self.seen_seconds.insert((row.second, op)) {
+        let is_new = self.seen_seconds.insert((row.second, op));
+        if !is_new {
             return self.skipped.add(line, || {
                 format!(
                     "second {} of {} of {} is duplicated: the first is used",
@@ -356,11 +361,15 @@ impl RunHistograms {
             }
             known
         });
-        let total_without_row = run.row(ALL).is_none().then_some(ALL);
-        for op in run.rows.iter().map(|row| &row.op).chain(total_without_row) {
-            let ok = run
-                .row(op)
-                .map_or_else(|| run.total(|row| row.ok), |row| row.ok);
+        let mut ops: Vec<&Op> = run.rows.iter().map(|row| &row.op).collect();
+        if run.row(ALL).is_none() {
+            ops.push(ALL);
+        }
+        for op in ops {
+            let ok = match run.row(op) {
+                Some(row) => row.ok,
+                None => run.total(|row| row.ok),
+            };
             let service = format!("{op}{SERVICE_SUFFIX}");
             for tag in [op.as_str(), &service] {
                 let count = self.latencies.get(tag).map(Latencies::count);

@@ -26,9 +26,13 @@ pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situati
         .iter()
         .filter_map(|path| path.file_name())
         .map(|name| format!("{}/{SITUATIONS}", name.display()));
-    let top_file = exists(directory, SITUATIONS).then(|| SITUATIONS.to_owned());
+    let mut file_names = Vec::new();
+    if exists(directory, SITUATIONS) {
+        file_names.push(SITUATIONS.to_owned());
+    }
+    file_names.extend(nested_files);
     let mut situations = Vec::new();
-    for name in top_file.into_iter().chain(nested_files) {
+    for name in file_names {
         let (mut file, why_incomplete) = match json::<SituationsFile>(directory, &name) {
             Ok(file) if file.interrupted => (file, Some("the run was interrupted")),
             Ok(file) => (file, None),

@@ -14,7 +14,7 @@ use crate::input::locate::VERDICTS;
 use crate::input::stress::{Stress, ViolationPicture};
 use crate::lists::distinct;
 
-/// The largest verdict that is read, in bytes. It has a few violations with their lines.
+/// The largest verdict that is read, in bytes. A verdict quotes only a few violations.
 const MAX_BYTES: u64 = 16 << 20;
 
 /// The largest picture that is read, in bytes.
@@ -40,20 +40,24 @@ pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
                 .push(Problem::of_file("runs.csv", reason));
         }
     }
-    let results = ids.into_iter().map(|run_id| {
-        let verdict = read_verdict(path, &run_id);
-        let verdict = verdict
-            .map_err(|problem| directory.problems.push(problem))
-            .ok();
-        Stress {
+    let mut results = Vec::new();
+    for run_id in ids {
+        let verdict = match read_verdict(path, &run_id) {
+            Ok(verdict) => Some(verdict),
+            Err(problem) => {
+                directory.problems.push(problem);
+                None
+            }
+        };
+        results.push(Stress {
             name: run_id.clone(),
             source: 0,
             verdict,
             pictures: read_pictures(directory, path, &run_id, &names),
             run_id,
-        }
-    });
-    results.collect()
+        });
+    }
+    results
 }
 
 /// Returns the names of the files in the directory, sorted.
@@ -99,7 +103,9 @@ pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<
     let version = json
         .get("schema_version")
         .and_then(serde_json::Value::as_u64);
-    if let Some(version) = version.filter(|version| *version > u64::from(SCHEMA_VERSION)) {
+    if let Some(version) = version
+        && version > u64::from(SCHEMA_VERSION)
+    {
         return Err(ResultsError::Newer {
             file: file.to_owned(),
             line: 1,

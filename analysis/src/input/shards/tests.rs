@@ -89,14 +89,14 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
 fn four_shards(failed: u64) -> Vec<Run> {
     let known_latencies = known_latencies();
     (0..4)
-        .map(|part| {
-            let share: Vec<u64> = known_latencies
+        .map(|shard_index| {
+            let latencies: Vec<u64> = known_latencies
                 .iter()
-                .skip(part)
+                .skip(shard_index)
                 .step_by(4)
                 .copied()
                 .collect();
-            run(&format!("{}/4", part + 1), &share, failed)
+            run(&format!("{}/4", shard_index + 1), &latencies, failed)
         })
         .collect()
 }
@@ -138,15 +138,15 @@ fn shards_of_different_size_and_speed_have_the_right_percentiles() {
     // One shard has the fastest nine tenths, and three others have the rest.
     let (fast, slow) = known_latencies.split_at(known_latencies.len() * 9 / 10);
     let third = slow.len() / 3;
-    let parts = [
+    let latencies_by_shard = [
         fast,
         &slow[..third],
         &slow[third..2 * third],
         &slow[2 * third..],
     ];
     let runs: Vec<Run> = (1..)
-        .zip(parts)
-        .map(|(number, part)| run(&format!("{number}/4"), part, 0))
+        .zip(latencies_by_shard)
+        .map(|(number, latencies)| run(&format!("{number}/4"), latencies, 0))
         .collect();
     let merged = merge_simultaneous(&runs, shards());
     let whole = run("1/4", &known_latencies, 0);

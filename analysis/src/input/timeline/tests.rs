@@ -1,4 +1,4 @@
-//! The seconds of runs, and reading them from files.
+//! Tests of merging timelines, and of reading them from files.
 
 use telegraft_formats::results::{
     ClusterRow, EventKind, EventRow, IntervalRow, ReplicaRole, ResultDir, SCHEMA_VERSION, StageRow,
@@ -131,7 +131,7 @@ fn replica(second: u32, replica: u64, role: &str) -> ClusterRow {
 
 /// One trial has intervals, and the other one has an event.
 #[test]
-fn a_directory_is_read_into_seconds_and_sums() {
+fn reading_a_directory_yields_timelines_and_cluster_totals() {
     let root = tempfile::tempdir().expect("the temporary directory is writable");
     let path = root.path().join("results");
     let dir = ResultDir::create_at(&path).expect("it is empty");

@@ -1,5 +1,5 @@
 //! The order in which `report.html` and `report.md` show a document: first the answer, then the
-//! plots, and the rest in folds.
+//! plots, and the rest in folds (collapsed `<details>` blocks).
 //!
 //! Sections add their blocks in any order, and JSON, write-ups and the paper read them as they were
 //! added.
@@ -94,7 +94,9 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
     notes.extend(take_notes(&mut plots));
     let mut answers = answers.into_iter();
     let mut arranged = Section::new("", "");
-    arranged.blocks.extend(answers.next().map(Block::Answer));
+    if let Some(first) = answers.next() {
+        arranged.blocks.push(Block::Answer(first));
+    }
     arranged.list(answers.collect());
     arranged.warnings(warnings);
     arranged
@@ -134,8 +136,11 @@ fn folded_table(table: Table) -> Option<Block> {
 
 /// Folds blocks, if there are any.
 pub(super) fn folded(title: &str, blocks: Vec<Block>) -> Option<Block> {
+    if blocks.is_empty() {
+        return None;
+    }
     let title = title.to_owned();
-    (!blocks.is_empty()).then_some(Block::Folded { title, blocks })
+    Some(Block::Folded { title, blocks })
 }
 
 fn with_notes_last(mut blocks: Vec<Block>) -> Vec<Block> {

@@ -236,7 +236,7 @@ impl Column {
         self
     }
 
-    /// Returns the head with the unit, for example `p99 (ms)`.
+    /// Returns the header with the unit, for example `p99 (ms)`.
     pub(crate) fn title(&self) -> String {
         match self.unit {
             "" => self.head.to_string(),

@@ -152,7 +152,11 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
         .collect();
     let group_of = |benchmark: &&Benchmark| {
         let group = &*benchmark.id.group_id;
-        group_ids.contains(group).then(|| group.to_owned())
+        if group_ids.contains(group) {
+            Some(group.to_owned())
+        } else {
+            None
+        }
     };
     let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
     sorted.sort_by_cached_key(|benchmark| {
@@ -208,9 +212,11 @@ fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
         .collect();
     let stem = format!("{PART_PREFIX}{}", words.join("-"));
     let mut names = (0..).map(|nth| numbered(&stem, nth));
-    names
-        .find(|name| taken.insert(macro_name(name).to_lowercase()))
-        .expect("the numbers do not end")
+    let name = names
+        .find(|name| !taken.contains(&macro_name(name).to_lowercase()))
+        .expect("the numbers do not end");
+    taken.insert(macro_name(&name).to_lowercase());
+    name
 }
 
 /// Returns the benchmarks' confidence levels in percent, for example `95 or 99`.
@@ -231,11 +237,15 @@ impl Group<'_> {
 
     pub(super) fn table(&self) -> Table {
         let level = confidence_label(&self.benchmarks);
-        let other_level = (!self.has_95_percent_intervals()).then_some(level.as_str());
+        let non_default_level = if self.has_95_percent_intervals() {
+            None
+        } else {
+            Some(level.as_str())
+        };
         let mut columns = vec![Column::text("benchmark", "benchmark")];
-        columns.extend(self.time.columns("time", "time", other_level));
+        columns.extend(self.time.columns("time", "time", non_default_level));
         for (kind, units) in &self.rates {
-            let mut rate = units.columns(kind.key_prefix(), "throughput", other_level);
+            let mut rate = units.columns(kind.key_prefix(), "throughput", non_default_level);
             // The throughput's CI follows from that of the time, so only the data files have it.
             rate[1] = rate[1].clone().data_only();
             columns.extend(rate);

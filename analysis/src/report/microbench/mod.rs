@@ -50,8 +50,10 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
         warnings.extend(baseline_warnings(benchmarks, name));
     }
     lead.warnings(warnings.into_iter().map(Text::warning).collect());
-    let changes = baseline.map_or(Vec::new(), |name| changes(benchmarks, name));
-    lead.list(changes.into_iter().map(Text::plain).collect());
+    if let Some(name) = baseline {
+        let sentences = changes(benchmarks, name);
+        lead.list(sentences.into_iter().map(Text::plain).collect());
+    }
     let mut terminal_blocks = lead.blocks.clone();
     lead.table(overview(&groups));
     let mut sections = Vec::new();
@@ -128,7 +130,9 @@ fn period(times: impl Iterator<Item = SystemTime> + Clone) -> String {
     match days_and_times.as_slice() {
         [] => String::new(),
         [(day, at)] => format!("on {day} at {at} UTC"),
-        [(day, from), (same, to)] if day == same => format!("on {day} from {from} to {to} UTC"),
+        [(day, from), (end_day, to)] if day == end_day => {
+            format!("on {day} from {from} to {to} UTC")
+        }
         [(first, _), .., (last, _)] => format!("from {first} to {last}"),
     }
 }

@@ -13,7 +13,11 @@ use crate::stats::Estimate;
 
 fn parameter(benchmark: &Benchmark) -> Option<f64> {
     let number: f64 = benchmark.id.value_str.as_ref()?.parse().ok()?;
-    number.is_finite().then_some(number)
+    if number.is_finite() {
+        Some(number)
+    } else {
+        None
+    }
 }
 
 pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {

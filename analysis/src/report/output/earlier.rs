@@ -60,7 +60,10 @@ fn reported_runs(out: &Path) -> Vec<String> {
         let run = row.get(0)?;
         let verdict = row.get(1)?;
         let run = run.trim_start_matches(MARK).trim_start();
-        (!verdict.contains(INCOMPLETE)).then(|| run.to_owned())
+        if verdict.contains(INCOMPLETE) {
+            return None;
+        }
+        Some(run.to_owned())
     };
     reader
         .records()

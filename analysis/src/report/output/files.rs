@@ -214,7 +214,8 @@ mod tests {
 
     fn report(table: &'static str, plot: &str, out: &Path) -> Result<(), AnalysisError> {
         let document = document(table, plot);
-        write(&document, &markdown(&document), "", false, out)
+        let with_png = false;
+        write(&document, &markdown(&document), "", with_png, out)
     }
 
     #[test]
@@ -298,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_report_changes_nothing() {
+    fn a_failed_write_leaves_the_earlier_report_unchanged() {
         let out = tempfile::tempdir().expect("there is a directory");
         report("slos", "old", out.path()).expect("it can be written");
         let before = read_tree(out.path());

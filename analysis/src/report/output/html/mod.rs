@@ -92,7 +92,7 @@ fn body(document: &Document) -> String {
         body += &format!("<div class=\"lead\">\n{}</div>\n", blocks(&document.lead));
     }
     for top_section in sections {
-        body += &section(top_section, 2);
+        body += &section_html(top_section, 2);
     }
     body + "</main>\n"
 }
@@ -119,19 +119,20 @@ fn contents(sections: &[Section]) -> String {
     list + "</ol>\n"
 }
 
-fn section(part: &Section, level: usize) -> String {
-    let anchor = attribute(&part.anchor);
+fn section_html(section: &Section, level: usize) -> String {
+    let anchor = attribute(&section.anchor);
     // A question that has only collapsed blocks takes one line.
-    let is_brief = part.is_question && part.sections.is_empty() && part.blocks.iter().all(is_fold);
+    let is_brief =
+        section.is_question && section.sections.is_empty() && section.blocks.iter().all(is_fold);
     let class = if is_brief { " class=\"brief\"" } else { "" };
     let mut html = format!(
         "<section id=\"{anchor}\"{class} aria-labelledby=\"heading-{anchor}\">\n\
          <h{level} id=\"heading-{anchor}\"><a href=\"#{anchor}\">{}</a></h{level}>\n{}",
-        escaped_line(&part.title),
-        blocks(&part.blocks)
+        escaped_line(&section.title),
+        blocks(&section.blocks)
     );
-    for inner in with_content(&part.sections) {
-        html += &section(inner, (level + 1).min(MAX_HEADING_LEVEL));
+    for inner in with_content(&section.sections) {
+        html += &section_html(inner, (level + 1).min(MAX_HEADING_LEVEL));
     }
     html + "</section>\n"
 }

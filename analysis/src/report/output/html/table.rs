@@ -2,7 +2,7 @@
 
 use super::escape::{attribute, escaped_line, marked_up};
 use super::{command, file_links};
-use crate::lists::{present, text_if};
+use crate::lists::text_if;
 use crate::report::document::{Cell, Column, ColumnKind, Table};
 use crate::report::output::files::TABLES;
 
@@ -47,7 +47,7 @@ pub(super) fn table(table: &Table) -> String {
         let lines: String = table.notes.iter().map(line).collect();
         notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
     }
-    let heads: String = table.columns.iter().map(head).collect();
+    let header_cells: String = table.columns.iter().map(header_cell).collect();
     let rows = table
         .rows
         .iter()
@@ -57,7 +57,7 @@ pub(super) fn table(table: &Table) -> String {
         "<div class=\"{}\" id=\"{id}\">\n\
          <div class=\"scroll\" role=\"group\" tabindex=\"0\" aria-labelledby=\"{id}-caption\">\n\
          <table{}{described_by}>\n<caption id=\"{id}-caption\"><span>{caption} {}</span></caption>\n\
-         <thead>\n<tr>\n{heads}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
+         <thead>\n<tr>\n{header_cells}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
          <p class=\"hint\" aria-hidden=\"true\">Scroll sideways for more columns.</p>\n\
          {notes}{}</div>\n",
         classes(table),
@@ -92,18 +92,18 @@ fn classes(table: &Table) -> String {
     classes
 }
 
-/// The width of a column's longest cell or longest word of the head, in characters.
+/// The width of a column's longest cell or longest word of the header, in characters.
 fn column_width(table: &Table, index: usize) -> usize {
     let title = table.columns[index].title();
     let cells = table
         .rows
         .iter()
         .map(|row| row[index].shown().chars().count());
-    let head = title.split(' ').map(|word| word.chars().count());
-    cells.chain(head).max().unwrap_or(0)
+    let header_words = title.split(' ').map(|word| word.chars().count());
+    cells.chain(header_words).max().unwrap_or(0)
 }
 
-fn head(column: &Column) -> String {
+fn header_cell(column: &Column) -> String {
     let unit = escaped_line(column.unit);
     let unit = text_if(
         !unit.is_empty(),
@@ -120,11 +120,16 @@ fn row(table: &Table, cells: &[Cell], column_wraps: &[bool]) -> String {
     let class = text_if(cells.iter().any(Cell::is_marked), " class=\"marked\"");
     let mut row = format!("<tr{class}>");
     for (index, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
-        let classes = present([
-            (column.kind != ColumnKind::Text).then_some("number"),
-            column_wraps[index].then_some("long"),
-            (*cell == Cell::Unknown).then_some("unknown"),
-        ]);
+        let mut classes = Vec::new();
+        if column.kind != ColumnKind::Text {
+            classes.push("number");
+        }
+        if column_wraps[index] {
+            classes.push("long");
+        }
+        if *cell == Cell::Unknown {
+            classes.push("unknown");
+        }
         let is_row_header = index == 0 && column.kind == ColumnKind::Text;
         let tag = if is_row_header { "th" } else { "td" };
         let mut attributes = String::new();
@@ -161,7 +166,8 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
             let text = cell.shown();
             let trimmed = text.trim();
             match kind {
-                ColumnKind::Text => (trimmed != text).then(|| trimmed.to_owned()),
+                ColumnKind::Text if trimmed == text => None,
+                ColumnKind::Text => Some(trimmed.to_owned()),
                 ColumnKind::Number | ColumnKind::Interval => {
                     trimmed.replace(',', "").parse().ok().and_then(number)
                 }
