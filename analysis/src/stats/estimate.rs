@@ -5,10 +5,10 @@ use serde::Serialize;
 use super::sample::Sample;
 use crate::number::signed_percent;
 
-/// The share of repeated experiments in which the interval covers the true value.
+/// The fraction of repeated experiments in which the interval covers the true value.
 pub const CONFIDENCE: f64 = 0.95;
 
-/// The fewest trials that get an interval. With two, Student's factor is 12.7: the interval would
+/// The fewest trials that get an interval. With two, the t quantile is 12.7: the interval would
 /// be too wide to say anything.
 pub const MIN_TRIALS: usize = 3;
 
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typical_trial_is_the_geometric_mean() {
+    fn geometric_mean_and_its_interval_match_a_calculation_by_hand() {
         let found = typical(&[10.0, 1000.0]).unwrap();
         assert!((found.value - 100.0).abs() < 1e-12, "{found:?}");
         assert_eq!((found.interval, found.trials), (None, 2));
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn trials_without_a_logarithm_have_no_estimate() {
+    fn non_positive_or_non_finite_trials_have_no_estimate() {
         for bad in [0.0, -1.0, f64::NAN, f64::INFINITY] {
             assert_eq!(typical(&[1.0, bad, 2.0]), None);
             assert_eq!(ratio(&[1.0, bad], &[1.0]), None);

@@ -25,7 +25,7 @@
 //! [`student`] computes Student's distribution.
 //!
 //! `simulation_tests.rs` measures how often the intervals cover the true value. All methods assume
-//! that a sample shows the spread of its trials. So they cover it less often if a few trials miss a
+//! that a sample shows the spread of its trials. So coverage drops if a small sample misses a
 //! rare stall or a second mode.
 
 mod estimate;

@@ -6,7 +6,7 @@ use telegraft_formats::results::{Latencies, LatencyUs, Percentile};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Responses {
     pub(crate) latencies: Latencies,
-    /// The operations that were scheduled and did not succeed. They are slower than all others.
+    /// The scheduled operations that did not succeed. Percentiles rank them above every latency.
     pub(crate) missed: u64,
 }
 

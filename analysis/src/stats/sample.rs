@@ -97,7 +97,10 @@ fn pooled_rate(trials: &[(f64, f64)]) -> Option<f64> {
     let amount: f64 = trials.iter().map(|(amount, _)| amount).sum();
     let seconds: f64 = trials.iter().map(|(_, seconds)| seconds).sum();
     let rate = amount / seconds;
-    (seconds > 0.0 && rate.is_finite()).then_some(rate)
+    if seconds <= 0.0 || !rate.is_finite() {
+        return None;
+    }
+    Some(rate)
 }
 
 /// Returns all operations of `trials` divided by all their seconds. Each trial is its operations

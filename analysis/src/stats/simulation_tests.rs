@@ -120,9 +120,9 @@ fn interleaved_trials(random: &mut Random, rounds: usize, drift: f64) -> [Vec<(f
         machine_speed *= random.log_normal(drift);
         for (side, per_s) in trials.iter_mut().zip([13_000.0, 20_000.0]) {
             let stalls = random.uniform() < 0.05;
-            let working_share = if stalls { 0.2 * random.uniform() } else { 1.0 };
+            let active_fraction = if stalls { 0.2 * random.uniform() } else { 1.0 };
             side.push((
-                per_s * 0.35 * machine_speed * working_share * random.log_normal(0.1),
+                per_s * 0.35 * machine_speed * active_fraction * random.log_normal(0.1),
                 0.35,
             ));
         }
@@ -159,9 +159,15 @@ fn intervals_of_rates_mostly_cover_the_true_value_despite_stalls() {
     assert!((80.0..=99.0).contains(&percent), "{percent} %");
 }
 
-/// Trials of 1,000 operations, whose medians have the deviation `spread`. If `has_stalls`, one in
-/// 20 has a stall that adds 100 slow operations.
-fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Vec<Responses> {
+#[derive(Clone, Copy, PartialEq)]
+enum Stalls {
+    Never,
+    OneTrialIn20,
+}
+
+/// Trials of 1,000 operations, whose medians have the deviation `spread`. A stall adds 100 slow
+/// operations.
+fn trials_of_responses(random: &mut Random, spread: f64, stalls: Stalls) -> Vec<Responses> {
     let trial = |nth: usize| {
         let mut histogram = latency_histogram();
         let median = 60.0 * random.log_normal(spread);
@@ -170,7 +176,7 @@ fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Ve
                 .record((median * random.log_normal(0.3)) as u64)
                 .unwrap();
         }
-        if has_stalls && nth.is_multiple_of(20) {
+        if stalls == Stalls::OneTrialIn20 && nth.is_multiple_of(20) {
             histogram.record_n(10_000, 100).unwrap();
         }
         Responses {
@@ -208,7 +214,7 @@ fn percentile_coverage(
 fn intervals_of_rate_median_and_p99_cover_the_true_value_when_trials_differ() {
     let mut random = Random(SEED + 6);
     for spread in [0.05_f64, 0.2, 0.4] {
-        let population = trials_of_responses(&mut random, spread, false);
+        let population = trials_of_responses(&mut random, spread, Stalls::Never);
         for n in [3, 10, 18] {
             let rate_coverage = percent_covering((spread * spread / 2.0).exp(), || {
                 let trials: Vec<(f64, f64)> =
@@ -231,7 +237,7 @@ fn intervals_of_rate_median_and_p99_cover_the_true_value_when_trials_differ() {
 #[test]
 fn intervals_of_percentiles_mostly_cover_the_true_value_despite_stalls() {
     let mut random = Random(SEED + 5);
-    let population = trials_of_responses(&mut random, 0.1, true);
+    let population = trials_of_responses(&mut random, 0.1, Stalls::OneTrialIn20);
     for (metric, n, min_percent) in [
         (Metric::P50, 3, 92.0),
         (Metric::P50, 20, 92.0),
@@ -267,7 +273,7 @@ fn equal_configurations_rarely_differ() {
 
 /// Verdicts on a table of 40 rows, with `n` trials on each side and 1 % noise. The last row's
 /// second side is 5 % faster; the other rows compare equal configurations.
-fn table(random: &mut Random, n: usize) -> Vec<Verdict> {
+fn simulated_verdicts(random: &mut Random, n: usize) -> Vec<Verdict> {
     let mut draw = |typical: f64| random.sample(n, |random| typical * random.log_normal(0.01));
     let rows: Vec<(Vec<f64>, Vec<f64>)> = (0..40)
         .map(|row| {
@@ -294,7 +300,7 @@ fn a_change_of_5_percent_is_found_among_40_rows() {
         let mut with_alarm = 0;
         for at in 0..TABLES {
             let mut random = Random(SEED + 2 + u64::try_from(at).unwrap());
-            let mut verdicts = table(&mut random, n);
+            let mut verdicts = simulated_verdicts(&mut random, n);
             found += usize::from(verdicts.pop() == Some(Verdict::Faster));
             let is_alarm = |verdict: &Verdict| matches!(verdict, Verdict::Faster | Verdict::Slower);
             with_alarm += usize::from(verdicts.iter().any(is_alarm));

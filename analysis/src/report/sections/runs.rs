@@ -87,9 +87,10 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         cells.extend(delays_us.map(|us| Cell::number(us.map(ms))));
         let row = run.config();
         cells.push(Cell::number(Some(row.generator_cpu_cores)));
-        let shares = [row.machine_busy, row.machine_stolen];
-        has_measurements |= shares.iter().any(Option::is_some);
-        let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
+        let cpu_fractions = [row.machine_busy, row.machine_stolen];
+        has_measurements |= cpu_fractions.iter().any(Option::is_some);
+        let [busy, stolen] =
+            cpu_fractions.map(|fraction| Cell::number(fraction.map(|fraction| fraction * 100.0)));
         let has_steal = run
             .causes()
             .iter()

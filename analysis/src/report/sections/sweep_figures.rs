@@ -31,7 +31,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
     let has_line = curves.iter().any(|curve| measured_points(curve) > 1);
     curves.retain(|curve| has_line && measured_points(curve) > 0);
-    // Faults would hide the effect of the number of replicas, and the usual response times of
+    // Faults would hide the effect of the number of replicas, and the normal response times of
     // systems.
     let is_fault_free = |curve: &Curve<'_, '_>| !curve[0].has_faults();
     if varied.setting == Setting::Replicas
@@ -109,12 +109,12 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     figures
 }
 
-/// Leaves the unusual numbers of clients to the plots by clients, which have a line per system.
+/// Keeps the main client count. The plots by clients show the other counts for each system.
 fn drop_other_client_counts(context: &Context<'_>, curves: &mut Vec<Curve<'_, '_>>) {
     let by_clients = context.curves_of(Setting::Clients).concat();
-    if let Some(usual) = context.main_closed_loops().first() {
+    if let Some(main) = context.main_closed_loops().first() {
         curves.retain(|curve| {
-            curve[0].config().clients == usual.config().clients || !by_clients.contains(&curve[0])
+            curve[0].config().clients == main.config().clients || !by_clients.contains(&curve[0])
         });
     }
 }
@@ -303,12 +303,12 @@ pub(super) fn by_offered_load(context: &Context<'_>) -> Vec<Figure> {
 /// Plots the throughput of each workload beside its ceiling, and beside that of a cluster without
 /// fsync. A single bar gets no plot.
 pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
-    let mut usual = transports::with_ceilings(context);
-    if usual.is_empty() {
-        usual = context.main_closed_loops();
+    let mut main = transports::with_ceilings(context);
+    if main.is_empty() {
+        main = context.main_closed_loops();
     }
-    let mut groups = ceilings(context, &usual);
-    for group in usual {
+    let mut groups = ceilings(context, &main);
+    for group in main {
         groups.push(group);
         groups.extend(twin_without_fsync(context, group));
     }
@@ -320,7 +320,7 @@ pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
     let mut by_durability = context.curves_of(Setting::Durability).concat();
     by_durability.retain(|group| !group.is_open());
     if has_one_workload && context.is_sweep() && !by_durability.is_empty() {
-        // A sweep has no usual configuration that could stand for the others.
+        // A sweep has no main configuration that could stand for the others.
         let layout = layout(Setting::Durability.name(), &[Metric::AchievedPerS]);
         return plot(
             context,
@@ -352,7 +352,7 @@ pub(crate) fn throughput(group: &Group<'_>) -> Point {
 pub(super) fn percentile(group: &Group<'_>, metric: Metric) -> Point {
     let value = match &*group.pooled(main_op(group), metric) {
         metric::PooledValue::BeyondTimeout => sweep::PointValue::BeyondTimeout,
-        figure => estimate_in_plot(latency::in_ms(figure)),
+        pooled => estimate_in_plot(latency::in_ms(pooled)),
     };
     Point {
         value,

@@ -86,7 +86,9 @@ fn machines(context: &Context<'_>) -> Threat {
     sentences.extend(generator_cpu_share(runs));
     sentences.extend(stalling_disk(context));
     sentences.extend(hosts::validity_threats(data));
-    sentences.extend(directory_caveat(runs).map(str::to_owned));
+    if let Some(caveat) = directory_caveat(runs) {
+        sentences.push(caveat.to_owned());
+    }
     let title = if has_local {
         "One machine"
     } else {
@@ -141,7 +143,10 @@ fn directory_caveat(runs: &[Run]) -> Option<&'static str> {
         );
     }
     // A sharded run belongs to the directory of its first shard.
-    runs.iter().any(|run| run.source != first.source).then_some(
+    if runs.iter().all(|run| run.source == first.source) {
+        return None;
+    }
+    Some(
         "The directories were measured at different times. Any result that combines or compares them may include machine drift.",
     )
 }
@@ -167,8 +172,9 @@ fn short_trials(context: &Context<'_>) -> Threat {
     }
     sentences.extend(trial_spread(&groups));
     sentences.extend(disturbed::noise_note(context));
-    let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
-    if let few @ 1.. = groups.iter().filter(has_few).count() {
+    let has_few_trials = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
+    let few = groups.iter().filter(has_few_trials).count();
+    if few > 0 {
         let verb = if few == 1 { "has" } else { "have" };
         let few = capitalized(&some_of(few, groups.len(), "configuration"));
         sentences.push(format!(
@@ -248,7 +254,7 @@ fn check_limits(context: &Context<'_>) -> Threat {
                 .to_owned(),
         );
     }
-    // Older results of Telegraft promise metrics, but do not list the digest.
+    // Older Telegraft results have digests too, but list only the `metrics` capability.
     let digests = [Promise::Digest, Promise::Metrics];
     let rows = clusters.iter();
     let without_digests =

@@ -126,9 +126,9 @@ const TOPICS: [Topic; 11] = [
             if !context.swept().any(|varied| varied.setting == Setting::Rtt) {
                 section.figures(floor::round_trip_figure(context));
             }
-            section
-                .blocks
-                .extend(sweep::grid::table(context).map(Block::Filed));
+            if let Some(grid) = sweep::grid::table(context) {
+                section.blocks.push(Block::Filed(grid));
+            }
             // A sweep has its effects at the top of the page.
             let has_effects =
                 context.swept().any(Varied::is_general_setting) || are_replicas_a_setting(context);
@@ -196,8 +196,8 @@ const TOPICS: [Topic; 11] = [
             ranked(rank, Question::Failover, elections::answer(context))
         },
         content: |context, section| {
-            let other = elections::contrast_with_failover(context.subject_only());
-            section.list(other.map(Text::plain).into_iter().collect());
+            let contrast = elections::contrast_with_failover(context.subject_only());
+            section.list(contrast.map(Text::plain).into_iter().collect());
             section.figures(elections::figure(context));
             section.table(elections::table(context));
         },
@@ -329,7 +329,7 @@ pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
 /// Returns the answers of all topics, the most important one first.
 fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
     let mut all = Vec::new();
-    for (&Topic { anchor, .. }, answers) in TOPICS.iter().zip(by_topic(context)) {
+    for (&Topic { anchor, .. }, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
         let answers = answers
             .into_iter()
             .filter(|(rank, ..)| *rank != Rank::Detail);
@@ -339,7 +339,8 @@ fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
     all.into_iter().map(|(_, headline)| headline).collect()
 }
 
-/// Returns the same answers for programs, which expect only one on latency.
+/// Returns the answers for JSON and the library. Callers expect at most one answer on latency, so
+/// several are joined.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let mut answers: Vec<Answer> = Vec::new();
     for Headline { answer, .. } in all_headlines(context) {
@@ -359,7 +360,7 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 /// Returns a section for each topic. It begins with the topic's answers.
 pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
     let mut sections = Vec::new();
-    for (topic, answers) in TOPICS.iter().zip(by_topic(context)) {
+    for (topic, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
         let mut section = Section::question(topic.anchor, topic.title);
         let texts = answers
             .into_iter()
@@ -385,12 +386,13 @@ pub(crate) fn is_topic(section: &Section) -> bool {
     TOPICS.iter().any(|topic| topic.anchor == section.anchor)
 }
 
-fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
+fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     let mut all = TOPICS.map(|topic| (topic.answers)(context.subject_only(), context));
     let is_exclusive = |(rank, ..): &Ranked| *rank == Rank::Exclusive;
     if all.iter().flatten().any(is_exclusive) {
-        all.iter_mut()
-            .for_each(|answers| answers.retain(is_exclusive));
+        for answers in &mut all {
+            answers.retain(is_exclusive);
+        }
     }
     if context.is_sweep() {
         for (topic, answers) in TOPICS.iter().zip(&mut all) {
@@ -426,7 +428,7 @@ pub(super) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
     !curves.is_empty() && (context.is_sweep() || !has_cost)
 }
 
-/// Adds a table. If the section has no other finding, it names the table.
+/// Adds a table. A section without findings also gets a sentence that refers to the table.
 fn add_table_as_answer(section: &mut Section, table: Table) {
     if let Some(id) = table.id()
         && !table.is_empty()
@@ -447,9 +449,13 @@ fn subject_if(is_subject: bool) -> Rank {
 
 /// Returns the rank of an answer about a setting.
 fn setting_rank(context: &Context<'_>, setting: Setting) -> Rank {
-    let nth = context.swept().position(|varied| varied.setting == setting);
-    let is_follow_up = false;
-    nth.map_or(Rank::Normal, |nth| Rank::Swept { nth, is_follow_up })
+    match context.swept().position(|varied| varied.setting == setting) {
+        Some(nth) => Rank::Swept {
+            nth,
+            is_follow_up: false,
+        },
+        None => Rank::Normal,
+    }
 }
 
 /// Plots the varied settings that are wanted.

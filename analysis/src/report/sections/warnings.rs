@@ -43,7 +43,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     if total == 0 && context.data.stress.is_empty() && context.data.situations.is_empty() {
         warnings.push("There is no run to report.".to_owned());
     }
-    // A paper says this in its abstract.
+    // A paper has the draft warning in its abstract instead.
     if matches!(audience, Audience::User)
         && let Some(draft) = draft(context)
     {
@@ -53,7 +53,9 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(overloads(context, audience));
     warnings.extend(lost_quorum(runs));
     warnings.extend(unplanned_elections(runs, audience));
-    warnings.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalized(&text) + "."));
+    if let Some(text) = mixed_rates(runs.iter()) {
+        warnings.push(phrases::capitalized(&text) + ".");
+    }
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
@@ -81,16 +83,18 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(delivery::undelivered_warning(context));
     warnings.extend(context.data.warnings());
     for source in &context.data.sources {
-        let builds = source.environment.iter();
-        for slow in builds.filter(|build| build.profile != "release") {
+        if let Some(build) = &source.environment
+            && build.profile != "release"
+        {
             warnings.push(format!(
                 "The directory “{}” was measured with a {} build of Telegraft, which is much slower than a release build.",
-                source.name, slow.profile
+                source.name, build.profile
             ));
         }
     }
     let is_in_memory = |run: &&Run| run.config().durability == LogStorage::Tmpfs;
-    if let tmpfs_runs @ 1.. = runs.iter().filter(is_in_memory).count() {
+    let tmpfs_runs = runs.iter().filter(is_in_memory).count();
+    if tmpfs_runs > 0 {
         let runs = phrases::capitalized(&some_of(tmpfs_runs, total, "run"));
         let their = if tmpfs_runs == 1 { "its" } else { "their" };
         warnings.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
@@ -115,7 +119,7 @@ fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
     sentences
 }
 
-/// Whether the rate is swept. Too high a rate is then a result, and no mistake.
+/// Whether the rate is swept. An overload is then an expected result.
 pub(super) fn sweeps_rate(context: &Context<'_>) -> bool {
     context
         .swept()
@@ -143,21 +147,25 @@ pub(super) fn advice(
 fn lost_quorum(runs: &[Run]) -> Option<String> {
     let benchmarks = runs.iter().filter(|run| !run.is_stress());
     let count = benchmarks.filter(|run| faults::lost_quorum(run)).count();
-    (count > 0).then(|| {
-        format!(
-            "In {}, the faults left no quorum. Such an outage lasts until a majority is back, so it is no failover time.",
-            some_of(count, runs.len(), "run")
-        )
-    })
+    if count == 0 {
+        return None;
+    }
+    Some(format!(
+        "In {}, the faults left no quorum. Such an outage lasts until a majority is back, so it is no failover time.",
+        some_of(count, runs.len(), "run")
+    ))
 }
 
 /// Says that the results are from `bench --quick`, if any are.
 pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
     let mut sources = context.data.sources.iter();
-    sources.any(|source| source.options.draft).then(|| {
+    if !sources.any(|source| source.options.draft) {
+        return None;
+    }
+    Some(
         "This is a draft: its results come from a quick run, which is too short to rely on."
-            .to_owned()
-    })
+            .to_owned(),
+    )
 }
 
 /// Returns the warnings that stand under the summary's table.
@@ -221,12 +229,13 @@ fn few_clients(context: &Context<'_>) -> Option<String> {
     let mut limited = closed
         .map(|group| group.config())
         .filter(|row| row.cpus().is_some() && row.replicas > 1);
-    limited.any(|row| row.clients < MIN_CLIENTS_WITH_CPU_LIMIT).then(|| {
-        format!(
-            "With fewer than {MIN_CLIENTS_WITH_CPU_LIMIT} clients, CPU limits hide the wait for followers, and so understate \
+    if limited.all(|row| row.clients >= MIN_CLIENTS_WITH_CPU_LIMIT) {
+        return None;
+    }
+    Some(format!(
+        "With fewer than {MIN_CLIENTS_WITH_CPU_LIMIT} clients, CPU limits hide the wait for followers, and so understate \
              the cost of replication."
-        )
-    })
+    ))
 }
 
 /// Many invalid runs get a warning, and a few only a note.
@@ -238,8 +247,10 @@ fn warns_of_invalid_runs(context: &Context<'_>) -> bool {
 pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    (invalid > 0 && !warns_of_invalid_runs(context))
-        .then(|| format!("{invalid} of {} runs (invalid)", runs.len()))
+    if invalid == 0 || warns_of_invalid_runs(context) {
+        return None;
+    }
+    Some(format!("{invalid} of {} runs (invalid)", runs.len()))
 }
 
 /// Warns of runs in which writes never succeeded again after a fault.
@@ -250,12 +261,13 @@ fn no_failover(runs: &[Run]) -> Option<String> {
         .filter(stayed_down)
         .filter(|run| !faults::lost_quorum(run));
     let systems = distinct(down.map(|run| run.config().system.to_string()));
-    (!systems.is_empty()).then(|| {
-        format!(
-            "In a run of {}, no write succeeded after the fault. There was no failover, or the run was too short.",
-            listed(&systems, "and")
-        )
-    })
+    if systems.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "In a run of {}, no write succeeded after the fault. There was no failover, or the run was too short.",
+        listed(&systems, "and")
+    ))
 }
 
 /// Warns of a run that is invalid only because shards are missing, and says how to add them.
@@ -273,7 +285,7 @@ fn missing_shards(run: &Run, audience: Audience) -> Option<String> {
     ))
 }
 
-/// Warns about shards that ran for different times, as they may with a count of operations.
+/// Warns about shards that ran for different times, as they may with an operation limit.
 fn uneven_shards(run: &Run) -> Option<String> {
     let seconds = run.shards.as_ref()?.uneven_s?;
     Some(format!(

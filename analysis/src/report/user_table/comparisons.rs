@@ -53,7 +53,7 @@ fn compare_along(
     let mut points = Vec::new();
     let mut marked_points = Vec::new();
     let mut samples = Vec::new();
-    let mut values = Vec::new();
+    let mut setting_values = Vec::new();
     for rows in curve {
         if let Some(estimate) = measure.displayed_estimate(rows)
             && !are_failed_requests(table, rows)
@@ -67,12 +67,12 @@ fn compare_along(
             }
             points.push((labels.join("/"), estimate.value));
             samples.push(measure.sample(rows));
-            values.push(&axis.setting.texts[rows[0]]);
+            setting_values.push(&axis.setting.texts[rows[0]]);
         }
     }
-    let heads: Vec<String> = changing.into_iter().map(setting_name).collect();
+    let setting_names: Vec<String> = changing.into_iter().map(setting_name).collect();
     let curve = effects::Curve {
-        setting: heads.join("/"),
+        setting: setting_names.join("/"),
         metric: measure.name.clone(),
         label: phrase(&axis.others, curve[0]),
         is_numeric: is_numeric(axis.setting),
@@ -80,20 +80,20 @@ fn compare_along(
         marked_points,
     };
     let comparisons = curve.comparisons(|from, to| {
+        let changed = samples[to].as_ref()?.mean();
+        let baseline = samples[from].as_ref()?.mean();
         Some(Ratio {
-            mean: samples[to]
-                .as_ref()?
-                .divided_by(samples[from].as_ref()?, false),
+            mean: changed.divided_by(baseline),
             noise: NOISE,
         })
     });
     let effect = |comparison: Comparison| {
-        let baseline = values[comparison.from];
+        let baseline = setting_values[comparison.from];
         let relative = view.relative_to(&one_line(&axis.setting.name), baseline);
         let command = tables::command(&relative, vec![measure.name.clone()]);
         Effect {
             comparison,
-            command: text_if(heads.len() == 1 && !baseline.is_empty(), command),
+            command: text_if(setting_names.len() == 1 && !baseline.is_empty(), command),
         }
     };
     comparisons.into_iter().map(effect).collect()

@@ -208,7 +208,9 @@ impl Dataset for UserDataset<'_> {
                 metrics.push(metric_info(name, name, plain_units(""), MetricKind::Count));
             }
         }
-        metrics.extend(self.error_rates.as_ref().map(error_rate_info));
+        if let Some(rates) = &self.error_rates {
+            metrics.push(error_rate_info(rates));
+        }
         metrics
     }
 
@@ -250,11 +252,8 @@ impl Dataset for UserDataset<'_> {
 
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {
         let divisor = self.sample(reference, metric)?;
-        Some(
-            self.sample(row, metric)?
-                .divided_by(&divisor, false)
-                .estimate(1.0),
-        )
+        let dividend = self.sample(row, metric)?;
+        Some(dividend.mean().divided_by(divisor.mean()).estimate(1.0))
     }
 
     fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {

@@ -1,4 +1,4 @@
-//! The share of failed requests in a request log.
+//! The percentage of failed requests in a request log.
 
 use std::collections::{HashMap, HashSet};
 
@@ -13,7 +13,7 @@ pub(super) struct ErrorRates {
 }
 
 /// Returns `None` unless the log says which requests failed. An unknown column may hold the
-/// failures, so a log without known ones gets no rate of 0.
+/// failures, so a log without known failures gets no error rate, rather than 0 %.
 pub(super) fn error_rates(table: &RunTable) -> Option<ErrorRates> {
     let requests = table.requests.as_ref()?;
     let (outcomes, settings): (Vec<&Column>, Vec<&Column>) = columns(table, Meaning::is_setting)

@@ -15,7 +15,7 @@ const MIN_SHOWN: f64 = 0.01;
 /// A metric column, with its name and units.
 pub(super) struct Measure<'t> {
     pub(super) column: &'t Column,
-    /// What the report calls it.
+    /// The metric's name in the report.
     pub(super) name: String,
     /// The start of its CSV and JSON keys, before the unit.
     pub(super) key_stem: String,
@@ -240,5 +240,7 @@ pub(super) fn has_failures(column: &Column, rows: &[usize]) -> bool {
     }
     let is_percent = column.numbers.iter().any(|number| *number > Some(1.0));
     let full_success = if is_percent { 100.0 } else { 1.0 };
-    trials.iter().any(|share| *share < full_success)
+    trials
+        .iter()
+        .any(|success_rate| *success_rate < full_success)
 }

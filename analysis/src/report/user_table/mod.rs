@@ -152,8 +152,8 @@ fn add_effects(
     short.caption = Text::plain(caption.join(" "));
     terminal_blocks.push(Block::Table(short));
 
-    let is_simple = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
-    if is_simple && let Some(finding) = effects::finding(&compared) {
+    let allows_finding = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
+    if allows_finding && let Some(finding) = effects::finding(&compared) {
         terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {
@@ -194,11 +194,11 @@ fn terminal_tables(results: &Table) -> Vec<Block> {
 }
 
 fn meanings_table(rows: impl Iterator<Item = [String; 2]>) -> Table {
-    let heads = [
+    let columns = [
         Column::text("column", "column"),
         Column::text("meaning", "understood as"),
     ];
-    let mut table = Table::new("columns", Text::parse(MEANINGS_CAPTION), &heads);
+    let mut table = Table::new("columns", Text::parse(MEANINGS_CAPTION), &columns);
     for row in rows {
         table.row(row.map(Cell::text).to_vec());
     }

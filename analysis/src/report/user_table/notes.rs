@@ -168,12 +168,15 @@ fn failure_warnings(table: &RunTable) -> Vec<String> {
 }
 
 fn request_log_warning(table: &RunTable) -> Option<Text> {
+    if !table.may_be_requests {
+        return None;
+    }
     let text = Text::warning("Each row is read as a whole run (--each-row trial).".to_owned());
     let remedy = advice(
         " If it is one request".to_owned(),
         "--each-row request".to_owned(),
     );
-    table.may_be_requests.then(|| text.then(remedy))
+    Some(text.then(remedy))
 }
 
 /// Warns if the latency of a log may be read from the wrong column.
@@ -189,15 +192,19 @@ fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
 /// Warns if some rows of a log may hold other metrics, such as bytes.
 fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
     let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
+    if !label.varies() {
+        return None;
+    }
     let text = Text::warning(format!(
         "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
         label.name
     ));
     let remedy = advice(" If not".to_owned(), option(Meaning::Label, &label.name));
-    label.varies().then(|| text.then(remedy))
+    Some(text.then(remedy))
 }
 
-/// Warns if a file of runs ends within a number that is far below the one above it.
+/// Warns if a file of runs lacks its final line break, and its last number is far smaller than
+/// in the previous row.
 fn truncation_warning(table: &RunTable) -> Option<Text> {
     let last = table.columns.iter().rfind(|column| !column.is_from_path)?;
     if table.requests.is_some() || !last.meaning.is_figure() {
@@ -242,15 +249,14 @@ fn repeated_trials_warning(table: &RunTable) -> Option<Text> {
     let is_suspect =
         |column: &&Column| column.varies_in(&repeated) && !column.frequencies().contains(&1);
     let suspects = table.columns.iter().filter(is_suspect);
-    Some(text.then(
-        match suspects.min_by_key(|column| column.frequencies().len()) {
-            Some(column) => advice(
-                format!(" If {:?} is a setting", column.name),
-                option(Meaning::Label, &column.name),
-            ),
-            None => Text::plain(" Check for duplicate rows or a missing setting."),
-        },
-    ))
+    let remedy = match suspects.min_by_key(|column| column.frequencies().len()) {
+        Some(column) => advice(
+            format!(" If {:?} is a setting", column.name),
+            option(Meaning::Label, &column.name),
+        ),
+        None => Text::plain(" Check for duplicate rows or a missing setting."),
+    };
+    Some(text.then(remedy))
 }
 
 /// The factor by which the trials of one configuration differ in a metric.
@@ -334,8 +340,13 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
         let failed = (0..table.runs()).filter(|row| column.says_failed(*row));
         if let Some(requests) = &table.requests {
             let count: usize = failed.map(|row| requests.counts[row]).sum();
-            return (count > 0)
-                .then(|| format!("{name:?} says that {} failed.", pluralize(count, "request")));
+            if count == 0 {
+                return None;
+            }
+            return Some(format!(
+                "{name:?} says that {} failed.",
+                pluralize(count, "request")
+            ));
         }
         let lines: Vec<&Line> = failed.map(|row| &column.lines[row]).collect();
         let may_be_outcome = column.is_unknown() || column.meaning.is_outcome();
@@ -372,7 +383,8 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
                 "Read without a final line break, so the latency may be cut off: {lines}."
             ));
         }
-        if let failed @ 1.. = requests.without_latency.iter().sum() {
+        let failed: usize = requests.without_latency.iter().sum();
+        if failed > 0 {
             warnings.push(format!(
                 "Counted as failed: {} whose latency is missing, negative or a word. The mean and percentiles omit them, so the tail may be understated.",
                 pluralize(failed, "request")
@@ -441,11 +453,14 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
             .iter()
             .map(|at| &table.columns[*at])
             .collect();
+        if pooled.is_empty() {
+            return None;
+        }
         let text = format!(
             "Requests that differ in {} are pooled. To split them by a setting or an outcome",
             names(&pooled)
         );
-        return (!pooled.is_empty()).then(|| advice(text, "--columns label=NAME".to_owned()));
+        return Some(advice(text, "--columns label=NAME".to_owned()));
     }
     // Unless the trials are numbered, `failures` may count the faults that the experiment has
     // injected.

@@ -27,7 +27,11 @@ pub(super) fn plots(
     let load = axes
         .iter()
         .find(|axis| axis.setting.meaning == Meaning::Load);
-    for axis in load.map_or(axes, std::slice::from_ref) {
+    let plotted_axes = match load {
+        Some(load) => std::slice::from_ref(load),
+        None => axes,
+    };
+    for axis in plotted_axes {
         let fits =
             is_numeric(axis.setting) || sweep::has_room_for(&distinct(axis.setting.texts.clone()));
         if fits && let Ok(sweeps) = sweeps(view, axis, measures) {
@@ -91,7 +95,9 @@ fn named_bars(
     ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let mut plots = Vec::new();
     let mut plotted = vec![(&measures[0], "")];
-    plotted.extend(tail.map(|measure| (measure, "-latency")));
+    if let Some(tail) = tail {
+        plotted.push((tail, "-latency"));
+    }
     for (measure, suffix) in plotted {
         let bar = |rows: &Vec<usize>| {
             Some((
@@ -101,8 +107,8 @@ fn named_bars(
         };
         let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
         let command = tables::command(view, vec![measure.name.clone()]);
-        for (part, chunk) in evenly(&all_bars, MAX_BARS).enumerate() {
-            let file = numbered(&format!("{}{suffix}", axis.file), part);
+        for (chunk_index, chunk) in evenly(&all_bars, MAX_BARS).enumerate() {
+            let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
             let plot = bars::draw(&heading(file, title), &measure.axis(), chunk);
             plots.push(Figure {

@@ -32,6 +32,13 @@ const OTHER_METRICS_CAPTION: &str =
 /// The most unknown metrics beside the results. More of them get a table of their own.
 const MAX_INLINE_OTHER_METRICS: usize = 2;
 
+/// Where a confidence interval appears. A terminal has room only for the main metric's interval.
+#[derive(Clone, Copy, PartialEq)]
+enum ShowInterval {
+    Everywhere,
+    OnPageOnly,
+}
+
 /// A table that grows by columns.
 struct Builder<'t> {
     source: &'t RunTable,
@@ -51,10 +58,10 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
     outcomes.retain(|outcome| !outcome.column.is_condition());
     let mut summary = Builder::new(table, "summary", caption);
     summary.add_counts();
-    summary.add_estimates(&measures[0], true);
+    summary.add_estimates(&measures[0], ShowInterval::Everywhere);
     summary.add_means(&outcomes);
     for measure in &measures[1..] {
-        summary.add_estimates(measure, false);
+        summary.add_estimates(measure, ShowInterval::OnPageOnly);
     }
     let others = other_measures(table);
     if others.len() <= MAX_INLINE_OTHER_METRICS {
@@ -134,12 +141,11 @@ impl<'t> Builder<'t> {
         }
     }
 
-    /// A terminal has room only for the confidence interval of the main metric.
-    fn add_estimates(&mut self, measure: &Measure<'_>, is_main: bool) {
+    fn add_estimates(&mut self, measure: &Measure<'_>, show_interval: ShowInterval) {
         let mut columns = measure
             .units
             .columns(&measure.key_stem, &measure.name, None);
-        columns[1].page_only = !is_main;
+        columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
         self.table.columns.extend(columns);
         for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
             line.extend(measure.units.cells(measure.estimate(rows)));

@@ -15,7 +15,7 @@ use crate::lists::{distinct, listed};
 use crate::number::{count, sig3, spread};
 use crate::report::wording::phrases::some_of;
 
-/// A replica is far behind if it lacks the writes of so many seconds.
+/// A replica is far behind if its replication lag reaches this many seconds of writes.
 const FAR_BEHIND_S: f64 = 0.5;
 
 /// A cause that disturbed most trials of one configuration.
@@ -82,8 +82,12 @@ pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
 /// times.
 pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
     let systems = listed(waiting_systems(groups), "and");
-    (!systems.is_empty())
-        .then(|| format!("Delayed ACKs with the HTTP server of {systems} may limit these results."))
+    if systems.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Delayed ACKs with the HTTP server of {systems} may limit these results."
+    ))
 }
 
 /// Returns the median of a measured column over the valid trials.
@@ -103,7 +107,7 @@ pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> Str
     format!("{} ({})", group.config().workload, words.join(", "))
 }
 
-/// Returns the most entries that a replica lacked at the end of a second.
+/// Returns the maximum replication lag in entries, sampled once a second.
 pub(crate) fn lag(run: &Run) -> Option<u64> {
     let replicas = run.cluster.as_ref()?.replicas.values();
     replicas

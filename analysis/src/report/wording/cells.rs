@@ -131,9 +131,12 @@ pub(crate) fn response_ms(
 
 /// Explains the marks on percentiles.
 pub(crate) fn missing_histograms_note(lacks_histograms: bool) -> Option<Text> {
-    lacks_histograms.then(|| {
-        Text::warning("Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials.")
-    })
+    if !lacks_histograms {
+        return None;
+    }
+    Some(Text::warning(
+        "Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials.",
+    ))
 }
 
 /// Returns the value with the digits that it has in tables.
@@ -141,8 +144,7 @@ pub(crate) fn rounded(estimate: Estimate) -> Number {
     Number::sig3(estimate.value)
 }
 
-/// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at
-/// least two digits.
+/// Rounds a fraction of the ceiling to a whole percent, keeping at least two significant digits.
 pub(crate) fn share(value: f64) -> Number {
     let decimals = (Number::sig3(value).decimals - 1).max(2);
     Number { value, decimals }

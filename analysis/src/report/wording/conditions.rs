@@ -27,15 +27,17 @@ pub(crate) struct Conditions {
 impl Conditions {
     pub(crate) fn from_runs(data: &Data, runs: &[&Run]) -> Self {
         let is_listed = |setting| !matches!(setting, Setting::Targets | Setting::Rate);
-        let with_values = |aspect: Aspect| {
+        let mut aspects = Vec::new();
+        for aspect in Aspect::all().filter(|aspect| aspect.is(is_listed)) {
             let mut values = distinct(runs.iter().map(|run| aspect.value(run.config())));
             values.retain(|value| value != NOTHING && !value.is_empty());
             let is_assumed = values.iter().all(|value| aspect.is_assumed(value));
-            (!is_assumed).then_some((aspect, values))
-        };
-        let aspects = Aspect::all().filter(|aspect| aspect.is(is_listed));
+            if !is_assumed {
+                aspects.push((aspect, values));
+            }
+        }
         Conditions {
-            aspects: aspects.filter_map(with_values).collect(),
+            aspects,
             has_proxies: runs.iter().any(|run| has_proxies(run.config())),
             machine: one_line(&machine(data, runs)),
         }
@@ -98,7 +100,7 @@ fn machine(data: &Data, runs: &[&Run]) -> String {
     values_by_directory(machines.into_iter())
 }
 
-/// Returns a value that all have in common. If there are several values, returns each with its
+/// Returns the value that all directories share. If there are several values, returns each with its
 /// directories.
 pub(crate) fn values_by_directory<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
     let by_value = grouped_by(distinct(values), |(value, _)| value.clone());

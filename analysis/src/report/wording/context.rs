@@ -9,7 +9,7 @@ use telegraft_formats::workload::Workload;
 use super::cells::invalid_reason_in_words;
 use super::conditions::Conditions;
 use super::phrases::main_op;
-use super::varied::{Varied, has_headline, varied};
+use super::varied::{Varied, is_from_suite_with_main_config, varied};
 use super::{caveats, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
@@ -41,7 +41,7 @@ pub(crate) struct Context<'a> {
     /// Pairs of a workload's name and a load setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::program_data`].
-    of_program: Option<Box<Context<'a>>>,
+    program_context: Option<Box<Context<'a>>>,
 }
 
 impl<'a> Context<'a> {
@@ -62,7 +62,7 @@ impl<'a> Context<'a> {
             groups,
             is_part_of_sweep: false,
             varied_loads,
-            of_program: data.program_data.as_deref().map(Context::new).map(Box::new),
+            program_context: data.program_data.as_deref().map(Context::new).map(Box::new),
         };
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
@@ -73,10 +73,10 @@ impl<'a> Context<'a> {
         context
     }
 
-    /// Returns the results that answers and verdicts may see. If a user's program was measured,
-    /// they are only its own.
+    /// Returns the results on which answers and verdicts are based. If a user's program was
+    /// measured, the other systems are excluded.
     pub(crate) fn subject_only(&self) -> &Context<'a> {
-        self.of_program.as_deref().unwrap_or(self)
+        self.program_context.as_deref().unwrap_or(self)
     }
 
     /// Whether a group measured the system that the answers are about.
@@ -139,10 +139,12 @@ impl<'a> Context<'a> {
             let first = &self.groups[varied.curves[0][0]];
             // Every built-in suite compares cluster sizes and systems, and so does a copy of one
             // with its several experiments.
-            let is_designed = has_headline(first)
+            let has_main_configuration = is_from_suite_with_main_config(first)
                 || !varied.is_general_setting()
                     && (is_from_built_in_suite(first) || !self.covers(varied, first_directory));
-            !is_designed && first.directory() == first_directory && !self.source(first).is_search()
+            !has_main_configuration
+                && first.directory() == first_directory
+                && !self.source(first).is_search()
         })
     }
 
@@ -201,14 +203,14 @@ impl<'a> Context<'a> {
         self.data.workload_of(group.runs[0])
     }
 
-    /// Whether a group's workload is meant to be too much for the replicas.
+    /// Whether a group's workload overloads the replicas on purpose.
     pub(crate) fn is_overload(&self, group: &Group<'_>) -> bool {
         self.workload(group)
             .is_some_and(|workload| workload.overload)
     }
 
     /// Whether a group belongs to an experiment on actors, elections, placement or CPU limits, and
-    /// so does not show the usual cluster.
+    /// so does not show the default cluster.
     pub(crate) fn has_own_section(&self, group: &Group<'_>) -> bool {
         let row = group.config();
         let is_placed_or_limited = row.places().is_some() || row.cpus().is_some();
@@ -255,34 +257,34 @@ impl<'a> Context<'a> {
         self.groups.iter().collect()
     }
 
-    /// Returns the usual configurations with closed loops, whose throughput depends on the system.
+    /// Returns the main configurations with closed loops, whose throughput depends on the system.
     /// They are those of the first directory that has any.
     pub(crate) fn main_closed_loops(&self) -> Vec<&Group<'a>> {
-        let mut usual = self.main_groups();
-        usual.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
-        keep_first_directory(usual, |group| group.directory())
+        let mut main = self.main_groups();
+        main.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
+        keep_first_directory(main, |group| group.directory())
     }
 
     /// Returns the configuration of each workload that the findings describe: the subject or else
-    /// the default system, with the usual number of replicas if it was measured. Stress runs have
+    /// the default system, with [`USUAL_REPLICAS`] if that size was measured. Stress runs have
     /// none, because they do not measure what a workload can reach.
     pub(crate) fn main_groups(&self) -> Vec<&Group<'a>> {
         let has_general_benchmark = self
             .groups
             .iter()
             .any(|group| !group.is_stress() && !self.has_own_section(group));
-        let mut usual: Vec<&Group<'a>> = Vec::new();
+        let mut main: Vec<&Group<'a>> = Vec::new();
         for same_workload in by_workload(&self.groups) {
             let is_compared = same_workload
                 .iter()
                 .filter(|group| !group.is_null_system() && !group.is_stress())
                 .any(|group| !has_general_benchmark || !self.has_own_section(group));
             if is_compared {
-                usual.extend(self.most_representative(same_workload));
+                main.extend(self.most_representative(same_workload));
             }
         }
-        usual.sort_by_key(|group| !self.is_subject(group));
-        usual
+        main.sort_by_key(|group| !self.is_subject(group));
+        main
     }
 
     /// The criteria are in order of priority. Of equal groups, the first one wins.

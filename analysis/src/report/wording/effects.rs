@@ -352,7 +352,10 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
 
 /// Returns a finding, unless it is too long.
 pub(crate) fn if_short(finding: String) -> Option<String> {
-    (finding.split_whitespace().count() <= MAX_WORDS).then_some(finding)
+    if finding.split_whitespace().count() > MAX_WORDS {
+        return None;
+    }
+    Some(finding)
 }
 
 /// Names the table that stands in place of a finding.

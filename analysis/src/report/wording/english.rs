@@ -80,7 +80,10 @@ fn bare_value(named: Setting, row: &RunLine) -> Option<String> {
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());
     let is_plain_number = is_number && named != Setting::Cpus;
     let is_plain_none = amount == "none" && named != Setting::Durability;
-    (is_plain_number || is_plain_none).then_some(amount)
+    if !is_plain_number && !is_plain_none {
+        return None;
+    }
+    Some(amount)
 }
 
 /// Names a second value of a setting that the sentence has named already. A number appears without
@@ -99,13 +102,16 @@ pub(crate) fn with(named: Setting, row: &RunLine) -> String {
 
 /// Like [`with`], for a [`second_value`].
 pub(crate) fn with_second(named: Setting, row: &RunLine) -> String {
-    bare_value(named, row).map_or_else(|| with(named, row), |value| format!("with {value}"))
+    match bare_value(named, row) {
+        Some(value) => format!("with {value}"),
+        None => with(named, row),
+    }
 }
 
 /// Names the settings in which `row` differs from `base`: `with 8 clients instead of 1`,
 /// `without fsync`.
 pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> String {
-    // One position of a switch implies the other.
+    // An on/off setting needs no baseline: "without fsync" implies "instead of with fsync".
     let baseline_clause = |named: Setting| {
         let is_switch = |line: &RunLine| Switch::for_setting(named, line).is_some();
         if is_switch(row) && is_switch(base) {
@@ -123,7 +129,7 @@ pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> Stri
     format!("with {}", listed(changes, "and"))
 }
 
-/// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.
+/// Capitalizes the name of a site, unless it is a code such as `eu` or `rack_2`.
 pub(crate) fn site_name(site: &str) -> String {
     if site.len() >= MIN_SITE_NAME_CHARS && site.chars().all(char::is_alphabetic) {
         capitalized(site)

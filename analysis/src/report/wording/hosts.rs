@@ -45,9 +45,12 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let count = pluralize(hosts().len(), "host");
     let machines = format!("{count}: {}", cpus.join("; "));
     let mut parts = vec![machines, listed(&file_systems, "and")];
-    parts.extend(span(hosts().map(fdatasync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
-    let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
-    parts.extend(round_trips.map(|ms| format!("RTT {ms} ms")));
+    if let Some(ms) = span(hosts().map(fdatasync_ms), sig3) {
+        parts.push(format!("fdatasync p50 {ms} ms"));
+    }
+    if let Some(ms) = span(hosts().flat_map(round_trips_ms), sig3) {
+        parts.push(format!("RTT {ms} ms"));
+    }
     parts.join(" · ")
 }
 
@@ -125,10 +128,11 @@ pub(crate) fn validity_threats(data: &Data) -> Vec<String> {
     if data.runs.iter().any(|run| run.config().hosts.is_some()) {
         let on_hosts = data.runs.iter().filter(|run| run.config().hosts.is_some());
         let busy = on_hosts.filter_map(|run| run.line().machine_busy);
-        let busy = span(busy, |share| format!("{:.0}", share * 100.0));
-        threats.extend(
-            busy.map(|percent| format!("CPU utilization of the busiest machine was {percent} %.")),
-        );
+        if let Some(percent) = span(busy, |fraction| format!("{:.0}", fraction * 100.0)) {
+            threats.push(format!(
+                "CPU utilization of the busiest machine was {percent} %."
+            ));
+        }
         threats.push("Background load on the hosts was not measured.".to_owned());
     }
     threats.extend(user_program_threats(data));

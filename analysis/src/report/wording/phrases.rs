@@ -104,14 +104,17 @@ fn settings_with(
     named.chain(think_time(context, group)).collect()
 }
 
-/// Names the pauses of a closed loop's clients. Without them, a reader would take the rate for the
-/// most that the cluster can do.
+/// Names the think time of a closed loop, so that readers do not mistake the rate for the peak
+/// throughput.
 fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
         return None;
     };
     let ms = think.mean().as_secs_f64() * 1e3;
-    (ms > 0.0 && !group.is_open()).then(|| format!("a mean think time of {} ms", all_digits(ms)))
+    if ms <= 0.0 || group.is_open() {
+        return None;
+    }
+    Some(format!("a mean think time of {} ms", all_digits(ms)))
 }
 
 /// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends
@@ -132,12 +135,12 @@ pub(crate) fn load_with(
     spell: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
     let needs_clients = !group.is_open() && !already_named.contains(&Setting::Clients);
-    let clients = needs_clients.then(|| spell(Setting::Clients, group.config()));
-    distinct(
-        clients
-            .into_iter()
-            .chain(settings_with(context, group, already_named, spell)),
-    )
+    let mut phrases = Vec::new();
+    if needs_clients {
+        phrases.push(spell(Setting::Clients, group.config()));
+    }
+    phrases.extend(settings_with(context, group, already_named, spell));
+    distinct(phrases)
 }
 
 /// Ends a sentence about a configuration. It names the settings except those in `already_named`,
@@ -181,9 +184,10 @@ pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Differen
 
 /// Counts trials that are too few for an interval.
 pub(crate) fn few_trials(trials: usize) -> Option<String> {
-    (1..MIN_TRIALS)
-        .contains(&trials)
-        .then(|| pluralize(trials, "trial"))
+    match trials {
+        1..MIN_TRIALS => Some(pluralize(trials, "trial")),
+        _ => None,
+    }
 }
 
 /// Returns a remark in parentheses if ratios have too few trials for a test, or span directories.
@@ -229,7 +233,7 @@ pub(crate) fn capitalized(text: &str) -> String {
 pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let operations = group.operations();
     if Setting::Reads.is_unusual(group.config()) {
-        // The sentence names the share among its settings.
+        // The sentence names the percentage of reads among its settings.
         return group.config().workload.clone();
     }
     if let [only] = operations.as_slice() {
@@ -275,7 +279,10 @@ fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
     let sum: f64 = Kind::ALL.map(weight).iter().sum();
     let weights_decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
-    weights_decide.then(|| weight(kind) / sum)
+    if !weights_decide {
+        return None;
+    }
+    Some(weight(kind) / sum)
 }
 
 /// Describes an insignificant difference with its confidence interval. Returns `None` if it is

@@ -7,7 +7,7 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::lists::{distinct, text_if};
 
-/// Whether the generator and the replicas shared the machine of the command.
+/// Whether the generator and the replicas all ran on the local machine.
 pub(crate) fn is_local(run: &Run) -> bool {
     !run.is_external() && run.config().hosts.is_none()
 }

@@ -7,21 +7,21 @@ use crate::number::all_digits;
 use crate::report::document::Text;
 
 /// The most combinations of trial count and length that a sentence lists separately.
-const MAX_EXTENTS: usize = 3;
+const MAX_LISTED_PLANS: usize = 3;
 
 /// The number of trials of some configurations, and their length in seconds. Each may be a range.
-struct Extent {
+struct CountAndLength {
     trials: String,
     seconds: String,
     is_single_trial: bool,
 }
 
-impl Extent {
+impl CountAndLength {
     /// Returns `None` if no trial is valid.
     fn from_groups(groups: &[&Group<'_>]) -> Option<Self> {
         let counts = groups.iter().map(|group| group.valid_runs.len() as f64);
         let runs = groups.iter().flat_map(|group| &group.valid_runs);
-        Some(Extent {
+        Some(CountAndLength {
             is_single_trial: groups.iter().all(|group| group.valid_runs.len() <= 1),
             trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
             seconds: span(runs.map(|run| seconds(run)), all_digits)?,
@@ -37,7 +37,7 @@ impl Extent {
 
 /// For example `20 trials of 0.35 s`; `None` if no trial is valid.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
-    Some(Extent::from_groups(groups)?.text())
+    Some(CountAndLength::from_groups(groups)?.text())
 }
 
 /// The trials that a configuration was given, valid or not.
@@ -54,50 +54,53 @@ fn plan(group: &Group<'_>) -> Option<Plan> {
     })
 }
 
-/// Returns each extent with the names of its workloads. Returns `None` if there is only one extent,
-/// if there are too many to list, or if a workload has several.
-fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
-    let mut extents = Vec::new();
+/// Returns the trials of each [`Plan`] with the names of its workloads. Returns `None` if there is
+/// only one plan, if there are too many to list, or if a workload has several.
+fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(CountAndLength, String)>> {
+    let mut per_plan = Vec::new();
     let mut all_names: Vec<&str> = Vec::new();
     for shared_plan in distinct(groups.iter().filter_map(|group| plan(group))) {
         let mut same_plan = groups.to_vec();
         same_plan.retain(|group| plan(group) == Some(shared_plan));
-        if let Some(extent) = Extent::from_groups(&same_plan) {
+        if let Some(extent) = CountAndLength::from_groups(&same_plan) {
             let names = distinct(
                 same_plan
                     .iter()
                     .map(|group| group.config().workload.as_str()),
             );
-            extents.push((extent, names.join(", ")));
+            per_plan.push((extent, names.join(", ")));
             all_names.extend(names);
         }
     }
-    let has_one_extent_per_workload = distinct(&all_names).len() == all_names.len();
-    (has_one_extent_per_workload && (2..=MAX_EXTENTS).contains(&extents.len())).then_some(extents)
+    let has_one_plan_per_workload = distinct(&all_names).len() == all_names.len();
+    if !has_one_plan_per_workload || !(2..=MAX_LISTED_PLANS).contains(&per_plan.len()) {
+        return None;
+    }
+    Some(per_plan)
 }
 
 /// Like [`extent`], and tells workloads apart:
 /// `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
 pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
-    let Some(extents) = by_workload(groups) else {
+    let Some(per_plan) = by_workload(groups) else {
         return extent(groups);
     };
-    let extents = extents
+    let per_plan = per_plan
         .iter()
         .map(|(extent, names)| format!("{} ({names})", extent.text()));
-    Some(listed(extents, "and"))
+    Some(listed(per_plan, "and"))
 }
 
 /// Like [`extent_by_workload`], but shorter: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
 pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
-    let Some(extents) = by_workload(groups) else {
+    let Some(per_plan) = by_workload(groups) else {
         return extent(groups);
     };
-    let others = extents[1..]
+    let others = per_plan[1..]
         .iter()
         .map(|(extent, names)| format!("{names}: {}", extent.text()));
     let others = others.collect::<Vec<_>>().join("; ");
-    let (first, _) = &extents[0];
+    let (first, _) = &per_plan[0];
     Some(format!("{} ({others})", first.text()))
 }
 

@@ -109,7 +109,7 @@ impl Units {
         columns
     }
 
-    /// Returns the cells of these columns.
+    /// Returns the cells for [`Self::columns`].
     pub(crate) fn cells(self, estimate: Option<Estimate>) -> Vec<Cell> {
         let mut row = cells::estimate(estimate.map(|stored| self.estimate(stored))).to_vec();
         // A narrow interval gets the digits that tell its ends apart.

@@ -15,11 +15,11 @@ use crate::lists::{grouped_by_fit, join_filled};
 const SWEPT_ONE_IN: usize = 3;
 
 /// The built-in suites that vary settings around one main configuration.
-const SUITES_WITH_HEADLINE: [&str; 6] =
+const SUITES_WITH_MAIN_CONFIG: [&str; 6] =
     ["conditions", "elections", "exam", "full", "peers", "places"];
 
-pub(super) fn has_headline(group: &Group<'_>) -> bool {
-    SUITES_WITH_HEADLINE.contains(&group.config().suite.as_str())
+pub(super) fn is_from_suite_with_main_config(group: &Group<'_>) -> bool {
+    SUITES_WITH_MAIN_CONFIG.contains(&group.config().suite.as_str())
 }
 
 /// A setting with several values.
@@ -95,7 +95,7 @@ fn is_main_experiment(groups: &[Group<'_>], compared: &[usize], curves: &[Vec<us
     // In a built-in suite, the section on elections compares such configurations.
     if points
         .iter()
-        .all(|at| groups[*at].has_elections() && has_headline(&groups[*at]))
+        .all(|at| groups[*at].has_elections() && is_from_suite_with_main_config(&groups[*at]))
     {
         return false;
     }

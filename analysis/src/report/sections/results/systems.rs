@@ -25,13 +25,14 @@ the count is inconclusive. *Guarantees not used* in these runs, although the sys
 deduplication of retries (*once*), or *fresh reads* that see every acknowledged message. *Ratio*: throughput relative to the \
 *baseline* row";
 
-/// Follows rates that have no trial in common.
+/// The caveat for systems that have no trial in common.
 const NOT_INTERLEAVED: &str =
     " Trials were not interleaved, so machine drift may explain the difference.";
 
 /// From this many flushes per write, a system counts as calling fsync before it acknowledges.
 pub(crate) const MIN_DURABLE_FLUSHES: f64 = 0.9;
-/// Up to this many flushes per write, it counts as not doing so. Other programs also cause flushes.
+/// Up to this many flushes per write, a system counts as skipping fsync. The limit is above 0,
+/// because other programs also cause flushes.
 const MAX_VOLATILE_FLUSHES: f64 = 0.5;
 
 /// Returns the configurations of other systems that ran the same load as `one`.
@@ -43,8 +44,8 @@ pub(crate) fn other_systems<'c, 'a>(
     groups.filter(move |other| are_rivals(one, other, &context.groups))
 }
 
-/// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this
-/// key does not depend on the order of the runs.
+/// Returns a sort key that puts configurations with fewer non-default settings first. A choice by
+/// this key does not depend on the order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
     let non_default = Setting::further().filter(|setting| setting.is_unusual(group.config()));
     (non_default.count(), &group.config().config_hash)
@@ -103,15 +104,20 @@ fn unused_guarantees(group: &Group<'_>) -> String {
         .into_iter()
         .any(|op| reads.iter().any(|read| op == read));
     let is_fresh = promises.has(Promise::FreshReads) && row.consistency != ReadConsistency::Local;
-    let all = [
-        ("order", promises.has(Promise::Order)),
-        ("once", promises.has(Promise::Once)),
-        ("fresh reads", is_fresh || !has_reads),
-    ];
-    let missing = all.iter().filter(|(_, has)| !has).map(|(name, _)| *name);
-    match missing.collect::<Vec<&str>>().as_slice() {
-        [] => "–".to_owned(),
-        names => names.join(", "),
+    let mut unused = Vec::new();
+    if !promises.has(Promise::Order) {
+        unused.push("order");
+    }
+    if !promises.has(Promise::Once) {
+        unused.push("once");
+    }
+    if has_reads && !is_fresh {
+        unused.push("fresh reads");
+    }
+    if unused.is_empty() {
+        "–".to_owned()
+    } else {
+        unused.join(", ")
     }
 }
 
@@ -131,13 +137,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     });
     let sets: Vec<_> = sets.filter(|set| set.len() > 1).collect();
     match sets.iter().find_map(|set| in_same_trials(set)) {
-        Some(paired) => rates(context, &paired.iter().collect::<Vec<_>>()),
-        None => Some(rates(context, sets.first()?)? + NOT_INTERLEAVED),
+        Some(paired) => throughput_sentence(context, &paired.iter().collect::<Vec<_>>()),
+        None => Some(throughput_sentence(context, sets.first()?)? + NOT_INTERLEAVED),
     }
 }
 
 /// Gives the throughput of each system, from the fastest. The first group is the subject's.
-fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+fn throughput_sentence(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let named = |group: &&Group<'_>| {
         let rate = rounded(group.throughput(main_op(group))?);
         Some((group.config().system.to_string(), rate))
@@ -217,9 +223,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(unused_guarantees(group)),
             ratio,
             ratio_interval,
-            comparison
-                .and(baseline)
-                .map_or(Cell::Unknown, |group| Cell::text(group.system())),
+            match baseline {
+                Some(baseline) if comparison.is_some() => Cell::text(baseline.system()),
+                _ => Cell::Unknown,
+            },
             cells::ratio_basis(comparison),
         ]);
     }

@@ -42,7 +42,7 @@ pub(crate) fn websocket_twin<'c, 'a>(
     })
 }
 
-/// Returns the usual configurations that have a ceiling, and then their loads on a WebSocket.
+/// Returns the main configurations that have a ceiling, and then their loads on a WebSocket.
 pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut main = context.main_groups();
     main.retain(|group| ceiling(group, &context.groups).is_some());

@@ -77,8 +77,8 @@ struct Pair<'c, 'a> {
 }
 
 impl Pair<'_, '_> {
-    /// Whether the metric depends on the program. The rate of an open loop is given.
-    fn has(&self, metric: Metric) -> bool {
+    /// Whether the metric depends on the program. In an open loop, the generator sets the rate.
+    fn measures(&self, metric: Metric) -> bool {
         metric != Metric::OkPerS || !self.after.is_open()
     }
 
@@ -109,7 +109,7 @@ impl Pair<'_, '_> {
         [before, after, ratio, interval]
     }
 
-    /// Says how the throughput changed, or for a set rate the median:
+    /// Says how the throughput changed, or in an open loop the median latency:
     /// `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
         let [before, after] = self.all_trials.map(|group| group.config().system.as_str());
@@ -206,7 +206,7 @@ fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 
 /// The comparison of two programs. The one that the user named first is the earlier version.
 pub(crate) struct Versions<'c, 'a> {
     context: &'c Context<'a>,
-    /// There is at least one. Closed loops come first, and among them the usual cluster.
+    /// There is at least one. Closed loops come first, and among them the default cluster size.
     pairs: Vec<Pair<'c, 'a>>,
 }
 
@@ -243,10 +243,14 @@ impl<'c, 'a> Versions<'c, 'a> {
         let mut sentences = caveats::sentences(self.context, &self.groups());
         sentences.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
-        let slow = build.iter().filter(|build| build.profile != "release");
-        sentences.extend(
-            slow.map(|build| format!("The load generator was a slow {} build.", build.profile)),
-        );
+        if let Some(build) = build
+            && build.profile != "release"
+        {
+            sentences.push(format!(
+                "The load generator was a slow {} build.",
+                build.profile
+            ));
+        }
         if self.is_separate() {
             sentences.push("Machine performance may differ from the other experiments.".to_owned());
         }
@@ -258,11 +262,11 @@ impl<'c, 'a> Versions<'c, 'a> {
         let pair = &self.pairs[0];
         let load = pair.load(self.context);
         let change = pair.change()?;
-        let is_broken = |name: &&str| {
+        let is_inconsistent = |name: &&str| {
             let program_data = (self.context.data).of_system(&Subject::Program((*name).to_owned()));
             Summary::new(&Context::new(&program_data)).consistent == Some(false)
         };
-        let broken = self.names().into_iter().filter(is_broken);
+        let broken = self.names().into_iter().filter(is_inconsistent);
         let broken: String = broken
             .map(|name| format!(" However, {name} violated its guarantees."))
             .collect();
@@ -314,7 +318,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         table.columns[0].labels = self.pairs.iter().map(label).collect();
         for pair in &self.pairs {
             for ComparedMetric { metric, name, .. } in METRICS {
-                if pair.has(metric) {
+                if pair.measures(metric) {
                     let names = [pair.id(self.context), name.to_owned()].map(Cell::Text);
                     table.row([&names[..], &pair.cells(metric)].concat());
                 }
@@ -354,7 +358,9 @@ impl<'c, 'a> Versions<'c, 'a> {
             ]],
             ..Quantity::default()
         };
-        let panels = METRICS.iter().filter(|measure| pair.has(measure.metric));
+        let panels = METRICS
+            .iter()
+            .filter(|measure| pair.measures(measure.metric));
         let plot = sweep::draw(&sweep::Sweep {
             heading: heading("versions", "Before and after"),
             what: "Throughput and latency of two versions".to_owned(),

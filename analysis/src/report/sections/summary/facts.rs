@@ -90,7 +90,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
     let all = [
         (Label::Load, load(context, &groups, &columns)),
-        (Label::Fsync, syncs(&groups)),
+        (Label::Fsync, observed_fsync(&groups)),
         (Label::Trials, trials(&groups)),
         (Label::Clusters, reused),
         (Label::Ceiling, ceiling(context, &groups)),
@@ -162,7 +162,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
 /// Names the clients, message size and durability of the groups in which these have their defaults.
 fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Vec<String> {
     let mut settings = vec![Setting::Clients, Setting::MessageBytes];
-    // Telegraft cannot make a user's own program fsync. `syncs` reports what was observed.
+    // Telegraft cannot make a user's own program fsync. `observed_fsync` reports what was observed.
     if !groups.iter().any(|group| has_system_file(group.config())) {
         settings.push(Setting::Durability);
     }
@@ -233,9 +233,9 @@ fn row_names(indexes: &[usize], groups: &[&Group<'_>]) -> String {
             .iter()
             .map(|at| groups[*at].config().workload.clone()),
     );
-    let is_similar = |group: &&&Group<'_>| workloads.contains(&group.config().workload);
+    let has_named_workload = |group: &&&Group<'_>| workloads.contains(&group.config().workload);
     let names = listed(&workloads, "and");
-    if indexes.len() < groups.iter().filter(is_similar).count() {
+    if indexes.len() < groups.iter().filter(has_named_workload).count() {
         format!("{} of {names}", counted(indexes.len(), "row"))
     } else {
         names
@@ -244,7 +244,7 @@ fn row_names(indexes: &[usize], groups: &[&Group<'_>]) -> String {
 
 /// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system
 /// file.
-fn syncs(groups: &[&Group<'_>]) -> Option<String> {
+fn observed_fsync(groups: &[&Group<'_>]) -> Option<String> {
     let clusters = groups.iter().filter(|group| !group.is_null_system());
     let systems = grouped_by(clusters, |group| &group.config().system);
     let mut parts = Vec::new();
@@ -255,7 +255,10 @@ fn syncs(groups: &[&Group<'_>]) -> Option<String> {
         parts.push(format!("{system}: {}{remark}", observed.join(" or ")));
     }
     let has_file = groups.iter().any(|group| has_system_file(group.config()));
-    has_file.then(|| format!("before the response? {}", parts.join(", ")))
+    if !has_file {
+        return None;
+    }
+    Some(format!("before the response? {}", parts.join(", ")))
 }
 
 /// For example
@@ -273,7 +276,7 @@ fn trials(groups: &[&Group<'_>]) -> Option<String> {
     clauses(parts.into_iter().chain(stop_reason(groups)))
 }
 
-/// Says which limit ended the runs that have a count of operations.
+/// Says which limit ended the runs that have an operation limit.
 fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
     let mut by_count = 0;
     let mut by_time = 0;
@@ -291,7 +294,10 @@ fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
             "{runs} reached the time limit before the operation limit"
         ));
     }
-    (by_count > 0).then(|| format!("the operation limit ended each run{qualifier}"))
+    if by_count == 0 {
+        return None;
+    }
+    Some(format!("the operation limit ended each run{qualifier}"))
 }
 
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
@@ -301,7 +307,10 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
         .collect();
     let uses_paired_values = shares.iter().any(|share| share.differs_from_rows);
     let paired = text_if(uses_paired_values, "; percentages use paired trials only");
-    (!shares.is_empty() && !context.is_sweep()).then(|| format!("{CEILING}{paired}"))
+    if shares.is_empty() || context.is_sweep() {
+        return None;
+    }
+    Some(format!("{CEILING}{paired}"))
 }
 
 fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {

@@ -28,7 +28,7 @@ enum ColumnFilter {
 }
 
 /// The tables that can follow the main one.
-const SECOND_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
+const SECONDARY_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
     (Replicas, replica_costs::table, AllBut(&[])),
     (
         Speed,
@@ -144,19 +144,22 @@ fn with_leading_interval(table: &Table) -> Table {
 
 /// Returns the tables on a question that have rows.
 fn tables_on(question: Question, context: &Context<'_>) -> Vec<Table> {
-    let tables = SECOND_TABLES
-        .iter()
-        .filter(|(answered, ..)| *answered == question);
-    let tables = tables.filter_map(|(_, make, shown)| {
-        let mut table = make(context).brief();
-        let is_name = |column: &&mut Column| column.kind == ColumnKind::Text;
-        for column in table.columns.iter_mut().skip_while(is_name) {
+    let mut tables = Vec::new();
+    for (table_question, make_table, shown) in SECONDARY_TABLES {
+        if table_question != question {
+            continue;
+        }
+        let mut table = make_table(context).brief();
+        let is_row_label = |column: &&mut Column| column.kind == ColumnKind::Text;
+        for column in table.columns.iter_mut().skip_while(is_row_label) {
             column.page_only = match shown {
                 Only(keys) => !keys.contains(&column.key.as_ref()),
                 AllBut(keys) => column.page_only || keys.contains(&column.key.as_ref()),
             };
         }
-        (!table.is_empty()).then_some(table)
-    });
-    tables.collect()
+        if !table.is_empty() {
+            tables.push(table);
+        }
+    }
+    tables
 }

@@ -46,7 +46,7 @@ pub struct Row {
     /// The percentiles that the table shows.
     #[serde(flatten, serialize_with = "percentiles_without_field")]
     pub(crate) percentiles: Vec<(Percentile, LatencyUs)>,
-    /// Those of them that have too few samples.
+    /// The shown percentiles that have too few samples.
     #[serde(skip)]
     pub(crate) sparse: Vec<Percentile>,
     /// The median time from a send until a member has the message, if it was measured.
@@ -62,10 +62,10 @@ pub struct Row {
     pub audit: Audit,
     /// The settings in which rows of one workload differ. All rows have the same ones.
     pub(crate) settings: Vec<RowSetting>,
-    /// The directory, if only that tells some rows apart.
+    /// The directory, if some rows differ in nothing else.
     #[serde(skip)]
     pub(crate) directory: Option<String>,
-    /// Whether these settings are those of the workload's usual configuration.
+    /// Whether the row has the settings of the workload's main configuration.
     #[serde(skip)]
     pub(crate) is_usual: bool,
     /// The results of the only run, if it was interrupted. They are not valid, so only the tables
@@ -90,10 +90,10 @@ impl Interrupted {
         let [run] = &group.runs[..] else {
             return None;
         };
-        let is_cut_off = run.line().verdict == RunVerdict::Interrupted
+        let is_only_interrupted = run.line().verdict == RunVerdict::Interrupted
             && run.is_complete()
             && run.audit_ok_or_skipped();
-        if !is_cut_off {
+        if !is_only_interrupted {
             return None;
         }
         let op = main_op(group);
@@ -150,7 +150,7 @@ pub(crate) struct RowSetting {
     /// The name and the value: `8 clients`.
     #[serde(skip)]
     pub(crate) phrase: String,
-    /// The same in the names of macros.
+    /// The name and the value as spelled in LaTeX macro names.
     #[serde(skip)]
     pub(crate) id: String,
     /// Whether a label must name the value, because readers would not assume it.
@@ -173,7 +173,7 @@ fn percentiles_without_field<S: Serializer>(
     serializer.collect_map(fields.filter(|(key, _)| !["p50_ms", "p99_ms"].contains(&key.as_ref())))
 }
 
-/// A latency as JSON has it.
+/// A latency that is serialized in milliseconds.
 #[derive(Debug, Serialize)]
 pub(crate) struct Milliseconds(#[serde(serialize_with = "milliseconds")] pub(crate) LatencyUs);
 
@@ -189,7 +189,7 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
     }
 }
 
-/// Returns for each workload the usual configuration, and those that differ only in the number of
+/// Returns for each workload the main configuration, and those that differ only in the number of
 /// replicas or in the system. If only `null` was measured, returns its groups.
 fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let main = context.main_groups();
@@ -206,7 +206,7 @@ fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     main.iter().map(curve).collect()
 }
 
-/// Returns the groups of a summary: the curves of the swept settings, and then the usual ones.
+/// Returns the groups of a summary: the curves of the swept settings, and then the main curves.
 pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let swept = context
         .swept()

@@ -51,11 +51,10 @@ fn combined_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
         verdicts.push(audit_verdict(context));
     }
     verdicts.extend(stress_verdict);
-    if let Some(row) = data.failed_audits.first()
-        && verdicts
-            .iter()
-            .all(|(consistent, _)| *consistent != Some(false))
-    {
+    let has_violation = verdicts
+        .iter()
+        .any(|(consistent, _)| *consistent == Some(false));
+    if !has_violation && let Some(row) = data.failed_audits.first() {
         let run = &row.run_id;
         let finding = &row.audit;
         let text = format!("Inconsistent: the audit of {run} failed: {finding}.");
@@ -77,18 +76,18 @@ fn combined_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
 
 fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
-    let clusters = || runs().filter(|run| run.has_replicas_to_audit());
-    if clusters().next().is_none() {
+    let cluster_runs = || runs().filter(|run| run.has_replicas_to_audit());
+    if cluster_runs().next().is_none() {
         let reason = match runs().next() {
             Some(_) => "No cluster was measured, so there was nothing to audit.",
             None => "There are no results.",
         };
         return (None, Text::plain(reason));
     }
-    let (impossible, violated): (Vec<&Run>, Vec<&Run>) = clusters()
+    let (impossible, violated): (Vec<&Run>, Vec<&Run>) = cluster_runs()
         .filter(|run| !run.audit_ok_or_skipped())
         .partition(|run| run.audit_impossible());
-    let audited = clusters().filter(|run| run.audited()).count();
+    let audited = cluster_runs().filter(|run| run.audited()).count();
     if let Some(run) = violated.first() {
         let failed = some_of(violated.len(), violated.len() + audited, "audit");
         let text = format!(
@@ -99,7 +98,7 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
         return (Some(false), Text::warning(text));
     }
     if !impossible.is_empty() {
-        let gap = some_of(impossible.len(), clusters().count(), "benchmark run")
+        let gap = some_of(impossible.len(), cluster_runs().count(), "benchmark run")
             + " could not be audited.";
         let text = match consistency::passed_checks(context) {
             Some(passed) => format!("Partly checked: no violation in {passed}, but {gap}"),
@@ -115,12 +114,12 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
         has_system_file(run.config())
             && run.config().audited_replicas.is_none_or(|count| count == 1)
     };
-    let replicas = match clusters().filter_map(Run::audited_in_part).min() {
+    let replicas = match cluster_runs().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
-        Some(_) if clusters().all(has_only_leader) => {
+        Some(_) if cluster_runs().all(has_only_leader) => {
             "the leader, which is the only replica that the audit can read,".to_owned()
         }
-        Some((read, all)) => match systems_audited_in_part(clusters()) {
+        Some((read, all)) => match systems_audited_in_part(cluster_runs()) {
             Some(names) => format!("each audited replica ({read} of {all} for {names})"),
             None => format!("each audited replica ({read} of {all})"),
         },
@@ -130,7 +129,7 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     let subject = &context.data.subject;
     let of_program = text_if(subject.is_program(), format!(" of {}", subject.name()));
     let runs = pluralize(audited, "audited run") + &of_program;
-    let skipped = clusters().count() - audited;
+    let skipped = cluster_runs().count() - audited;
     let skipped = match skipped {
         0 => String::new(),
         1 => " 1 run was not audited.".to_owned(),

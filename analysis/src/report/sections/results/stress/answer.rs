@@ -38,7 +38,7 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
     Conditions::from_runs(context.data, &runs).line()
 }
 
-/// Returns the most important findings: the answer, and how old reads were.
+/// Returns the most important findings: the answer, and the staleness of reads.
 pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
     let stress = &context.subject_only().data.stress;
     if stress.is_empty() {
@@ -54,10 +54,14 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns the [`gaps`] as a paragraph, if there are any.
 pub(crate) fn gaps_in_sentences(context: &Context<'_>) -> Option<String> {
-    let sentences = gaps(context)
-        .into_iter()
-        .map(|gap| format!(" {}.", capitalized(&gap)));
-    let sentences = sentences.reduce(|all, next| all + &next)?;
+    let gaps = gaps(context);
+    if gaps.is_empty() {
+        return None;
+    }
+    let sentences: String = gaps
+        .iter()
+        .map(|gap| format!(" {}.", capitalized(gap)))
+        .collect();
     Some(format!("Fault coverage is incomplete.{sentences}"))
 }
 
@@ -109,11 +113,14 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     findings
 }
 
-/// Returns whether all stress runs were consistent (`None` if some of them show too little), and
+/// Returns whether all stress runs were consistent (`None` if any run was inconclusive), and
 /// the same as a sentence. Returns `None` without stress runs.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
     let stress = &context.subject_only().data.stress;
-    let any = |answer| runs_with(stress, answer).next().is_some();
+    if stress.is_empty() {
+        return None;
+    }
+    let any = |outcome| runs_with(stress, outcome).next().is_some();
     let consistent = if any(StressOutcome::Violated) {
         Some(false)
     } else if any(StressOutcome::Inconclusive) {
@@ -121,7 +128,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
     } else {
         Some(true)
     };
-    (!stress.is_empty()).then(|| (consistent, answer(stress)))
+    Some((consistent, answer(stress)))
 }
 
 /// Returns the findings that follow the main ones.
@@ -182,21 +189,21 @@ fn coverage_sentence(stress: &[Stress]) -> String {
     )
 }
 
-fn runs_with(stress: &[Stress], answer: StressOutcome) -> impl Iterator<Item = &Stress> {
+fn runs_with(stress: &[Stress], outcome: StressOutcome) -> impl Iterator<Item = &Stress> {
     stress
         .iter()
-        .filter(move |stress| stress.outcome() == answer)
+        .filter(move |stress| stress.outcome() == outcome)
 }
 
 /// Returns the overall verdict: the worst of any run.
 fn answer(stress: &[Stress]) -> Text {
-    let count_runs = |answer| runs_with(stress, answer).count();
+    let count_runs = |outcome| runs_with(stress, outcome).count();
     let violated = count_runs(StressOutcome::Violated);
     let inconclusive = count_runs(StressOutcome::Inconclusive);
     let all = stress.len();
     let others = |rest: &[(usize, StressOutcome)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
-        let rest: Vec<String> = rest.map(|(n, answer)| format!("{n} {answer}")).collect();
+        let rest: Vec<String> = rest.map(|(n, outcome)| format!("{n} {outcome}")).collect();
         match rest.as_slice() {
             [] => String::new(),
             rest => format!(" Other runs: {}.", listed(rest, "and")),
@@ -234,7 +241,7 @@ fn answer(stress: &[Stress]) -> Text {
 /// Returns the runs that were not consistent, with the reason for each.
 fn problem_runs(stress: &[Stress]) -> Vec<Text> {
     let mut not_consistent: Vec<&Stress> = runs_with(stress, StressOutcome::Violated).collect();
-    // The answer has the reasons of a single run.
+    // With a single run, the overall verdict already says why the run is inconclusive.
     if stress.len() > 1 {
         not_consistent.extend(runs_with(stress, StressOutcome::Inconclusive));
     }
@@ -248,8 +255,8 @@ fn problem_runs(stress: &[Stress]) -> Vec<Text> {
             }
             reasons.extend(stress.inconclusive_reasons());
             let text = truncated(&reasons.join("; "));
-            let name = stress.outcome();
-            Text::warning(format!("{} ({name}): {text}.", stress.name))
+            let outcome = stress.outcome();
+            Text::warning(format!("{} ({outcome}): {text}.", stress.name))
         })
         .collect();
     let more = not_consistent.len().saturating_sub(MAX_DESCRIBED);
@@ -289,14 +296,14 @@ fn violation_count(stress: &[Stress], rule: &str) -> u64 {
 /// Describes the reads that must not be stale.
 fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
     let operations = verdicts(stress).flat_map(|verdict| &verdict.check.operations);
-    let answered = |consistency| {
+    let successful_reads = |consistency| {
         let reads = operations.clone().filter(move |counts| {
             counts.kind != Kind::Send && counts.consistency == Some(consistency)
         });
         sum(reads.map(|counts| counts.ok))
     };
-    let linearizable = answered(Consistency::Linearizable);
-    let lease = answered(Consistency::Lease);
+    let linearizable = successful_reads(Consistency::Linearizable);
+    let lease = successful_reads(Consistency::Lease);
     verdicts(stress).next()?;
     if linearizable.saturating_add(lease) == 0 {
         return Some(Text::warning(
@@ -349,21 +356,25 @@ fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Optio
 fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
     let reads = total(stress, |verdict| verdict.check.staleness.reads);
     if reads == 0 {
-        return verdicts(stress).next().is_some().then(|| {
-            Text::warning("No local read of a room succeeded, so their staleness is unknown.")
-        });
+        verdicts(stress).next()?;
+        return Some(Text::warning(
+            "No local read of a room succeeded, so their staleness is unknown.",
+        ));
     }
     let ms = staleness(stress, |stale| stale.milliseconds)?;
     let worst_run_note = text_if(stress.len() > 1, " Each value is from the worst run.");
     let messages = staleness(stress, |stale| stale.messages)?;
-    let shares = [
+    let missed_by_percentile = [
         ("99 %", messages.p99),
         ("90 %", messages.p90),
         ("half", messages.p50),
     ];
     let p50 = duration_text(ms.p50);
     let p99 = duration_text(ms.p99);
-    let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
+    let behind = match missed_by_percentile
+        .into_iter()
+        .find(|(_, missed)| *missed == 0)
+    {
         Some((share, _)) if messages.p99 == 0 => format!("at least {share} were up to date"),
         Some((share, _)) => format!("at least {share} were up to date (p99 staleness {p99})"),
         None => format!("the p50 staleness was {p50} and the p99 {p99}"),
@@ -456,12 +467,13 @@ pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
 fn outage_finding(stress: &[Stress]) -> Option<Text> {
     let longest = longest_outage(stress)?;
     let healed = verdicts(stress).filter_map(|verdict| verdict.heal_ms);
-    let healed = healed.reduce(f64::max).map_or(String::new(), |ms| {
-        format!(
+    let healed = match healed.reduce(f64::max) {
+        Some(ms) => format!(
             " After the last fault and the end of the load, all replicas caught up within {} s.",
             sig3(ms / 1e3)
-        )
-    });
+        ),
+        None => String::new(),
+    };
     Some(Text::plain(format!(
         "The longest write outage was {longest}. Some faults stop a majority, and then no write can succeed.{healed}"
     )))

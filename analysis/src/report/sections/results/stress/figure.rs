@@ -33,7 +33,7 @@ const LETTERS: [(FaultKind, char); 6] = [
 ];
 
 /// How to read the rows of a replica.
-const ROWS: &str = " Role and term are sampled once a second, with a gap where the replica did not respond. A partition cuts a replica off from \
+const REPLICA_ROWS_NOTE: &str = " Role and term are sampled once a second, with a gap where the replica did not respond. A partition cuts a replica off from \
     some or all others. The third row shows its lag behind the most advanced replica, in entries (log scale, right axis). Dark \
     bars count entries missing from its log, and light bars all unapplied entries. Only entries that some replica has already \
     applied are counted.";
@@ -57,7 +57,8 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
         }
         let caption = "Each replica has three rows: its role and term, its faults, and its lag.";
         let lanes = text_if(!input.lanes.is_empty(), OTHER_FAULTS);
-        Figure::from_plot(plot, caption).with_note(Text::plain(format!("{ROWS}{lanes}")))
+        Figure::from_plot(plot, caption)
+            .with_note(Text::plain(format!("{REPLICA_ROWS_NOTE}{lanes}")))
     });
     drawn.collect()
 }
@@ -83,9 +84,12 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
             },
         })
     });
+    let is_in_replica_lanes = |kind: FaultKind| {
+        !replicas.is_empty() && LETTERS.iter().any(|(lettered, _)| *lettered == kind)
+    };
     let kinds = FaultKind::ALL
         .iter()
-        .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(lettered, _)| lettered != *kind))
+        .filter(|kind| !is_in_replica_lanes(**kind))
         .map(|kind| (kind.begin(), kind.end()));
     let lanes = kinds
         .chain([(EventKind::Died, EventKind::Start)])
@@ -93,10 +97,16 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
             label: begin.name().to_owned(),
             bands_s: bands(run.events.iter(), begin, end, end_s),
         });
-    let leaders = run
-        .events
-        .iter()
-        .filter(|event| replicas.is_empty() && event.event == EventKind::Leader);
+    // Replica lanes already show the leader.
+    let leaders_s = if replicas.is_empty() {
+        run.events
+            .iter()
+            .filter(|event| event.event == EventKind::Leader)
+            .map(|event| event.at_s)
+            .collect()
+    } else {
+        Vec::new()
+    };
     let title = format!("Under faults: {}", run_name(stress).shown());
     let faults = || replicas.iter().flat_map(|replica| &replica.faults);
     let used = LETTERS
@@ -109,7 +119,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
         heading: heading(format!("stress-{}", run.name), title),
         series: series.collect(),
         lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
-        leaders_s: leaders.map(|event| event.at_s).collect(),
+        leaders_s,
         end_s,
         replicas,
     }

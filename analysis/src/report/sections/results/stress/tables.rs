@@ -102,20 +102,25 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             Cell::number(verdict.map(|verdict| verdict.check.longest_outage_ns as f64 / 1e9)),
             Cell::number(verdict.and_then(|verdict| Some(verdict.heal_ms? / 1e3))),
         ]);
-        let notes = verdict.into_iter().flat_map(|verdict| {
-            let check = verdict.check.notes.iter();
-            let notes = check.chain(&verdict.skipped).chain(&verdict.passed_over);
-            let missed = verdict
-                .course
-                .iter()
-                .filter(|(_, is_reached)| !**is_reached);
-            let missed = missed.map(|(situation, _)| format!("not tested: {}", situation.text()));
-            missed.chain(notes.cloned())
-        });
+        let notes = verdict.into_iter().flat_map(run_notes);
         let notes = notes.map(|note| Text::plain(format!("{}: {note}.", stress.name)));
         table.notes.extend(notes.take(MAX_NOTES));
     }
     table
+}
+
+/// Lists the scenarios that a run missed, the checker's notes, and the faults that were skipped.
+fn run_notes(verdict: &StressVerdict) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (situation, is_reached) in &verdict.course {
+        if !is_reached {
+            notes.push(format!("not tested: {}", situation.text()));
+        }
+    }
+    notes.extend_from_slice(&verdict.check.notes);
+    notes.extend_from_slice(&verdict.skipped);
+    notes.extend_from_slice(&verdict.passed_over);
+    notes
 }
 
 /// The maximum number of notes for one run.
@@ -188,7 +193,7 @@ fn in_namespaces(verdict: &StressVerdict) -> bool {
     verdict.links == "namespaces"
 }
 
-/// Adds up a count of the links, over the runs with proxies.
+/// Sums a link counter over the runs with proxies.
 fn proxy_total(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
     let with_proxies = verdicts(context).filter(|verdict| !in_namespaces(verdict));
     sum(with_proxies.map(|verdict| count(&verdict.link_totals)))

@@ -99,14 +99,13 @@ fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &m
     if !lines.is_empty() {
         section.code("text", lines);
     }
-    let picture = stress.pictures.iter().find(|picture| picture.nth == nth);
-    section.blocks.extend(picture.map(|picture| {
-        Block::Picture(Picture {
+    if let Some(picture) = stress.pictures.iter().find(|picture| picture.nth == nth) {
+        section.blocks.push(Block::Picture(Picture {
             file: picture.file.clone(),
             alt: format!("Timeline of this violation: {description}"),
             svg: picture.svg.clone(),
-        })
-    }));
+        }));
+    }
 }
 
 fn first_line(text: &str) -> &str {
@@ -122,7 +121,7 @@ pub(super) fn truncated(line: &str) -> String {
 }
 
 /// Returns the lines of the excerpt with the usual cause, or the rest of the violation's text if
-/// there is none.
+/// there is no excerpt.
 fn lines(violation: &Violation) -> String {
     let all: Vec<String> = match violation.excerpt.as_slice() {
         [] => violation.text.lines().skip(1).map(truncated).collect(),

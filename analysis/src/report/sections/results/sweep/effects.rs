@@ -48,7 +48,7 @@ fn curve_effects<'c>(
         .iter()
         .map(|group| group.with_usable_invalid_runs(metric))
         .collect();
-    let counted = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
+    let usable_group = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
     let is_interleaved = points
         .iter()
         .all(|group| share_directory(&group.runs, &first.runs));
@@ -62,11 +62,11 @@ fn curve_effects<'c>(
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         marked_points: Vec::new(),
         points: (0..points.len())
-            .map(|at| point(counted(at), setting, metric))
+            .map(|at| point(usable_group(at), setting, metric))
             .collect(),
     };
     let comparisons = curve.comparisons(|from, to| {
-        let change = difference(counted(to), counted(from), ALL, metric)?;
+        let change = difference(usable_group(to), usable_group(from), ALL, metric)?;
         Some(Ratio {
             mean: change.mean,
             noise: change.noise,
@@ -149,13 +149,14 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
     largest_effect(&setting_effects(context, setting), setting)
 }
 
-/// Quotes two values of the results. Their ratio is in the table of effects.
+/// Quotes the two values behind the largest effect. Their ratio is in the table of effects.
 fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
     let comparisons: Vec<_> = all.iter().map(|effect| effect.comparison.clone()).collect();
     let (row, verdict) = effects::largest(&comparisons)?;
-    let effect = &all[comparisons
+    let index = comparisons
         .iter()
-        .position(|other| std::ptr::eq(other, row))?];
+        .position(|other| std::ptr::eq(other, row))?;
+    let effect = &all[index];
     let Curve { metric, label, .. } = &row.curve;
     let unit = effect.metric.unit();
     let [before, after] = [row.from, row.to].map(|at| sig3(row.curve.value(at)));

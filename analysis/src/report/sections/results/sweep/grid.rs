@@ -78,5 +78,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
                 .collect(),
         );
     }
-    (table.rows.len() > 1 && !keys.is_empty()).then_some(table)
+    if table.rows.len() < 2 || keys.is_empty() {
+        return None;
+    }
+    Some(table)
 }

@@ -43,7 +43,7 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 }
 
 /// Returns the directories as the printed commands name them. A report stays true when its results
-/// are moved, so the commands run in the only directory, or beside several.
+/// are moved, so the commands run in the only directory, or in the parent of several.
 pub(crate) fn command_paths(context: &Context<'_>) -> Vec<String> {
     let paths: Vec<&Path> = context
         .data
@@ -159,10 +159,12 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
         }
         notes.push(Text::plain(note + "."));
     }
-    let limit = groups
+    if let Some(note) = groups
         .iter()
-        .find_map(|group| failover::retry_timeout_note(group));
-    notes.extend(limit.map(|text| Text::plain(text).trim_start()));
+        .find_map(|group| failover::retry_timeout_note(group))
+    {
+        notes.push(Text::plain(note).trim_start());
+    }
     notes
 }
 

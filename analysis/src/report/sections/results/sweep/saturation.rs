@@ -28,7 +28,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     // After a fault, a cluster falls behind at any rate.
     curves.retain(|curve| !curve[0].has_faults());
     let mut table = context.table(TableId::Saturation, CAPTION, &curves.concat(), &COLUMNS);
-    // The results have the note on invalid runs.
+    // The table of results already has the note on invalid runs.
     table.notes.clear();
     let mut gaps = Vec::new();
     for curve in &curves {
