@@ -117,7 +117,10 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
     let sections = [&lead].into_iter().chain(document.all_sections());
     let findings = sections.filter_map(|section| {
         let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
-        (!sentences.is_empty()).then(|| (section.anchor.clone(), sentences))
+        if sentences.is_empty() {
+            return None;
+        }
+        Some((section.anchor.clone(), sentences))
     });
     let report = ReportJson {
         schema_version: SCHEMA_VERSION,
@@ -222,7 +225,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         .iter()
         .filter(|(aspect, _)| !aspect.is(is_left_out));
     let settings = settings.map(|(name, value)| match name {
-        // Programs read these as numbers, also where a table has a dash.
+        // Programs read both counts as numbers, even where a table has a dash.
         Aspect::Connections => (name.to_string(), row.connections.to_string()),
         Aspect::Of(Setting::Clients) => (name.to_string(), row.clients.to_string()),
         _ => (name.to_string(), value.clone()),
@@ -257,7 +260,7 @@ mod tests {
     use crate::report::document::{Cell, Column};
 
     #[test]
-    fn the_document_has_all_parts_by_name() {
+    fn json_has_tables_findings_runs_and_configurations() {
         let directory =
             std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/troubled");
         let draft = report::draft(std::slice::from_ref(&directory)).expect("it is committed");

@@ -14,9 +14,10 @@ pub(crate) fn markdown(document: &Document) -> String {
     )
 }
 
-/// Returns a document with `mark` below its title. The links to its plots begin with `plot_prefix`.
-pub(crate) fn page(document: &Document, mark: &str, plot_prefix: &str) -> String {
-    let mut text = format!("# {}\n{mark}", escape(&document.title));
+/// Renders a document, with `generator_comment` below the title. Links to plots begin with
+/// `plot_prefix`.
+pub(crate) fn page(document: &Document, generator_comment: &str, plot_prefix: &str) -> String {
+    let mut text = format!("# {}\n{generator_comment}", escape(&document.title));
     if let Some(headline) = &document.headline {
         text += &format!("\nMeasured: {}.\n", escape(headline));
     }
@@ -57,7 +58,7 @@ fn write_block(block: &Block, plot_prefix: &str) -> String {
         // Markdown inside of an HTML element needs empty lines around it.
         Block::Folded { title, blocks } => {
             let write = |(at, block): (usize, &Block)| match (blocks[..at].last(), block) {
-                // Figures in a row share their caption.
+                // Consecutive figures do not repeat a caption.
                 (Some(Block::Figure(last)), Block::Figure(figure))
                     if last.caption == figure.caption =>
                 {

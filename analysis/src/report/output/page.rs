@@ -2,8 +2,8 @@
 
 use crate::report::document::{Block, Document, Figure, Section, Text};
 
-/// Arranges a document for its pages. Of a plot that repeats an earlier one, they name only the
-/// file.
+/// Arranges a document for HTML and Markdown. A plot that repeats an earlier one is replaced by
+/// its file name.
 pub(super) fn arrange(document: &Document) -> Document {
     let figures = document.figures();
     let mut page = document.clone();

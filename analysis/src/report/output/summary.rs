@@ -21,7 +21,7 @@ const MAX_NAME_COLUMNS: usize = 4;
 /// The minimum width of a column of labels.
 const MIN_LABEL_WIDTH: usize = 11;
 
-const HEAD: Style = Style::new().bold();
+const HEADER: Style = Style::new().bold();
 const GOOD: Style = AnsiColor::Green.on_default().bold();
 const BAD: Style = AnsiColor::Red.on_default().bold();
 const WARNING: Style = AnsiColor::Yellow.on_default();
@@ -102,7 +102,7 @@ impl Summary {
             Some(false) => BAD,
             _ if self.verdict.starts_with(MARK) => WARNING.bold(),
             Some(true) => GOOD,
-            None => HEAD,
+            None => HEADER,
         };
         painted(style, &wrap(&self.verdict, ""))
     }
@@ -148,7 +148,7 @@ fn labelled(items: &[(String, &str)], style: Style) -> String {
 /// empty line.
 pub(in crate::report) fn styled_blocks(blocks: &[Block]) -> String {
     let parts = blocks.iter().filter_map(|block| match block {
-        Block::Answer(text) => Some(painted(HEAD, &wrap(&text.terminal(), ""))),
+        Block::Answer(text) => Some(painted(HEADER, &wrap(&text.terminal(), ""))),
         Block::Warnings(texts) => Some(painted(WARNING, &wrapped(texts))),
         Block::List(texts) => Some(painted(Style::new(), &wrapped(texts))),
         Block::Table(table) => Some(styled_table(table) + &note(&table.caption.terminal())),
@@ -204,7 +204,8 @@ fn with_notes(table: &Table) -> String {
 
 fn styled_table(table: &Table) -> String {
     let parts = table.narrow_parts().into_iter();
-    let parts = parts.map(|[heads, rows]| painted(HEAD, &heads) + &painted(Style::new(), &rows));
+    let parts =
+        parts.map(|[header, rows]| painted(HEADER, &header) + &painted(Style::new(), &rows));
     parts.collect::<Vec<_>>().join("\n")
 }
 
@@ -215,20 +216,20 @@ struct TextColumn {
 }
 
 impl TextColumn {
-    fn names(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
-        let column = Column::text(head, head);
+    fn names(header: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+        let column = Column::text(header, header);
         let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
     }
 
-    fn numbers(head: &str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
-        let column = Column::owned_number(head.to_owned(), head.to_owned(), "");
+    fn numbers(header: &str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+        let column = Column::owned_number(header.to_owned(), header.to_owned(), "");
         let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
     }
 }
 
-/// Returns the main table, with shorter heads and fewer columns than on the page.
+/// Returns the main table, with shorter headers and fewer columns than on the page.
 fn table(rows: &[Row]) -> Table {
     let rows: Vec<Row> = rows.iter().map(Row::shown).collect();
     let mut contents = name_columns(&rows);
@@ -272,14 +273,14 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
         }
     }
     let mut columns = vec![workloads];
-    let by_system = rows
+    let shows_systems = rows
         .iter()
         .any(|row| row.system != System::default().to_string());
-    // Systems of the same size need no number.
+    // The replica count is omitted if all systems have the same.
     let same_size = rows.iter().all(|row| row.replicas == rows[0].replicas);
-    let head = if by_system { "system" } else { "replicas" };
-    columns.push(TextColumn::names(head, rows, |row| match row.replicas {
-        replicas if !by_system => replicas.to_string(),
+    let header = if shows_systems { "system" } else { "replicas" };
+    columns.push(TextColumn::names(header, rows, |row| match row.replicas {
+        replicas if !shows_systems => replicas.to_string(),
         replicas if replicas == 0 || same_size => truncated_name(&row.system),
         replicas => format!("{} ×{replicas}", truncated_name(&row.system)),
     }));
@@ -320,9 +321,9 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     columns.push(TextColumn::numbers("ops/s", rows, rate));
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
         columns.push(TextColumn::numbers("ceiling", rows, |row| {
-            let share = row.of_ceiling;
-            share.map_or(UNKNOWN.to_owned(), |share| {
-                format!("{} %", percent_of_ceiling(share))
+            let fraction = row.of_ceiling;
+            fraction.map_or(UNKNOWN.to_owned(), |fraction| {
+                format!("{} %", percent_of_ceiling(fraction))
             })
         }));
     }

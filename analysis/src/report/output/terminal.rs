@@ -53,7 +53,7 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     let runs: Vec<_> = context.data.runs.iter().collect();
     let conditions = Conditions::from_runs(context.data, &runs);
     push_paragraph(format!("{}\n{}", conditions.settings(), conditions.machine));
-    // The answer comes first.
+    // The findings of stress runs precede the tables.
     push_paragraph(bullets(
         stress::main_findings(context).iter().map(Text::terminal),
     ));
@@ -61,7 +61,9 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         push_paragraph(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::marked_sentences(context);
-    findings.extend(disturbed::noise_note(context).map(Text::plain));
+    if let Some(note) = disturbed::noise_note(context) {
+        findings.push(Text::plain(note));
+    }
     findings.extend(consistency::findings(context));
     let sections = document
         .sections

@@ -47,7 +47,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         )
     });
     define_rows(&mut text, TableId::Settings, changes);
-    let floors = floor::with_lower_bounds(context)
+    let lower_bounds = floor::with_lower_bounds(context)
         .into_iter()
         .map(|(group, ms)| {
             let floor = Cell::number(Some(ms));
@@ -57,7 +57,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
                 vec![("Floor", floor), ("SendPFifty", p50)],
             )
         });
-    define_rows(&mut text, TableId::Floor, floors);
+    define_rows(&mut text, TableId::Floor, lower_bounds);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {
         let [outage, _] = measurement(&group.measure(ALL, Metric::Outage));
@@ -97,8 +97,8 @@ fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
 /// The values of a row, each with the suffix of its macro's name.
 type Quantities = Vec<(&'static str, Cell)>;
 
-/// Appends the macros for the rows of a table. If two rows have the same prefix, the last one gets
-/// it.
+/// Appends the macros for the rows of a table. Among rows with the same prefix, only the last
+/// gets macros.
 fn define_rows(
     text: &mut String,
     table: TableId,
@@ -148,12 +148,12 @@ fn summary_macros(summary: &Summary) -> String {
     let rows = named_rows(&summary.rows);
     for (row, name) in rows.iter().zip(names(&rows)) {
         let [throughput, interval] = estimate(row.ops_per_s);
-        let share = row.of_ceiling.map(percent_of_ceiling);
-        let share = share.map_or(Cell::Unknown, Cell::Number);
+        let ceiling_percent = row.of_ceiling.map(percent_of_ceiling);
+        let ceiling_percent = ceiling_percent.map_or(Cell::Unknown, Cell::Number);
         let macros = [
             ("Throughput", throughput),
             ("Interval", interval),
-            ("Share", share),
+            ("Share", ceiling_percent),
             ("PFifty", latency(row.p50)),
             ("PNinetyNine", latency(row.p99)),
         ];
@@ -177,7 +177,7 @@ fn named_rows(rows: &[Row]) -> Vec<Row> {
         ..row.clone()
     });
     let mut rows: Vec<Row> = aliases.chain(rows.iter().cloned()).collect();
-    // If names collide, the usual rows keep theirs.
+    // If names collide, the `is_usual` rows keep the name without a suffix.
     rows.sort_by_key(|row| !row.is_usual);
     rows
 }
@@ -192,14 +192,14 @@ fn configuration(row: &Row) -> String {
 
 /// Returns a different name for each row, made of letters: `ThreeReplicasWriteHeavy`.
 fn names(rows: &[Row]) -> Vec<String> {
-    let plain: Vec<String> = rows.iter().map(name).collect();
+    let base_names: Vec<String> = rows.iter().map(name).collect();
     let mut taken: BTreeSet<String> = BTreeSet::new();
     let mut names = Vec::new();
-    for name in &plain {
+    for name in &base_names {
         let mut unique = name.clone();
         // Workloads such as `a-b` and `a_b` have the same letters.
         let mut nth = 2;
-        while taken.contains(&unique) || unique != *name && plain.contains(&unique) {
+        while taken.contains(&unique) || unique != *name && base_names.contains(&unique) {
             unique = format!("{name}No{}", number_in_words(&nth.to_string()));
             nth += 1;
         }
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_says_which_number_it_is() {
+    fn macro_names_spell_out_the_cluster_and_workload() {
         let rows = [row("write-heavy", 1), row("rate-2k", 21), row("chat", 0)];
         assert_eq!(
             names(&rows),
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn any_workloads_have_different_names_of_letters() {
+    fn macro_names_are_unique_and_alphabetic() {
         let workloads = [
             "a-b",
             "a_b",
@@ -368,7 +368,7 @@ mod tests {
         for name in &names {
             assert!(name.bytes().all(|c| c.is_ascii_alphabetic()), "{name}");
         }
-        // A workload has its own name even if that of another had to be changed.
+        // A suffix that resolves a collision never takes another workload's name.
         assert_eq!(names[3], "ThreeReplicasABNoTwo");
         assert_eq!(names[7], "ThreeReplicasOneZeroZero");
     }

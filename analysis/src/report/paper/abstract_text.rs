@@ -39,7 +39,7 @@ pub(super) fn paragraphs(
         }
     };
     let site = data.runs.first().map(|run| site::sentence(data, run));
-    // An audit after the load says nothing about the time before it.
+    // A post-run audit says nothing about consistency during the run.
     let method = if conclusions::has_faults(context) {
         "Consistency was tested by fault injection."
     } else {
@@ -51,12 +51,12 @@ pub(super) fn paragraphs(
     } else {
         present([main_group])
     };
-    let lessons = [
+    let main_conclusions = [
         consensus_conclusion(context),
         replicas_conclusion(context),
         actor_design_conclusion(context),
     ];
-    let has_lesson_caveats = lessons
+    let has_conclusion_caveats = main_conclusions
         .iter()
         .flatten()
         .any(|conclusion| !conclusion.caveats.is_empty());
@@ -64,12 +64,12 @@ pub(super) fn paragraphs(
         .iter()
         .any(|group| group.valid_runs.len() < group.runs.len());
     let has_version_caveats = versions.is_some_and(|versions| !versions.caveats().is_empty());
-    let has_caveats = has_lesson_caveats
+    let has_caveats = has_conclusion_caveats
         || has_invalid_runs
         || has_version_caveats
         || !caveats::sentences(context, &covered).is_empty()
         || caveats::delayed_ack(&context.all()).is_some();
-    let [consensus, replicas, actor_design] = lessons;
+    let [consensus, replicas, actor_design] = main_conclusions;
     let mut opening = format!("This report evaluates {subject}.");
     let mut set_up = None;
     if consensus.is_some() || replicas.is_some() {
@@ -107,7 +107,11 @@ pub(super) fn paragraphs(
         ])),
         paragraph(present([
             Some(directories(context, versions)),
-            has_caveats.then(|| CAVEATS.to_owned()),
+            if has_caveats {
+                Some(CAVEATS.to_owned())
+            } else {
+                None
+            },
         ])),
     ]
 }

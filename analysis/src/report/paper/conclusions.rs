@@ -37,7 +37,7 @@ const CONSENSUS: &str = "adding a log and consensus";
 /// A finding of the paper, with its evidence and caveats.
 pub(super) struct Conclusion {
     pub(super) lesson: String,
-    /// Why it is so, with the measurements that show it.
+    /// The causes of the finding, with the supporting measurements.
     pub(super) reasons: Vec<String>,
     /// The limitations of these measurements.
     pub(super) caveats: Vec<String>,
@@ -110,7 +110,10 @@ pub(super) fn has_faults(context: &Context<'_>) -> bool {
 /// Points to the gaps of the tests under faults, if they have any.
 pub(super) fn coverage_gaps_note(context: &Context<'_>) -> Option<String> {
     let text = "These tests have coverage gaps, which the evaluation lists.";
-    (!stress::gaps(context).is_empty()).then(|| text.to_owned())
+    if stress::gaps(context).is_empty() {
+        return None;
+    }
+    Some(text.to_owned())
 }
 
 /// Quotes the verdict of the report.
@@ -192,7 +195,7 @@ fn effect(
     )
 }
 
-/// Returns the usual cluster, with its share of the ceiling.
+/// Returns the main configuration, and its throughput relative to the ceiling.
 fn main_share_of_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
     let group =
         main_group(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
@@ -210,9 +213,13 @@ pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
 fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> Option<String> {
     let competed = group.config().replicas > 1 && sharing::competed(context, group);
     let cpus = text_if(competed, ", and the replicas' competition for CPUs");
-    (loss.is_significant() && loss.ratio.value < 1.0).then(|| {
-        format!("Consensus is only a part of that cost, which includes storing the messages{cpus}.")
-    })
+    if loss.is_significant() && loss.ratio.value < 1.0 {
+        Some(format!(
+            "Consensus is only a part of that cost, which includes storing the messages{cpus}."
+        ))
+    } else {
+        None
+    }
 }
 
 /// Gives the cost of the largest cluster, for the abstract.
@@ -220,9 +227,14 @@ pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
     let (change, comparison) = scale_out_effect(context, &sizes)?;
     let cost = effect_for_abstract(context, sizes[0], &change, comparison);
-    let ack_caveat = caveats::waits_for_ack(sizes[0]).then(|| {
-        "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.".to_owned()
-    });
+    let ack_caveat = if caveats::waits_for_ack(sizes[0]) {
+        Some(
+            "Delayed ACKs may limit the smallest cluster, and so hide part of that cost."
+                .to_owned(),
+        )
+    } else {
+        None
+    };
     Some(
         present([
             Some(cost),
@@ -253,7 +265,7 @@ fn effect_for_abstract(
     )
 }
 
-/// Compares the usual cluster with its ceiling, and divides the loss between the log and the
+/// Compares the main cluster with its ceiling, and divides the loss between the log and the
 /// replication.
 pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let (group, comparison) = main_share_of_ceiling(context)?;
@@ -288,15 +300,16 @@ fn single_replica_loss(
         .groups
         .iter()
         .find(|other| other.config().replicas == 1 && same_but_replicas(other, group))?;
-    let share = share_of_ceiling(single, main_op(single), context)?;
-    let is_part = share.ratio.value > loss.ratio.value && share.ratio.value < 1.0;
-    if !share.is_significant() || !is_part {
+    let ceiling_ratio = share_of_ceiling(single, main_op(single), context)?;
+    let explains_part_of_loss =
+        ceiling_ratio.ratio.value > loss.ratio.value && ceiling_ratio.ratio.value < 1.0;
+    if !ceiling_ratio.is_significant() || !explains_part_of_loss {
         return None;
     }
     Some(format!(
         "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %.",
-        sig3(share.values[0]),
-        percent_off(share.ratio.value)
+        sig3(ceiling_ratio.values[0]),
+        percent_off(ceiling_ratio.ratio.value)
     ))
 }
 
@@ -313,8 +326,11 @@ fn other_losses<'c, 'a>(
         let mix = phrases::mix(context, group);
         let transport = phrases::over_transport(group);
         let percent = percent_off(comparison.ratio.value);
-        (comparison.is_significant() && comparison.ratio.value < 1.0)
-            .then(|| format!("{percent} % with {mix} {transport}"))
+        if comparison.is_significant() && comparison.ratio.value < 1.0 {
+            Some(format!("{percent} % with {mix} {transport}"))
+        } else {
+            None
+        }
     };
     let losses: Vec<String> = others.iter().filter_map(loss).collect();
     let sentence = match &losses[..] {
@@ -362,14 +378,15 @@ fn dominant_delay(context: &Context<'_>) -> Option<String> {
         .into_iter()
         .max_by(|(_, one_ms), (_, other_ms)| one_ms.total_cmp(other_ms))?;
     let p50_ms = floor::p50_ms(group)?;
-    (bound_ms..bound_ms * MUCH_LONGER).contains(&p50_ms).then(|| {
-        format!(
-            "With {}, network and disk set a lower bound of {} ms, and the median send takes {} ms.",
-            listed(phrases::load(context, group, &[]), "and"),
-            sig3(bound_ms),
-            sig3(p50_ms)
-        )
-    })
+    if !(bound_ms..bound_ms * MUCH_LONGER).contains(&p50_ms) {
+        return None;
+    }
+    Some(format!(
+        "With {}, network and disk set a lower bound of {} ms, and the median send takes {} ms.",
+        listed(phrases::load(context, group, &[]), "and"),
+        sig3(bound_ms),
+        sig3(p50_ms)
+    ))
 }
 
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress
@@ -427,16 +444,22 @@ pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         && Claim::CpuCost.is_allowed(context, large);
     let cpu_reason = match [small, large].map(sharing::leader_cpu_us_per_op) {
         _ if !is_cpu_cost || phrases::share_of_sends(context, large) == 0.0 => None,
-        [Some(from), Some(to)] => (to > from).then(|| {
+        [Some(from), Some(to)] if to > from => {
             let [from, to] = [from, to].map(sig3);
-            format!("The leader's CPU time per operation grows from {from} to {to} µs.")
-        }),
+            Some(format!(
+                "The leader's CPU time per operation grows from {from} to {to} µs."
+            ))
+        }
         _ => None,
     };
     let tolerated = (size - 1) / 2;
-    let fault_tolerance = (tolerated > 0).then(|| {
-        format!("A cluster of {size} replicas tolerates the failure of {tolerated} of them.")
-    });
+    let fault_tolerance = if tolerated > 0 {
+        Some(format!(
+            "A cluster of {size} replicas tolerates the failure of {tolerated} of them."
+        ))
+    } else {
+        None
+    };
     let lesson = effect(context, large, &change, comparison);
     let reasons = [
         replicas::finding_across_loads(context, &[small, large]),

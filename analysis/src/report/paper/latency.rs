@@ -22,7 +22,7 @@ const COLUMNS: [Column; 5] = [
     Column::number("ops_per_s", "rate", "ops/s"),
 ];
 
-/// Returns the usual open loops without faults, or else the first usual configuration. The first is
+/// Returns the main open loops without faults, or else the first main configuration. The first is
 /// most like a chat.
 pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut groups = context.main_groups();

@@ -140,7 +140,7 @@ pub fn write_paper_with(
         ("threats".to_owned(), threats_section(&context)),
         (
             "conclusions".to_owned(),
-            lessons(&conclusions::conclusions(&context, &summary, versions))
+            conclusions_list(&conclusions::conclusions(&context, &summary, versions))
                 + &sweep::effects(experiment, experiment_document).unwrap_or_default(),
         ),
     ];
@@ -241,7 +241,7 @@ fn replace_generated(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<()
     Ok(())
 }
 
-/// Writes `main.tex` unless it exists. Returns whether it did.
+/// Writes `main.tex` unless it exists. Returns whether the file was created.
 fn create_main(path: &Path) -> Result<bool, AnalysisError> {
     match File::create_new(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
@@ -251,7 +251,8 @@ fn create_main(path: &Path) -> Result<bool, AnalysisError> {
                 file.write_all(MAIN.as_bytes())
                     .inspect_err(|_| drop(fs::remove_file(path)))
             });
-            Ok(written.map(|()| true).map_err(io_failure("write", path))?)
+            written.map_err(io_failure("write", path))?;
+            Ok(true)
         }
     }
 }
@@ -276,7 +277,7 @@ fn itemize(items: impl Iterator<Item = String>) -> String {
     format!("\\begin{{itemize}}\n{items}\\end{{itemize}}\n")
 }
 
-fn lessons(conclusions: &[Conclusion]) -> String {
+fn conclusions_list(conclusions: &[Conclusion]) -> String {
     let item = |conclusion: &Conclusion| {
         let evidence = [&conclusion.reasons[..], &conclusion.caveats]
             .concat()
@@ -365,33 +366,33 @@ fn method(
             _ => None,
         });
     let mut paragraphs: Vec<String> = paragraphs.collect();
-    if let Some(extent) = paragraphs.first_mut() {
-        *extent = format!("The experiments consist of {}\n", extent.trim_end());
+    if let Some(overview) = paragraphs.first_mut() {
+        *overview = format!("The experiments consist of {}\n", overview.trim_end());
         if let Some(seconds) = workloads::warmup_s(&context.all()) {
-            *extent += &format!("Each trial follows a warm-up of {seconds}~s.\n");
+            *overview += &format!("Each trial follows a warm-up of {seconds}~s.\n");
         }
         if context.data.has_failed_runs() {
-            *extent += "Further runs were planned, but failed; see the threats to validity.\n";
+            *overview += "Further runs were planned, but failed; see the threats to validity.\n";
         }
         let workloads = workloads::table(context);
         if !workloads.is_empty() {
             // Reports have no such table, so it has no title of its own.
-            *extent += "Table~\\ref{tab:workloads} describes the workloads.\n\\providecommand{\\WorkloadsCaption}{Workloads}\n\n";
-            *extent += &workloads.latex_on_wide_page();
+            *overview += "Table~\\ref{tab:workloads} describes the workloads.\n\\providecommand{\\WorkloadsCaption}{Workloads}\n\n";
+            *overview += &workloads.latex_on_wide_page();
         }
-        *extent += "\n";
+        *overview += "\n";
     }
     for (id, what) in [
         (TableId::Hosts, "the hosts"),
         (TableId::Environment, "the machine and the build"),
     ] {
         let name: &str = id.into();
-        let table = document
-            .table(id)
-            .map(|table| table.for_readers().latex_on_wide_page());
-        paragraphs.extend(
-            table.map(|table| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}")),
-        );
+        if let Some(table) = document.table(id) {
+            let table = table.for_readers().latex_on_wide_page();
+            paragraphs.push(format!(
+                "Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}"
+            ));
+        }
     }
     let versions = versions.map_or(String::new(), |versions| {
         format!(

@@ -25,7 +25,7 @@ const ONLY_AUDITS: &str = "No stress run was made, and an audit checks only the 
 const TOTAL_ORDER: &str =
     "The checker found a total order of the messages that is consistent with every response.";
 
-const NO_CONDITIONS: &str = "These results include no run with a slower network or disk.";
+const NO_ADDED_DELAYS: &str = "These results include no run with a slower network or disk.";
 
 /// The paper's section on one research question.
 #[derive(Default)]
@@ -143,9 +143,17 @@ fn consistency_section(
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
     let is_ordered = summary.consistent == Some(true) && outage.is_some();
-    let order = is_ordered.then(|| TOTAL_ORDER.to_owned());
+    let order = if is_ordered {
+        Some(TOTAL_ORDER.to_owned())
+    } else {
+        None
+    };
     let kinds = listed(stress::effective_faults(runs), "and");
-    let kinds = (!kinds.is_empty()).then(|| format!("The fault types were {kinds}."));
+    let kinds = if kinds.is_empty() {
+        None
+    } else {
+        Some(format!("The fault types were {kinds}."))
+    };
     // The first sentence is a part of the summary's verdict.
     let evidence = (stress::main_findings(context).into_iter().skip(1))
         .chain(stress::unknown_sends_finding(runs));
@@ -167,7 +175,7 @@ fn consistency_section(
         .filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
-    let limit = if context.is_users_experiment() {
+    let audit_caveat = if context.is_users_experiment() {
         ONLY_AUDITS
     } else {
         NO_STRESS
@@ -176,7 +184,11 @@ fn consistency_section(
     PaperSection {
         name: "consistency",
         answer: [verdict, joined(evidence), joined(secondary_findings), gaps].concat(),
-        missing_evidence: is_unanswered.then_some(limit),
+        missing_evidence: if is_unanswered {
+            Some(audit_caveat)
+        } else {
+            None
+        },
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
         tables: present([situations, stress_table.or(lags)]),
@@ -192,7 +204,7 @@ fn throughput_section(
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
         None => {
-            // The section on consistency has the gaps, and that on latency the hints.
+            // Gaps appear in the consistency section, and hints in the latency section.
             let mut facts = summary::facts(context, &summary.rows);
             facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints));
             let caption = Text::plain(join_filled(facts.iter().map(Fact::sentence), " "));
@@ -266,7 +278,11 @@ fn latency_section(
     let has_delays = lower_bounds.is_some() || context.groups.iter().any(is_slowed);
     PaperSection {
         name: "latency",
-        missing_evidence: (!has_delays).then_some(NO_CONDITIONS),
+        missing_evidence: if has_delays {
+            None
+        } else {
+            Some(NO_ADDED_DELAYS)
+        },
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
         tables: present([
@@ -342,12 +358,12 @@ fn versions_section(
 
 fn systems_section(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
     // The section "Before and after" has the throughput of the versions.
-    let is_other = |group: &Group<'_>| {
+    let is_other_system = |group: &Group<'_>| {
         let name = group.config().system.as_str();
         let is_version = versions.is_some_and(|versions| versions.names().contains(&name));
         !all_systems.is_subject(group) && !group.is_null_system() && !is_version
     };
-    let rates = if all_systems.groups.iter().any(is_other) {
+    let rates = if all_systems.groups.iter().any(is_other_system) {
         systems::answer(all_systems)
     } else {
         None
@@ -390,9 +406,12 @@ fn other_program_verdicts(
         let is_tested = conclusions::has_faults(&context);
         let missing_evidence = text_if(!is_tested, " No stress run has tested it.");
         let verdict = summary.verdict;
-        is_wanted.then(|| {
-            format!("The program {name} was checked separately. {verdict}{missing_evidence}")
-        })
+        if !is_wanted {
+            return None;
+        }
+        Some(format!(
+            "The program {name} was checked separately. {verdict}{missing_evidence}"
+        ))
     };
     let others = all_systems
         .data

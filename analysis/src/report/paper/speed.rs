@@ -49,7 +49,7 @@ pub(super) fn transport(group: &Group<'_>) -> &'static str {
     }
 }
 
-/// Returns the usual configuration with a closed loop that is most like a chat.
+/// Returns the main configuration with a closed loop that is most like a chat.
 pub(super) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     chat_first(context, context.main_closed_loops())
         .first()
@@ -67,9 +67,10 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, main: &'c Group<'a>) -> &'c Group<'
     let fastest = closed
         .into_iter()
         .max_by(|a, b| rate(a).total_cmp(&rate(b)));
-    fastest
-        .filter(|best| rate(best) > rate(main))
-        .unwrap_or(main)
+    match fastest {
+        Some(best) if rate(best) > rate(main) => best,
+        _ => main,
+    }
 }
 
 /// Gives the throughput of the [`main_group`] configuration.
@@ -77,15 +78,15 @@ pub(super) fn answer(context: &Context<'_>) -> Option<String> {
     rate_with_interval(context, main_group(context)?, "")
 }
 
-/// Gives the same rate with fewer numbers.
+/// Like [`answer`], without the confidence interval.
 pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = main_group(context)?;
     let rate = format!("throughput is {} ops/s", rate(group)?);
     Some(sentence(context, group, &rate, mostly(context, group)))
 }
 
-/// Gives the highest rate of that cluster, if another load reached it. The highest of many rates
-/// tends to be a lucky one, so the abstract leaves it out.
+/// Gives the main cluster's peak throughput, if another load reached it. The maximum of many
+/// measurements is biased upwards, so the abstract omits it.
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
     let main = main_group(context)?;
     let fastest = fastest(context, main);
@@ -121,7 +122,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
     phrases::ended_with_trials(&text, group)
 }
 
-/// Tabulates the usual and the fastest configuration, and those of the plot by clients. If the
+/// Tabulates the main and the fastest configuration, and those of the plot by clients. If the
 /// overview already has them all, the table gets caveats but no rows.
 pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option<Table> {
     let main = main_group(context)?;

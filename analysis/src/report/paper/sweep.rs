@@ -26,10 +26,10 @@ const REPLACED_TABLES: [TableId; 4] = [
     TableId::LatencyTypical,
 ];
 
-/// The same for these columns of the table of replicas.
+/// The table of results also has these columns of the table of replicas.
 const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
-/// Stands in a section that has no table of its own.
+/// The placeholder text of a section that has no table of its own.
 pub(super) const SEE_RESULTS: &str =
     "The results of the experiment are in the other parts of this section.";
 
@@ -168,7 +168,9 @@ fn remove_repetitions(
             Some(id) if REPLACED_TABLES.contains(&id) => replaced.push(table.name),
             // The paper's version of this table has only selected rows.
             Some(id @ TableId::Latency) => {
-                section.tables.extend(document.table(id).map(Table::brief))
+                if let Some(full_table) = document.table(id) {
+                    section.tables.push(full_table.brief());
+                }
             }
             Some(TableId::Replicas) => section
                 .tables

@@ -59,7 +59,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let loops = grouped_by(same_workload.iter().copied(), |group| group.is_open());
         let has_several_mixes =
             Setting::Reads.varies(same_workload.iter().map(|group| group.config()));
-        let about = match workload.map(|workload| &workload.message_bytes) {
+        let size_prefix = match workload.map(|workload| &workload.message_bytes) {
             Some(Sizes::Fixed(_)) | None if !same_workload[0].is_stress() => "",
             _ => "about ",
         };
@@ -77,7 +77,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             count(workload.map(|workload| workload.population.users)),
             count(workload.map(|workload| workload.population.rooms)),
             span(sizes, all_digits).map_or(Cell::Unknown, |bytes| {
-                Cell::Text(format!("{about}{bytes} bytes"))
+                Cell::Text(format!("{size_prefix}{bytes} bytes"))
             }),
             warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
         ]);
@@ -129,7 +129,10 @@ fn mix(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     if let [only] = operations.as_slice() {
         return Some(plural(only));
     }
-    group.ok_per_s(ALL).filter(|all| *all > 0.0)?;
+    let has_successes = group.ok_per_s(ALL)? > 0.0;
+    if !has_successes {
+        return None;
+    }
     let shares = operations.into_iter().filter(|op| *op != ALL).map(|op| {
         match share_of(context, group, op) * 100.0 {
             ..1.0 => format!("a few {}", plural(op)),

@@ -126,7 +126,7 @@ pub(crate) struct MetricInfo {
     pub(crate) key: String,
     pub(crate) head: String,
     pub(crate) unit: &'static str,
-    /// Whether a table has it unless the user chooses metrics.
+    /// Whether a table shows this metric unless the user chooses metrics.
     pub(crate) is_default: bool,
     pub(crate) kind: MetricKind,
     /// The metric of Telegraft's runs; `None` for a search and for a user's column.
@@ -135,9 +135,9 @@ pub(crate) struct MetricInfo {
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum MetricKind {
-    /// Several of them can share a panel.
+    /// Several latency metrics can share a panel.
     Latency,
-    /// It is shown with all its digits.
+    /// A count is shown with all its digits.
     Count,
     Other,
 }
@@ -156,7 +156,7 @@ impl Reading {
     }
 }
 
-/// What a reader must know about a value.
+/// A caveat on a value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, strum::Display)]
 pub(crate) enum Flag {
     #[strum(to_string = "beyond the timeout")]
@@ -189,7 +189,7 @@ pub(crate) enum Flag {
     NotComparable,
 }
 
-/// What a reader must know about some rows.
+/// The caption and the notes for a selection of rows.
 #[derive(Default)]
 pub(crate) struct Annotations {
     /// What the rows are.

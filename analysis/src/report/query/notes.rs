@@ -104,7 +104,9 @@ impl Selection<'_> {
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
         }
-        annotations.notes.extend(self.missing_reference_note());
+        if let Some(note) = self.missing_reference_note() {
+            annotations.notes.push(note);
+        }
         annotations
     }
 
@@ -131,7 +133,10 @@ impl Selection<'_> {
         let sentences: Vec<String> = rows
             .map(|row| format!("{}: {}.", label(row, shown), label(row, implied)))
             .collect();
-        (!sentences.is_empty()).then(|| Text::plain(sentences.join(" ")))
+        if sentences.is_empty() {
+            return None;
+        }
+        Some(Text::plain(sentences.join(" ")))
     }
 }
 

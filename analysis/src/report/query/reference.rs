@@ -37,10 +37,10 @@ impl Selection<'_> {
         let References { dimension, rows } = self.references.as_ref()?;
         let mut names = Vec::new();
         for &row in &self.rows {
-            let obstacles = rows
+            let confounders = rows
                 .iter()
-                .map(|other| self.obstacles(row, *other, dimension));
-            names.extend(obstacles.min_by_key(Vec::len)?);
+                .map(|other| self.confounders(row, *other, dimension));
+            names.extend(confounders.min_by_key(Vec::len)?);
         }
         if names.is_empty() {
             return None;
@@ -56,12 +56,15 @@ impl Selection<'_> {
     pub(super) fn reference(&self, row: Row) -> Option<Row> {
         let References { dimension, rows } = self.references.as_ref()?;
         let mut candidates = rows.clone();
-        candidates.retain(|other| self.obstacles(row, *other, dimension).is_empty());
+        candidates.retain(|other| self.confounders(row, *other, dimension).is_empty());
         let by_distance = grouped_by(candidates, |other| self.distance(row, *other));
         let closest = by_distance
             .into_iter()
             .min_by_key(|rows| self.distance(row, rows[0]))?;
-        (closest.len() == 1).then(|| closest[0])
+        match closest[..] {
+            [only] => Some(only),
+            _ => None,
+        }
     }
 
     fn differences(&self, row: Row, other: Row) -> impl Iterator<Item = &Dimension> {
@@ -72,7 +75,7 @@ impl Selection<'_> {
 
     /// Names the dimensions besides `changed` in which two rows differ. Two systems may differ in
     /// settings that one of them lacks.
-    fn obstacles(&self, row: Row, other: Row, changed: &Dimension) -> Vec<&str> {
+    fn confounders(&self, row: Row, other: Row, changed: &Dimension) -> Vec<&str> {
         let is_by_system = changed.setting == Some(Setting::System);
         let may_differ = |dimension: &Dimension| {
             let is_in_both = dimension.value(row).is_some() && dimension.value(other).is_some();

@@ -116,12 +116,12 @@ pub(super) fn build(
         .caption
         .then(annotations.trials)
         .then(annotations.scope);
-    annotations
-        .notes
-        .extend(selection.implied_values_note(&implied, column_dimensions));
-    annotations.notes.extend(selection.reference_label().map(|reference| {
-        Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells."))
-    }));
+    if let Some(note) = selection.implied_values_note(&implied, column_dimensions) {
+        annotations.notes.push(note);
+    }
+    if let Some(reference) = selection.reference_label() {
+        annotations.notes.push(Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells.")));
+    }
 
     let lines = selection.lines(&row_dimensions, column_dimensions);
     let title = layout
@@ -144,21 +144,25 @@ pub(super) fn build(
         builder.add_setting(dimension, &lines);
     }
     for metric in &metrics {
-        for part in partition(&selection.rows, column_dimensions) {
-            let in_part = |line: &Vec<Row>| line.iter().copied().find(|row| part.contains(row));
-            let values = column_dimensions
-                .iter()
-                .map(|dimension| format!("{}_{}_", dimension.key, dimension.spelled(part[0])));
+        for column_rows in partition(&selection.rows, column_dimensions) {
+            let row_in_column =
+                |line: &Vec<Row>| line.iter().copied().find(|row| column_rows.contains(row));
+            let values = column_dimensions.iter().map(|dimension| {
+                format!("{}_{}_", dimension.key, dimension.spelled(column_rows[0]))
+            });
             let key = values.collect::<String>() + &metric.key;
             let head = join_filled(
-                [label(part[0], column_dimensions), metric.head.clone()],
+                [
+                    label(column_rows[0], column_dimensions),
+                    metric.head.clone(),
+                ],
                 " ",
             );
             builder.add_metric(
                 metric,
                 &key,
                 &head,
-                &lines.iter().map(in_part).collect::<Vec<_>>(),
+                &lines.iter().map(row_in_column).collect::<Vec<_>>(),
             );
         }
     }

@@ -46,7 +46,7 @@ const FRESH_CLUSTER_METHOD: &str = "\
 Each run starts a fresh cluster of real processes, populates it, and applies load for a warm-up and then a measurement window. \
 An *audit* then reads the messages back, and compares them with the acknowledged writes.";
 
-/// The method of an exam whose clusters get a preheat of so many seconds.
+/// The method of an exam that reuses clusters, each warmed up once for `preheat_s` seconds.
 fn reused_cluster_method(preheat_s: &str) -> String {
     format!(
         "Each trial of the exam starts fresh clusters of real processes: one per size, and one for any added RTTs. A closed loop \
@@ -100,7 +100,7 @@ The command below a table or plot shows the same values, without single trials a
 ceiling lines. Run it in the result directory or, for a report of several directories, in their \
 parent.";
 
-/// Follows the name of the baseline.
+/// Follows the name of the `null` system.
 const NULL_SYSTEM: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \
      of the same size. Its throughput is the *ceiling*: the upper bound that the transport and the load generator set on this \
      machine, for the same clients and workload.";
@@ -175,9 +175,9 @@ fn consistency_section(context: &Context<'_>) -> Section {
 /// Describes what was measured, where and how.
 fn method_section(context: &Context<'_>) -> Section {
     let mut section = Section::question("design", "How was it measured?");
-    section
-        .blocks
-        .extend(design::extent(context).map(Block::Paragraph));
+    if let Some(overview) = design::overview(context) {
+        section.blocks.push(Block::Paragraph(overview));
+    }
     let runs = &context.data.runs;
     if !runs.iter().all(|run| run.is_external() || run.is_stress()) {
         let reused_cluster_method =

@@ -64,7 +64,11 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
     let mut table = Table::new(TableId::Configurations, Text::default(), &columns);
     for group in &context.groups {
         let row = group.config();
-        let replicas = (row.replicas > 0).then_some(row.replicas as u64);
+        let replicas = if row.replicas > 0 {
+            Some(row.replicas as u64)
+        } else {
+            None
+        };
         let mut cells = vec![
             Cell::text(&row.workload),
             Cell::System(system_and_replicas_label(row), replicas),
@@ -200,7 +204,7 @@ pub(super) fn environment(data: &Data) -> Table {
 }
 
 /// Describes the number of runs and configurations in one sentence.
-pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
+pub(super) fn overview(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
     let workloads = distinct(runs.iter().map(|run| run.config().workload.as_str()));
     let counts = runs.iter().map(|run| run.config().replicas);
@@ -212,16 +216,17 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
         [1] => " on 1 replica".to_owned(),
         counts => format!(" on {} replicas", listed(counts, "and")),
     };
-    (!runs.is_empty()).then(|| {
-        Text::plain(format!(
-            "{} of {}{replicas}, with {} ({}): {} s of measured load.",
-            pluralize(runs.len(), "run"),
-            pluralize(context.groups.len(), "configuration"),
-            pluralize(workloads.len(), "workload"),
-            workloads.join(", "),
-            rounded_seconds(seconds),
-        ))
-    })
+    if runs.is_empty() {
+        return None;
+    }
+    Some(Text::plain(format!(
+        "{} of {}{replicas}, with {} ({}): {} s of measured load.",
+        pluralize(runs.len(), "run"),
+        pluralize(context.groups.len(), "configuration"),
+        pluralize(workloads.len(), "workload"),
+        workloads.join(", "),
+        rounded_seconds(seconds),
+    )))
 }
 
 /// Returns a value that all directories have in common, or each value with its directories.

@@ -79,11 +79,15 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
         "or",
     );
     let total = context.data.runs.len();
-    (runs > 0)
-        .then(|| format!("{runs} of {total} runs had {kinds}; results agree with undisturbed runs"))
+    if runs == 0 {
+        return None;
+    }
+    Some(format!(
+        "{runs} of {total} runs had {kinds}; results agree with undisturbed runs"
+    ))
 }
 
-/// Returns one value for each kind that has occurred.
+/// Groups the disturbed runs by the kind of disturbance.
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
     let runs = || {
         context
@@ -220,12 +224,12 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
         return false;
     }
     let undisturbed = Group::new(undisturbed);
-    let chosen = context
+    let chosen_percentiles = context
         .data
         .percentiles
         .iter()
         .map(|at| Metric::Response(*at));
-    chosen.chain(Metric::EACH).all(|metric| {
+    chosen_percentiles.chain(Metric::EACH).all(|metric| {
         let [all, undisturbed] =
             [group, &undisturbed].map(|side| side.pooled(main_op(group), metric));
         let rounded = |value| Number::sig3(value).rounded();

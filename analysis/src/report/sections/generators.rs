@@ -44,7 +44,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(&trials[0].generator),
-                Cell::number((seconds > 0.0).then(|| completed / seconds)),
+                Cell::number(if seconds > 0.0 {
+                    Some(completed / seconds)
+                } else {
+                    None
+                }),
                 median(&trials, |trial| trial.response_p50_us),
                 median(&trials, |trial| trial.response_p99_us),
                 Cell::number(uncertainty_us.filter(|us| *us > 0).map(ms)),

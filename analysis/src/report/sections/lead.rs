@@ -87,8 +87,8 @@ pub(super) fn blocks(
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
     // The result of a search is its highest rate, so that follows the verdict directly.
-    let limits = summary.answers_to(Question::Limit).map(Text::plain);
-    lead.blocks.extend(limits.map(Block::Answer));
+    let capacities = summary.answers_to(Question::Limit).map(Text::plain);
+    lead.blocks.extend(capacities.map(Block::Answer));
     lead.warnings(warnings::marked_sentences(context));
     let names = plot_prefixes(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
@@ -144,7 +144,10 @@ pub(super) fn facts(context: &Context<'_>, summary: &Summary, machine: &str) -> 
     if !machine.is_empty() {
         all.push(("Machine".to_owned(), Text::plain(machine)));
     }
-    (!all.is_empty()).then_some(Block::Facts(all))
+    if all.is_empty() {
+        return None;
+    }
+    Some(Block::Facts(all))
 }
 
 /// Returns name prefixes of the plots for the top of the page, the best first. Each selects one
@@ -193,8 +196,8 @@ fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
     names
 }
 
-/// Removes the first plot whose name begins with `name`. An answer that loses its last plot says
-/// where to look.
+/// Removes the first plot whose name begins with `name`. A section that loses its last plot gets a
+/// reference to the top of the page.
 fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
     sections.iter_mut().find_map(|section| {
         let is_wanted = |block: &mut Block| match block {

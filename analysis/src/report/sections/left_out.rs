@@ -32,7 +32,10 @@ impl Hidden {
         hidden.retain(|group| !shown.contains(group));
         let name =
             |group: &&Group<'_>| format!("{} on {}", group.config().workload, group.system());
-        (!hidden.is_empty()).then(|| Hidden {
+        if hidden.is_empty() {
+            return None;
+        }
+        Some(Hidden {
             names: hidden.iter().map(name).collect(),
             differences: distinct(hidden.iter().flat_map(|group| differences(group, &shown))),
         })

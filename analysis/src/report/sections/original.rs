@@ -63,12 +63,12 @@ const COLUMNS: [&str; VALUES_PER_ROW] = [
 /// Parses the published results. The file is part of the program, so an error in it is a bug.
 fn published() -> Vec<Published> {
     let mut lines = PUBLISHED.lines().filter(|line| !line.starts_with('#'));
-    let heads: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
+    let headers: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
     lines
         .map(|line| {
             let cells: Vec<&'static str> = line.split(',').collect();
-            let cell = |head: &str| {
-                let at = heads.iter().position(|name| *name == head);
+            let cell = |header: &str| {
+                let at = headers.iter().position(|name| *name == header);
                 let cell = at.and_then(|at| cells.get(at).copied());
                 cell.expect("each line has the columns that the head names")
             };
@@ -212,8 +212,10 @@ fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; VALUES_PER_ROW + 1
 
 /// Returns the offered rate. Closed loops have none.
 fn offered(rate: Option<f64>) -> Cell {
-    let number = |rate| Cell::Number(Number::setting(rate));
-    rate.map_or_else(|| Cell::text("closed loop"), number)
+    match rate {
+        Some(rate) => Cell::Number(Number::setting(rate)),
+        None => Cell::text("closed loop"),
+    }
 }
 
 /// Returns the row of all operations together, or the only row.

@@ -53,7 +53,7 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
             ));
         }
     }
-    // A paper says this with its response times.
+    // A paper reports delayed ACKs in its latency section instead.
     if matches!(audience, Audience::User) {
         warnings.extend(delayed_ack(context, audience));
     }
@@ -64,16 +64,17 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
 pub(crate) fn delayed_ack(context: &Context<'_>, audience: Audience) -> Option<String> {
     let systems = waiting_systems(&context.all());
     let each = text_if(systems.len() > 1, "each of ");
-    (!systems.is_empty()).then(|| {
-        format!(
-            "The HTTP server of {each}{} {DELAYED_ACK}. That time is not a cost of Raft.{}",
-            listed(&systems, "and"),
-            audience.advice(DELAYED_ACK_ADVICE)
-        )
-    })
+    if systems.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "The HTTP server of {each}{} {DELAYED_ACK}. That time is not a cost of Raft.{}",
+        listed(&systems, "and"),
+        audience.advice(DELAYED_ACK_ADVICE)
+    ))
 }
 
-/// Returns the seconds of the preheat, if clusters served several runs.
+/// Returns the seconds of each cluster's initial warm-up, if clusters served several runs.
 pub(super) fn preheat_s(context: &Context<'_>) -> Option<String> {
     let runs = context.data.runs.iter();
     span(
@@ -108,7 +109,11 @@ pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
         .filter_map(|group| single_client_hint(context, group))
         .take(1)
         .collect();
-    hints.extend(smallest.and_then(|group| missing_group_commit(context, group)));
+    if let Some(group) = smallest
+        && let Some(hint) = missing_group_commit(context, group)
+    {
+        hints.push(hint);
+    }
     hints
 }
 
@@ -130,13 +135,15 @@ fn single_client_hint(context: &Context<'_>, group: &Group<'_>) -> Option<String
     });
     let range = span(statuses, |us| sig3(us / 1e3))?;
     let status = sig3(status_us / 1e3);
-    let spread = (range != status)
-        .then(|| format!(" ({range} ms over all valid runs of this cluster size)"));
+    let range_note = text_if(
+        range != status,
+        format!(" ({range} ms over all valid runs of this cluster size)"),
+    );
     Some(format!(
         "With 1 client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {status} ms{}{}.",
         phrases::replicas(context, group),
         sig3(send_ms),
-        spread.unwrap_or_default(),
+        range_note,
         fsync
     ))
 }
@@ -161,13 +168,16 @@ fn missing_group_commit(context: &Context<'_>, group: &Group<'_>) -> Option<Stri
     let single_client_flushes =
         spread(group.per_trial(|run| run.config().flushes_per_write))?.median;
     let flushes_under_load = flushes_per_op(group)?;
-    (single_client_flushes >= MIN_DURABLE_FLUSHES && flushes_under_load >= UNBATCHED_FLUSH_RATIO * single_client_flushes).then(|| {
-        format!(
-            "Little or no group commit: with {} clients and {}, the disk flushes {} times per operation, compared with {} for 1 client.",
-            group.config().clients,
-            phrases::replicas(context, group),
-            sig3(flushes_under_load),
-            sig3(single_client_flushes)
-        )
-    })
+    let lacks_group_commit = single_client_flushes >= MIN_DURABLE_FLUSHES
+        && flushes_under_load >= UNBATCHED_FLUSH_RATIO * single_client_flushes;
+    if !lacks_group_commit {
+        return None;
+    }
+    Some(format!(
+        "Little or no group commit: with {} clients and {}, the disk flushes {} times per operation, compared with {} for 1 client.",
+        group.config().clients,
+        phrases::replicas(context, group),
+        sig3(flushes_under_load),
+        sig3(single_client_flushes)
+    ))
 }

@@ -57,9 +57,11 @@ fn half_width<'a>(group: &Group<'a>, pairs: &[(&Group<'a>, &Group<'a>)]) -> f64 
         .filter(|(one, other)| *one == group || *other == group)
         .filter_map(|(one, other)| difference(one, other, op, metric)?.ratio.interval)
         .collect();
-    if intervals.is_empty() {
-        let estimate = group.pooled(op, metric).known();
-        intervals.extend(estimate.and_then(|estimate| estimate.interval));
+    if intervals.is_empty()
+        && let Some(estimate) = group.pooled(op, metric).known()
+        && let Some(interval) = estimate.interval
+    {
+        intervals.push(interval);
     }
     intervals
         .iter()

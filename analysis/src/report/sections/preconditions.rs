@@ -35,7 +35,7 @@ const MAX_LIMITED_REPLICAS: usize = 9;
 pub(crate) enum Claim {
     /// Consensus, or a larger cluster, costs this much throughput.
     ReplicationCost,
-    /// CPU time explains a part of that cost.
+    /// CPU time explains a part of the replication cost.
     CpuCost,
     /// `--cpus 0.1` would end the competition for CPUs.
     CpuLimitHelps,

@@ -1,6 +1,6 @@
 //! Writes tables as CSV (RFC 4180, but with line feeds, as in our other files).
 //!
-//! - The heads are the keys of the columns. An interval has two columns, whose names contain `low`
+//! - The headers are the column keys. An interval has two columns, whose names contain `low`
 //!   and `high` before the unit: `p99_95_ms` becomes `p99_95_low_ms` and `p99_95_high_ms`, and
 //!   `of_null_95` becomes `of_null_95_low` and `of_null_95_high`.
 //! - Numbers have all measured digits, nine at most, and no separators. Unknown values are empty; a
@@ -66,13 +66,13 @@ impl Table {
             .columns
             .iter()
             .take_while(|column| !self.is_appended(column));
-        let extra_at = original_columns.flat_map(heads).count();
-        let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
-        head.splice(
+        let extra_at = original_columns.flat_map(headers).count();
+        let mut header_row: Vec<String> = self.columns.iter().flat_map(headers).collect();
+        header_row.splice(
             extra_at..extra_at,
             extra.iter().map(|column| column.key.clone()),
         );
-        write_record(head);
+        write_record(header_row);
         for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
@@ -145,7 +145,7 @@ fn second_number(cell: &Cell) -> Option<u64> {
 }
 
 /// Returns the column's name, or two names for an interval.
-fn heads(column: &Column) -> Vec<String> {
+fn headers(column: &Column) -> Vec<String> {
     match column.kind {
         ColumnKind::Text | ColumnKind::Number => vec![column.key.to_string()],
         ColumnKind::Interval => vec![key_with(&column.key, "low"), key_with(&column.key, "high")],
@@ -159,7 +159,7 @@ pub(crate) fn key_with(key: &str, word: &str) -> String {
     format!("{}_{word}{unit}", key.strip_suffix(unit).unwrap_or(key))
 }
 
-/// Returns one field for each head of the column.
+/// Returns one field for each header of the column.
 fn fields(column: &Column, cell: &Cell) -> Vec<String> {
     let cell = &cell.unmarked();
     let field = |cell: &Cell| match cell {

@@ -52,7 +52,11 @@ impl Table {
         let column = |column: &Column| ColumnJson {
             key: column.key.to_string(),
             head: column.head.to_string(),
-            unit: (!column.unit.is_empty()).then_some(column.unit),
+            unit: if column.unit.is_empty() {
+                None
+            } else {
+                Some(column.unit)
+            },
             kind: column.kind,
         };
         let row = |cells| RowJson {

@@ -19,7 +19,7 @@ const MAX_UNWRAPPED_CELL: usize = 24;
 /// Words up to this width are never broken, even if the table then exceeds the terminal.
 const MAX_UNBROKEN_WORD: usize = 12;
 
-/// The only line is below the heads.
+/// The only rule is below the header.
 const STYLE: TableStyle =
     TableStyle::new().header_separator(LineStyle::none().fill('─').junction('─'));
 
@@ -43,7 +43,7 @@ impl Table {
         lines.join("\n").trim_end().to_owned() + "\n"
     }
 
-    /// Returns the heads, the rule below them, and one line for each row, however long.
+    /// Returns the header, its rule, and one line for each row, however long.
     pub(crate) fn unwrapped_lines(&self) -> Vec<String> {
         self.lines(usize::MAX, 0)
     }
@@ -57,7 +57,7 @@ impl Table {
         lines.map(|line| line.chars().count()).max().unwrap_or(0)
     }
 
-    /// Returns the lines of the heads and of the rows for a narrow terminal. Columns that do not
+    /// Returns the header lines and the row lines for a narrow terminal. Columns that do not
     /// fit go into further parts, which repeat the names of the rows.
     pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
         if self.is_empty() {
@@ -84,8 +84,8 @@ impl Table {
         }
         // The padding of the last column is trimmed.
         let mut lines = first.lines(WIDTH + 1, label_columns).into_iter();
-        let heads = lines.by_ref().take_while(|line| !is_rule(line)).collect();
-        let mut parts = vec![[heads, lines.collect()]];
+        let headers = lines.by_ref().take_while(|line| !is_rule(line)).collect();
+        let mut parts = vec![[headers, lines.collect()]];
         rest.rows.retain(|row| {
             row[label_columns..]
                 .iter()
@@ -149,8 +149,8 @@ impl Table {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
-        let least: usize = widths.iter().map(|width| width + GAP).sum();
-        let width = width.max(least.saturating_sub(1));
+        let min_table_width: usize = widths.iter().map(|width| width + GAP).sum();
+        let width = width.max(min_table_width.saturating_sub(1));
         table
             .set_width(u16::try_from(width).unwrap_or(u16::MAX))
             .lines()
@@ -167,8 +167,8 @@ impl Table {
             _ => longest_word(&text).unwrap_or(0),
         };
         let cells = self.rows.iter().map(|row| cell_width(row[index].shown()));
-        let head = longest_word(&self.columns[index].title());
-        cells.chain(head).max().unwrap_or(0)
+        let header = longest_word(&self.columns[index].title());
+        cells.chain(header).max().unwrap_or(0)
     }
 }
 
@@ -182,8 +182,8 @@ mod tests {
     use crate::report::document::Text;
     use crate::report::document::{Cell, Column};
 
-    fn table(heads: [&'static str; 2]) -> Table {
-        let columns = heads.map(|head| Column::text("key", head));
+    fn table(headers: [&'static str; 2]) -> Table {
+        let columns = headers.map(|header| Column::text("key", header));
         Table::new("t", Text::default(), &columns)
     }
 
@@ -214,15 +214,15 @@ mod tests {
 
     #[test]
     fn words_are_broken_only_if_the_table_is_too_wide() {
-        let heads = ["workload", "a long head"];
-        let mut roomy = table(heads);
+        let headers = ["workload", "a long head"];
+        let mut roomy = table(headers);
         row(&mut roomy, ["write-heavy", "telegraft ×3"]);
         row(&mut roomy, ["x", &"one word after another ".repeat(9)]);
         let terminal = roomy.terminal();
         assert!(terminal.contains("write-heavy"), "{terminal}");
         assert!(terminal.contains("telegraft ×3"), "{terminal}");
 
-        let mut tight = table(heads);
+        let mut tight = table(headers);
         row(&mut tight, [&"w".repeat(90), &"x".repeat(90)]);
         row(&mut tight, ["a", &"one word after the other ".repeat(20)]);
         for line in tight.terminal().lines() {

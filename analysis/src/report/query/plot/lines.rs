@@ -134,9 +134,9 @@ impl<'a> Lines<'a> {
     ) -> Annotations {
         let shown = [&self.series, &self.other_dimensions, self.along.as_slice()].concat();
         let mut annotations = selection.annotate(metrics, &shown);
-        annotations
-            .notes
-            .extend(selection.implied_values_note(&self.implied, &self.subjects));
+        if let Some(note) = selection.implied_values_note(&self.implied, &self.subjects) {
+            annotations.notes.push(note);
+        }
         annotations
     }
 
@@ -164,7 +164,10 @@ impl<'a> Cut<'a> {
         let values = partition(rows, &[dimension]);
         let (first, second) = values.split_at(values.len().div_ceil(2));
         let pieces = vec![first.concat(), second.concat()];
-        (!second.is_empty()).then_some(Cut { dimension, pieces })
+        if second.is_empty() {
+            return None;
+        }
+        Some(Cut { dimension, pieces })
     }
 }
 

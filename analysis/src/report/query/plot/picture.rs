@@ -69,11 +69,13 @@ impl<'a> Picture<'a> {
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
             subtitle: layout.subtitle.clone().unwrap_or(scope),
-            warning: annotations
-                .has_violation
-                .then(|| "Warning: these results have a consistency violation.".to_owned()),
-            width: layout.size.map(|size| size.sides[0]),
-            height: layout.size.map(|size| size.sides[1]),
+            warning: if annotations.has_violation {
+                Some("Warning: these results have a consistency violation.".to_owned())
+            } else {
+                None
+            },
+            width: layout.size.map(|size| size.width),
+            height: layout.size.map(|size| size.height),
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
@@ -128,7 +130,11 @@ impl<'a> Picture<'a> {
     fn excess_percent(&self, plot: &Plot) -> Option<f64> {
         let allowed = self.custom.height?;
         let needed = plot.drawing.height;
-        (needed > allowed + 0.5).then(|| ((needed / allowed - 1.0) * 100.0).ceil())
+        if needed > allowed + 0.5 {
+            Some(((needed / allowed - 1.0) * 100.0).ceil())
+        } else {
+            None
+        }
     }
 }
 

@@ -7,8 +7,10 @@ use crate::plots::{PIXELS_PER_CM, PNG_SCALE, WIDTH};
 /// The size of a picture: `8.5x6cm`, `5x3in` or `1600x900px`.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
-    /// Width and height, in pixels of the plot.
-    pub(super) sides: [f64; 2],
+    /// In pixels of the plot.
+    pub(super) width: f64,
+    /// In pixels of the plot.
+    pub(super) height: f64,
     pub(super) png_scale: f64,
     /// Width and height as they were given.
     given: [f64; 2],
@@ -48,12 +50,14 @@ impl FromStr for Size {
             Some(_) => (4.0 / 2.54..=40.0 / 2.54, PIXELS_PER_CM * 2.54, PNG_SCALE),
             None => (200.0..=6000.0, 1.0 / zoom, zoom),
         };
-        let sides = [width, height].map(|side| (side * pixels_per_unit * 100.0).round() / 100.0);
+        let [width_px, height_px] =
+            [width, height].map(|side| (side * pixels_per_unit * 100.0).round() / 100.0);
         if !bounds.contains(&width) || !bounds.contains(&height) {
             return Err(RANGE_ERROR);
         }
         Ok(Size {
-            sides,
+            width: width_px,
+            height: height_px,
             png_scale,
             given: [width, height],
             unit,

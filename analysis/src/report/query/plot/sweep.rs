@@ -170,7 +170,7 @@ impl<'a> Plotter<'a> {
     pub(crate) fn build(&mut self) -> Result<(Sweep, Annotations), QueryError> {
         self.drop_side_experiments();
         let arranged = self.arrange(&self.selection);
-        let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.sides[0]);
+        let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.width);
         if self.layout.size.is_some() && arranged.min_width() > width {
             return Err(QueryError::Conflict(format!(
                 "the names on the x axis need a width of {} cm: widen --size, or leave it out",
@@ -254,8 +254,8 @@ impl<'a> Plotter<'a> {
         })
     }
 
-    /// Drops the lines with a single point, if only they make the plot unreadable. A suite has many
-    /// of them: its experiments on other settings.
+    /// Drops single-point lines if that makes the plot readable. Such lines come from a suite's
+    /// experiments on other settings.
     fn drop_side_experiments(&mut self) {
         let arranged = self.arrange(&self.selection);
         if arranged.has_bars() || arranged.lines.rows.len() <= MAX_SERIES {

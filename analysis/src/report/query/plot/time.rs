@@ -127,7 +127,10 @@ fn panel(dataset: &dyn Dataset, name: &str) -> Option<(Quantity, MetricInfo)> {
 fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
     let (run, op) = dataset.run(row)?;
     let series = seconds::series(run, op)?;
-    (!series.seconds.is_empty()).then_some((run, series))
+    if series.seconds.is_empty() {
+        return None;
+    }
+    Some((run, series))
 }
 
 /// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.

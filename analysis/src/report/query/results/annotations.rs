@@ -41,7 +41,7 @@ impl Results<'_> {
         let (valid, invalid): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.valid());
 
         let mut notes = Vec::new();
-        let extent = if has_runs {
+        let trials_caption = if has_runs {
             notes.extend(invalid_note(&invalid));
             trials::in_caption(&groups)
         } else {
@@ -62,23 +62,29 @@ impl Results<'_> {
             .review
             .as_ref()
             .filter(|review| review.consistent != Some(true));
-        notes.extend(unverified_review.map(|review| review.verdict.clone()));
+        if let Some(review) = unverified_review {
+            notes.push(review.verdict.clone());
+        }
 
         let described_runs = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
             caption: Text::plain(common_subject(&groups)),
             named_dimensions: SUBJECT.map(Key::name).to_vec(),
-            trials: extent,
+            trials: trials_caption,
             scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described_runs).line(),
             notes,
-            operation: (!self.split.by_op).then(|| operation(&groups)),
+            operation: if self.split.by_op {
+                None
+            } else {
+                Some(operation(&groups))
+            },
             has_violation: unverified_review.is_some_and(|review| review.consistent == Some(false)),
         }
     }
 
     /// Returns the warnings of a report that has only these rows. A search is meant to overload
-    /// some probes, so it has only those that met the SLO.
+    /// some probes, so its failing probes are ignored if any probe met the SLO.
     pub(super) fn warnings_on(&self, rows: &[Row]) -> Vec<String> {
         let Some(review) = &self.review else {
             return Vec::new();
@@ -133,5 +139,8 @@ fn invalid_note(invalid: &[&Run]) -> Option<Text> {
         .iter()
         .map(|same| format!("{} ({})", pluralize(same.len(), "run"), same[0]))
         .collect();
-    (!counts.is_empty()).then(|| Text::warning(format!("Invalid: {}.", counts.join(", "))))
+    if counts.is_empty() {
+        return None;
+    }
+    Some(Text::warning(format!("Invalid: {}.", counts.join(", "))))
 }

@@ -99,7 +99,10 @@ impl Results<'_> {
 impl Entry<'_> {
     fn trial(&self) -> Option<Level> {
         let trial = self.group.config().trial;
-        self.search.is_none().then(|| Level {
+        if self.search.is_some() {
+            return None;
+        }
+        Some(Level {
             value: SettingValue::Number(trial.into()),
             spelled: trial.to_string(),
             phrase: format!("trial {trial}"),

@@ -77,7 +77,11 @@ impl Split {
 
     pub(super) fn entries<'a>(self, context: &'a Context<'a>) -> Vec<Entry<'a>> {
         let mut entries = Vec::new();
-        for group in context.groups.iter().flat_map(|group| self.parts(group)) {
+        for group in context
+            .groups
+            .iter()
+            .flat_map(|group| self.subgroups(group))
+        {
             for op in self.operations(&group) {
                 entries.extend(self.roles().iter().map(|&replicas| Entry {
                     group: group.clone(),
@@ -98,25 +102,28 @@ impl Split {
         entries
     }
 
-    fn parts<'a>(self, group: &'a Group<'a>) -> Vec<GroupRef<'a>> {
+    fn subgroups<'a>(self, group: &'a Group<'a>) -> Vec<GroupRef<'a>> {
         let by_directory = self.by_directory || self.by_trial;
-        let mut parts = grouped_by(group.runs.clone(), |run| {
-            (
-                by_directory.then_some(run.source),
-                self.by_trial.then_some(run.config().trial),
-            )
+        let mut subgroups = grouped_by(group.runs.clone(), |run| {
+            let directory = if by_directory { Some(run.source) } else { None };
+            let trial = if self.by_trial {
+                Some(run.config().trial)
+            } else {
+                None
+            };
+            (directory, trial)
         });
         if self.is_over_time {
-            for runs in &mut parts {
+            for runs in &mut subgroups {
                 // As in a report, the first valid trial stands for the others.
                 runs.sort_by_key(|run| !run.valid());
                 runs.truncate(1);
             }
         }
-        if parts[0].len() == group.runs.len() {
+        if subgroups[0].len() == group.runs.len() {
             return vec![GroupRef::Reported(group)];
         }
-        parts
+        subgroups
             .into_iter()
             .map(|runs| Group::new(runs).into())
             .collect()

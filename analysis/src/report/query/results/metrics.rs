@@ -114,13 +114,18 @@ impl<'a> Entry<'a> {
         } else {
             metric
         };
-        let with_extra_runs = self.group.with_usable_invalid_runs(metric);
-        with_extra_runs.map_or_else(|| self.group.clone(), GroupRef::from)
+        match self.group.with_usable_invalid_runs(metric) {
+            Some(with_extra_runs) => GroupRef::from(with_extra_runs),
+            None => self.group.clone(),
+        }
     }
 
     fn failed_audit(&self) -> Option<Flag> {
         let has_failed = self.group.runs.iter().any(|run| !run.audit_ok_or_skipped());
-        has_failed.then_some(Flag::FailedAudit)
+        if !has_failed {
+            return None;
+        }
+        Some(Flag::FailedAudit)
     }
 
     fn read_search(&self, search: &Capacity<'_>) -> Reading {
@@ -149,7 +154,10 @@ impl<'a> Entry<'a> {
                 .iter()
                 .all(|run| metric.trial_value(run, self.op).is_none())
         {
-            return keeps_row_without(metric, &group).then(Reading::default);
+            if keeps_row_without(metric, &group) {
+                return Some(Reading::default());
+            }
+            return None;
         }
         let lacks_histograms = matches!(metric, Metric::Response(_))
             && group

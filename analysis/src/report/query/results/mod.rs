@@ -81,7 +81,10 @@ impl Dataset for Results<'_> {
     }
 
     fn metrics_limited_by(&self) -> Option<&'static str> {
-        self.split.by_role.then_some(ROLE)
+        if !self.split.by_role {
+            return None;
+        }
+        Some(ROLE)
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
@@ -94,21 +97,25 @@ impl Dataset for Results<'_> {
             && entry.op == base.op
             && entry.replicas == base.replicas
         {
-            let found = difference(
+            let comparison = difference(
                 &entry.runs_for(metric),
                 &base.runs_for(metric),
                 entry.op,
                 metric,
             )?;
-            return Some(found.ratio);
+            return Some(comparison.ratio);
         }
         let dividend = entry.read(metric)?.estimate?;
         let divisor = base.read(metric)?.estimate?;
-        (divisor.value > 0.0).then(|| Estimate {
-            value: dividend.value / divisor.value,
-            interval: None,
-            trials: dividend.trials.min(divisor.trials),
-        })
+        if divisor.value > 0.0 {
+            Some(Estimate {
+                value: dividend.value / divisor.value,
+                interval: None,
+                trials: dividend.trials.min(divisor.trials),
+            })
+        } else {
+            None
+        }
     }
 
     fn annotate(&self, rows: &[Row]) -> Annotations {

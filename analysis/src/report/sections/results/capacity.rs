@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, capacities};
-use crate::lists::{distinct, grouped_by, join_filled, listed, present, text_if};
+use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
@@ -27,16 +27,16 @@ const COLUMNS: [Column; 4] = [
 ];
 
 /// The searched configurations of a report.
-pub(super) struct Searched<'a> {
-    /// Each has a name that says how it differs from the others. A single one has an empty name.
-    pub(super) named: Vec<(String, Capacity<'a>)>,
-    /// The first setting in which they differ, as the value of `plot --x`.
+pub(super) struct Capacities<'a> {
+    /// Each capacity, labelled by the settings that distinguish it. A single one has no label.
+    pub(super) configurations: Vec<(String, Capacity<'a>)>,
+    /// The first setting in which the configurations differ, as the value of `plot --x`.
     axis: &'static str,
     /// A sentence with the SLO, if all have the same.
     slo: String,
 }
 
-impl<'a> Searched<'a> {
+impl<'a> Capacities<'a> {
     pub(super) fn new(context: &Context<'a>) -> Self {
         let mut all = capacities(context.data);
         let groups: Vec<Group<'_>> = all.iter().filter_map(first_probe).collect();
@@ -70,7 +70,7 @@ impl<'a> Searched<'a> {
                 );
             }
         }
-        Searched {
+        Capacities {
             axis: match keys.first() {
                 Some(key) => key.name(),
                 None if slos.len() > 1 => "slo",
@@ -80,7 +80,7 @@ impl<'a> Searched<'a> {
                 [slo] if !slo.is_empty() => format!(" SLO: {slo}."),
                 _ => String::new(),
             },
-            named: names.into_iter().zip(all).collect(),
+            configurations: names.into_iter().zip(all).collect(),
         }
     }
 }
@@ -126,23 +126,34 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
 
 /// Gives the highest rate of each configuration, and the SLO.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let Searched { named, slo, .. } = Searched::new(context);
-    let sentences = named
+    let Capacities {
+        configurations,
+        slo,
+        ..
+    } = Capacities::new(context);
+    let sentences = configurations
         .iter()
         .map(|(name, capacity)| sentence(name, capacity));
-    (!named.is_empty()).then(|| join_filled(sentences, " ") + &slo)
+    if configurations.is_empty() {
+        return None;
+    }
+    Some(join_filled(sentences, " ") + &slo)
 }
 
 /// The highest rates, if there are several.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let Searched { named, slo, .. } = Searched::new(context);
+    let Capacities {
+        configurations,
+        slo,
+        ..
+    } = Capacities::new(context);
     let groups = context.select(|group| context.source(group).is_search());
     let mut table = context.table(TableId::Capacity, "", &groups, &COLUMNS);
     // The probes above the highest rate are meant to be overloaded.
     table.notes.clear();
     table.caveats.clear();
     table.caption = Text::plain(format!("{CAPTION}{slo}"));
-    if named.len() < 2 {
+    if configurations.len() < 2 {
         return table.without_empty_columns();
     }
     let layout = TableLayout {
@@ -152,14 +163,19 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table.command =
         View::new(&Results::new(context), command_paths(context)).table_command(&layout);
     let mut named_caveats = Vec::new();
-    for (name, capacity) in &named {
+    for (name, capacity) in &configurations {
         let rate = capacity.rate_per_s();
         let rates = capacity.rates_per_s();
-        let caveats = present([
-            rate.is_none().then(|| "no rate was found".to_owned()),
-            capacity.cap().map(|cap| format!("lower bound; {cap}")),
-            capacity.is_unstable().then(|| "unstable".to_owned()),
-        ]);
+        let mut caveats = Vec::new();
+        if rate.is_none() {
+            caveats.push("no rate was found".to_owned());
+        }
+        if let Some(cap) = capacity.cap() {
+            caveats.push(format!("lower bound; {cap}"));
+        }
+        if capacity.is_unstable() {
+            caveats.push("unstable".to_owned());
+        }
         let is_marked = !caveats.is_empty();
         named_caveats.extend(caveats.into_iter().map(|caveat| (name, caveat)));
         let rate = rate
@@ -188,8 +204,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Plots the highest rates, if there are several.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let Searched { named, axis, .. } = Searched::new(context);
-    if named.len() < 2 {
+    let Capacities {
+        configurations,
+        axis,
+        ..
+    } = Capacities::new(context);
+    if configurations.len() < 2 {
         return Vec::new();
     }
     let layout = PlotLayout {

@@ -36,7 +36,10 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
     ];
     let passed = counts.into_iter().filter(|(count, _)| *count > 0);
     let text = listed(passed.map(|(count, noun)| pluralize(count, noun)), "and");
-    (!text.is_empty()).then_some(text)
+    if text.is_empty() {
+        return None;
+    }
+    Some(text)
 }
 
 /// The results of the audits.
@@ -72,7 +75,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         }));
     }
     if !partly_audited.is_empty() {
-        let shares = partly_audited
+        let replica_counts = partly_audited
             .iter()
             .map(|(read, all)| format!("{read} of {all}"));
         let systems =
@@ -83,7 +86,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         sentences.push(Text::warning(format!(
             "In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{reason}",
             pluralize(partly_audited.len(), "run"),
-listed(distinct(shares), "or")
+            listed(distinct(replica_counts), "or")
         )));
     }
     let cluster_runs = runs().filter(|run| run.has_replicas_to_audit());
@@ -91,9 +94,9 @@ listed(distinct(shares), "or")
         .filter(|run| run.audit_ok_or_skipped() && !run.audited())
         .count();
     if skipped > 0 {
-        let plural = if skipped == 1 { "run was" } else { "runs were" };
+        let runs_were = if skipped == 1 { "run was" } else { "runs were" };
         sentences.push(Text::warning(format!(
-            "{skipped} {plural} not audited, so the stored data is unverified."
+            "{skipped} {runs_were} not audited, so the stored data is unverified."
         )));
     }
     sentences

@@ -69,18 +69,19 @@ pub(crate) fn undelivered_warning(context: &Context<'_>) -> Option<String> {
     let op = seen();
     let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
     let undelivered = sum(rows().map(|row| row.unfinished));
-    (undelivered > 0).then(|| {
-        format!(
-            "{} of {} deliveries did not arrive before their run ended. Polling clients that fall behind need catch_up = true.",
-            count(undelivered),
-            count(sum([undelivered, sum(rows().map(|row| row.ok))].into_iter()))
-        )
-    })
+    if undelivered == 0 {
+        return None;
+    }
+    Some(format!(
+        "{} of {} deliveries did not arrive before their run ended. Polling clients that fall behind need catch_up = true.",
+        count(undelivered),
+        count(sum([undelivered, sum(rows().map(|row| row.ok))].into_iter()))
+    ))
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(has_deliveries);
-    // Programs read the usual percentiles, so they stay beside the chosen ones.
+    // Programs read the default percentiles, so they stay beside the chosen ones.
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentile_columns = percentiles.iter().map(|percentile| Column {
         head: Column::percentile("", *percentile).head,

@@ -36,7 +36,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let trials = group.per_trial(|run| {
             let cores = run.config().cluster_cpu_cores;
             let seconds = run.config().duration_s;
-            (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
+            if cores > 0.0 {
+                Some((run.ok_per_s() * seconds, cores * seconds))
+            } else {
+                None
+            }
         });
         let [per_cpu_s, interval] = estimate(stats::rate(&trials));
         let [memory, _] = cells::measurement(&group.measure(ALL, Metric::Memory(Replicas::All)));
@@ -50,8 +54,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             mean(group.per_trial(|run| Some(run.config().generator_cpu_cores))),
             mean(group.per_trial(|run| per_message(run, |replica| replica.log_bytes))),
             mean(group.per_trial(|run| {
-                let syncs = per_message(run, |replica| replica.fdatasyncs)?;
-                (syncs > 0.0).then_some(1.0 / syncs)
+                let fsyncs = per_message(run, |replica| replica.fdatasyncs)?;
+                if fsyncs > 0.0 {
+                    Some(1.0 / fsyncs)
+                } else {
+                    None
+                }
             })),
             Cell::number(leader_cpu_us_per_op(group)),
             memory,
@@ -65,5 +73,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 fn per_message(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
     let sends_per_s = run.row(SEND)?.ok_per_s;
     let per_s = replica_rate(run, counter)?;
-    (sends_per_s > 0.0).then_some(per_s / sends_per_s)
+    if sends_per_s > 0.0 {
+        Some(per_s / sends_per_s)
+    } else {
+        None
+    }
 }

@@ -43,7 +43,7 @@ const COLUMNS: [Column; 13] = [
 ];
 
 /// Split votes are named as a cause if the mean number of terms is higher by at least this much.
-const CLEARLY_MORE_TERMS: f64 = 0.5;
+const MIN_EXTRA_TERMS: f64 = 0.5;
 
 const SEPARATE_EXPERIMENT: &str = "\
 The write outage comes from a separate experiment under load, whose cluster and election timeout \
@@ -80,7 +80,7 @@ impl Elections<'_, '_> {
             ms if ms.is_finite() => sig3(ms),
             _ => format!("over {}", all_digits(self.limit_ms())),
         };
-        let name = text_if(timeout(self.group)[0].is_some(), "timeout ");
+        let name = text_if(self.group.config().election_min_ms.is_some(), "timeout ");
         format!("{time} ms ({name}{})", timeout_label(self.group))
     }
 
@@ -283,19 +283,28 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     let wide = all.iter().max_by_key(width)?;
     let narrow_terms = narrow.mean_terms()?;
     let wide_terms = wide.mean_terms()?;
-    (width(&narrow) < width(&wide) && narrow_terms >= wide_terms + CLEARLY_MORE_TERMS).then(|| {
-        format!(
-            "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
-            sig3(narrow_terms), narrow.label, sig3(wide_terms), wide.label
-        )
-    })
+    let has_more_split_votes =
+        width(&narrow) < width(&wide) && narrow_terms >= wide_terms + MIN_EXTRA_TERMS;
+    if !has_more_split_votes {
+        return None;
+    }
+    Some(format!(
+        "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
+        sig3(narrow_terms),
+        narrow.label,
+        sig3(wide_terms),
+        wide.label
+    ))
 }
 
 /// Readers would expect an outage to last at least as long as an election.
 pub(crate) fn contrast_with_failover(context: &Context<'_>) -> Option<String> {
     let has_both =
         !by_configuration(context).is_empty() && failover::main_groups(context).is_some();
-    has_both.then(|| SEPARATE_EXPERIMENT.to_owned())
+    if !has_both {
+        return None;
+    }
+    Some(SEPARATE_EXPERIMENT.to_owned())
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -331,7 +340,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             time(percentile(&elections.times(|row| row.first_write_ms), 50)),
             Cell::count(elections.without_winner()),
             Cell::Number(Number::setting(elections.limit_ms())),
-            Cell::number((!polling_errors.is_empty()).then(|| percentile(&polling_errors, 99))),
+            Cell::number(if polling_errors.is_empty() {
+                None
+            } else {
+                Some(percentile(&polling_errors, 99))
+            }),
             cells::trials_of(usable_runs(elections.group).count(), elections.group),
         ]);
     }
@@ -353,5 +366,11 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let series: Vec<Series> = by_configuration(context).iter().map(series).collect();
     let heading = heading("elections", "Leader election time");
     let caption = "Cumulative distribution for each election timeout.";
-    (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), caption))
+    if series.is_empty() {
+        return None;
+    }
+    Some(Figure::from_plot(
+        cumulative::draw(&heading, &series),
+        caption,
+    ))
 }

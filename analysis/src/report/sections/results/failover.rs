@@ -88,7 +88,11 @@ fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
 /// Returns when a new leader was first seen, if the clients' outage lasted much longer.
 pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
     let ms = mean_of(group, Measurement::NewLeaderMs)?;
-    (outage_ms(group)?.value > LONGER_THAN_ELECTION * ms + JITTER_MS).then_some(ms)
+    if outage_ms(group)?.value > LONGER_THAN_ELECTION * ms + JITTER_MS {
+        Some(ms)
+    } else {
+        None
+    }
 }
 
 /// Returns `more than ` if the group's outage times are only lower bounds.
@@ -246,7 +250,7 @@ fn sets_with_outage<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>>
 }
 
 /// Returns the configurations of the answer: several systems with the same faults, or else the
-/// usual cluster.
+/// cluster of the default size.
 pub(crate) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
     let sets = first_directory_sets(context).into_iter();
     sets.min_by_key(|set| {
@@ -262,8 +266,7 @@ fn first_directory_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'
     keep_first_directory(sets_with_outage(context), |set| set[0].directory())
 }
 
-/// Describes a group's faults. It adds the settings, if the same faults were measured with others
-/// too.
+/// Describes a group's faults. Adds its settings if other configurations had the same faults.
 pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut similar = first_directory_sets(context).concat();
     similar.retain(|other| faults(other) == faults(group));
@@ -274,7 +277,7 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
         )
 }
 
-/// Gives the usual cluster's mean outage, without the details of its load.
+/// Gives the main configuration's mean outage, without the details of its load.
 pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = main_groups(context)?[0];
     if any_lost_quorum(group) {
@@ -392,14 +395,15 @@ fn comparison_sentence(
             text += &format!(" with {}", group.config().system);
             // Only the first range is named, so that the sentence fits into a terminal.
             let name = text_if(std::ptr::eq(*group, first), "election timeout ");
-            notes.extend(
-                election_timeout_ms(group.config())
-                    .map(|[min, max]| format!("{name}{min}–{max} ms")),
-            );
+            if let Some([min, max]) = election_timeout_ms(group.config()) {
+                notes.push(format!("{name}{min}–{max} ms"));
+            }
         } else {
             notes.push(label_among(group, groups, None));
         }
-        notes.extend(early_leader_ms(group).map(|ms| format!("new leader after {} ms", sig3(ms))));
+        if let Some(ms) = early_leader_ms(group) {
+            notes.push(format!("new leader after {} ms", sig3(ms)));
+        }
         text + &text_if(!notes.is_empty(), format!(" ({})", notes.join("; ")))
     };
     let times = if only_systems_differ {
@@ -449,10 +453,10 @@ pub(super) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
     let may_hang =
         events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
     // An attempt may have begun a little before the fault.
-    let is_reached = trial_outages_ms(group)
+    let reaches_retry_timeout = trial_outages_ms(group)
         .iter()
         .any(|ms| *ms >= 0.9 * limit as f64);
-    let may_explain_outage = is_reached || early_leader_ms(group).is_some();
+    let may_explain_outage = reaches_retry_timeout || early_leader_ms(group).is_some();
     if !may_hang || !may_explain_outage {
         return None;
     }

@@ -7,7 +7,7 @@ use telegraft_formats::results::searches;
 use telegraft_formats::results::{LatencyUs, Percentile, ProbeRow};
 use telegraft_formats::workload::Slo;
 
-use super::capacity::Searched;
+use super::capacity::Capacities;
 use crate::groups::group::pooled;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
@@ -39,13 +39,20 @@ fn latency(
     op: &Op,
     percentile: Percentile,
 ) -> LatencyUs {
-    match RECORDED
-        .iter()
-        .position(|recorded| percentile == (*recorded).into())
-    {
-        Some(nth) if op == ALL => [probe.p50_us, probe.p99_us, probe.p999_us][nth],
-        _ => pooled(capacity.run(probe).as_slice(), op, "")
-            .map_or(LatencyUs::None, |latencies| latencies.at(percentile)),
+    if op == ALL {
+        for (per_mille, recorded) in [
+            (P50, probe.p50_us),
+            (P99, probe.p99_us),
+            (P999, probe.p999_us),
+        ] {
+            if percentile == Percentile::per_mille(per_mille) {
+                return recorded;
+            }
+        }
+    }
+    match pooled(capacity.run(probe).as_slice(), op, "") {
+        Some(latencies) => latencies.at(percentile),
+        None => LatencyUs::None,
     }
 }
 
@@ -97,9 +104,9 @@ fn deciding_limit(capacity: &Capacity<'_>) -> Option<LatencyLimit> {
 
 /// Plots the probes of each directory.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let searched = Searched::new(context);
-    searched
-        .named
+    let capacities = Capacities::new(context);
+    capacities
+        .configurations
         .iter()
         .enumerate()
         .map(|(nth, (name, capacity))| figure(nth, name, capacity))
@@ -113,7 +120,7 @@ fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
     let point = |probe: &ProbeRow| search::Point {
         offered_per_s: probe.rate_per_s,
         latency: latency_in_plot(latency(capacity, probe, op, percentile)),
-        meets: probe.valid.then_some(probe.meets),
+        meets: if probe.valid { Some(probe.meets) } else { None },
     };
     let operations = if op == ALL {
         "all operations"
@@ -157,7 +164,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     columns.push(Column::text("meets_slo", "meets SLO"));
     columns.push(Column::text("why", "reason"));
     let mut table = context.table(TableId::FindMax, CAPTION, &groups, &columns);
-    for (name, capacity) in Searched::new(context).named {
+    for (name, capacity) in Capacities::new(context).configurations {
         let searches = searches::split(&capacity.source.probes);
         let mut probes: Vec<(usize, &ProbeRow)> = Vec::new();
         for (number, search) in (1..).zip(&searches) {

@@ -54,8 +54,8 @@ fn lower_bound_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
         return None;
     }
     if row.places().is_some() {
-        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes that
-        // floor.
+        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes
+        // their lower bound.
         return None;
     }
     let run = group.runs[0];
@@ -115,7 +115,7 @@ pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
     rows.iter().map(|(group, _)| group.directory()).collect()
 }
 
-/// Compares each configuration with its floor.
+/// Compares each configuration with its lower bound.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     table_of(context, with_lower_bounds(context), cells::system)
 }
@@ -187,7 +187,7 @@ fn table_of(
 }
 
 /// Returns the configurations of a user's program that differ only in the round trip. They have no
-/// floor, because the files do not say how the program uses its disk.
+/// lower bound, because the files do not say how the program uses its disk.
 pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut curves = context.curves_of(Setting::Rtt);
     curves.retain(|curve| has_system_file(curve[0].config()) && context.is_subject(curve[0]));
@@ -209,8 +209,8 @@ pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
         .next()
 }
 
-/// Says how far a single client's sends are above the floor, or else how they grow with the round
-/// trip.
+/// Says how far a single client's sends are above the lower bound, or else how their latency grows
+/// with the RTT.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [near, .., far] = by_round_trip(context)[..] {
         let change = english::change(&[Setting::Rtt], far.config(), near.config());

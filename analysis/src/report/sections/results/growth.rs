@@ -45,7 +45,7 @@ enum Task {
     Replace,
 }
 
-/// A part of a run in which the cluster does one thing.
+/// The time span of one maintenance task.
 #[derive(Clone, Copy, Debug)]
 struct Phase {
     task: Task,
@@ -130,8 +130,12 @@ fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let mut p50 = Vec::new();
     let mut p99 = Vec::new();
     for second in seconds {
-        p50.extend(second.p50_us.map(ms));
-        p99.extend(known_us(second.p99()).map(ms));
+        if let Some(us) = second.p50_us {
+            p50.push(ms(us));
+        }
+        if let Some(us) = known_us(second.p99()) {
+            p99.push(ms(us));
+        }
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
     let entries = timeline.replicas.values().flatten().filter(|second| {
@@ -203,8 +207,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let ratio =
             |task| Some(measure_phase(run, Some(task))?.p99_ms / measure_phase(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
-        restarts
-            .extend(measure_phase(run, Some(Task::Restart)).and_then(|restart| restart.duration_s));
+        if let Some(restart) = measure_phase(run, Some(Task::Restart))
+            && let Some(duration_s) = restart.duration_s
+        {
+            restarts.push(duration_s);
+        }
     }
     let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
     let mut text = format!(
@@ -272,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_lasts_from_the_event_to_the_end_of_its_replica() {
+    fn a_phase_ends_when_its_replica_completes_the_task() {
         let events = [
             event(2.0, EventKind::Restart, 1, "follower"),
             event(2.1, EventKind::Start, 1, ""),

@@ -47,8 +47,9 @@ const ID_COLUMNS: [Column; 3] = [
 pub(crate) fn response(context: &Context<'_>) -> Table {
     let groups = context.all();
     let mut table = percentile_table(context, TableId::Latency, RESPONSE_CAPTION, &groups, "");
-    let delay = generator_delay(&groups);
-    table.notes.extend(delay.map(Text::plain));
+    if let Some(note) = generator_delay(&groups) {
+        table.notes.push(Text::plain(note));
+    }
     table
 }
 
@@ -241,20 +242,24 @@ pub(crate) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'
 /// Gives the latency of the main configuration, or the delivery latency if that was measured.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let group = main_group(context)?;
-    deliveries(context).or_else(|| {
-        let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
-        let load = conditions(context, group, &group.config().workload)?;
-        let times = format!("{} ({load}).", times.join(", "));
-        Some(pool_wait_caveat(context).map_or(times.clone(), |waits| format!("{times} {waits}")))
-    })
+    if let Some(delivery_latency) = deliveries(context) {
+        return Some(delivery_latency);
+    }
+    let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
+    let load = conditions(context, group, &group.config().workload)?;
+    let times = format!("{} ({load}).", times.join(", "));
+    match pool_wait_caveat(context) {
+        Some(caveat) => Some(format!("{times} {caveat}")),
+        None => Some(times),
+    }
 }
 
-/// Says how long a message takes to the members of its room, if that was measured.
+/// Gives the delivery latency, if it was measured.
 pub(crate) fn deliveries(context: &Context<'_>) -> Option<String> {
     delivery::answer(context, main_group(context)?.directory())
 }
 
-/// Returns a caveat if the usual cluster's operations waited for the generator's connections.
+/// Returns a caveat if the main cluster's operations waited for the generator's connections.
 pub(crate) fn pool_wait_caveat(context: &Context<'_>) -> Option<String> {
     let mut causes = main_group(context)?
         .valid_runs
@@ -262,7 +267,10 @@ pub(crate) fn pool_wait_caveat(context: &Context<'_>) -> Option<String> {
         .flat_map(|run| run.causes());
     let has_waited =
         causes.any(|cause| matches!(cause, Cause::Connections(..) | Cause::Opening(_)));
-    has_waited.then(|| POOL_WAIT_CAVEAT.to_owned())
+    if !has_waited {
+        return None;
+    }
+    Some(POOL_WAIT_CAVEAT.to_owned())
 }
 
 /// Gives the load of a group, which it calls by `label`, and its response times.
@@ -303,7 +311,10 @@ fn percentiles(
         LatencyUs::None => None,
     });
     let times: Vec<String> = known.collect();
-    (!times.is_empty()).then_some(times)
+    if times.is_empty() {
+        return None;
+    }
+    Some(times)
 }
 
 /// Names the load, the cluster and the caveats of a group's percentiles:
@@ -332,7 +343,8 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     parts.extend(phrases::few_trials(group.valid_runs.len()));
     let pooled = group.latencies(op, "")?;
     let mut shown = context.data.percentiles_or(&[P99]).into_iter();
-    let sparse = shown.find(|percentile| pooled.has_few_samples(*percentile));
-    parts.extend(sparse.map(|percentile| format!("too few samples for a {}", percentile.name())));
+    if let Some(percentile) = shown.find(|percentile| pooled.has_few_samples(*percentile)) {
+        parts.push(format!("too few samples for a {}", percentile.name()));
+    }
     Some(parts.join(", "))
 }

@@ -34,7 +34,7 @@ struct Row<'c, 'a> {
     places: Places,
     kind: Kind,
     /// The replica that the clients talk to.
-    entry: u64,
+    entry_replica: u64,
     lower_bound_ms: f64,
     /// When the last replica has stored an entry.
     slowest: Duration,
@@ -83,10 +83,11 @@ impl<'c, 'a> Row<'c, 'a> {
             )?,
         };
         let op = OrOther::Known(Operation::Kind(kind));
+        let (entry_replica, _) = places.entry(targets)?;
         Some(Row {
             group,
             kind,
-            entry: places.entry(targets)?.0,
+            entry_replica,
             lower_bound_ms: to_ms(lower_bound),
             slowest: places.slowest(uniform_delays),
             p50_ms: response_ms(group, &op, P50)?,
@@ -172,7 +173,8 @@ fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
             .iter()
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
         let comparison = difference(worst.group, base.group, SEND, Metric::P50)?;
-        let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
+        let slowest_clause =
+            |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
         let effect = match phrases::insignificant_change(comparison) {
             Some(change) => format!("shows {change}"),
             None => format!("is {}", phrases::latency(comparison)),
@@ -182,7 +184,7 @@ fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
              with a minority of replicas distant or slow, the median {effect}{}.",
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
-            medians(others, answer),
+            medians(others, slowest_clause),
             phrases::caveat_clause(&[comparison])
         ))
     };
@@ -216,12 +218,12 @@ fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
         set.sort_by(|one, other| other.lower_bound_ms.total_cmp(&one.lower_bound_ms));
         let first = set[0];
         let leader = first.replica(first.places.leader(), site_name);
-        let target = if first.entry == first.places.leader() {
+        let target = if first.entry_replica == first.places.leader() {
             format!("the leader in {leader}")
         } else {
             format!(
                 "the follower in {} (leader in {leader})",
-                first.replica(first.entry, site_name)
+                first.replica(first.entry_replica, site_name)
             )
         };
         let latencies = medians(&set, |row| format!("for a {}", row.operation()));
@@ -349,11 +351,15 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             Cell::text(id),
             Cell::text(row.replica(row.places.leader(), spell_site)),
             Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
-            Cell::text(row.replica(row.entry, spell_site)),
+            Cell::text(row.replica(row.entry_replica, spell_site)),
             Cell::number(Some(row.lower_bound_ms)),
             Cell::number(Some(row.p50_ms)),
             Cell::number(Some(row.p50_ms - row.lower_bound_ms)),
-            Cell::number((row.kind == Kind::Send).then(|| to_ms(row.slowest))),
+            Cell::number(if row.kind == Kind::Send {
+                Some(to_ms(row.slowest))
+            } else {
+                None
+            }),
         ]);
     }
     table.columns[1].labels = labels;

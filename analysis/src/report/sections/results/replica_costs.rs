@@ -23,8 +23,10 @@ const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 
 
 /// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let usual = context.main_groups().into_iter();
-    let mut rows: Vec<_> = usual.filter_map(|group| sizes_of(context, group)).collect();
+    let main_groups = context.main_groups().into_iter();
+    let mut rows: Vec<_> = main_groups
+        .filter_map(|group| sizes_of(context, group))
+        .collect();
     if let [cpu_limited, _] = &curves(context)[..] {
         rows.push(cpu_limited.clone());
     }
@@ -112,8 +114,8 @@ pub(crate) fn change(comparison: Difference) -> String {
 fn name(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.config();
     let mut parts = vec![row.workload.clone()];
-    let is_obvious = is_default(row) && context.is_subject(group);
-    if !is_obvious {
+    let is_system_implied = is_default(row) && context.is_subject(group);
+    if !is_system_implied {
         parts.push(row.system.to_string());
     }
     let mut named = context.named_in_label(group);

@@ -41,7 +41,7 @@ pub(crate) const RATIO_COLUMNS: [Column; 9] = [
     Column::text("p99_ratio_from", "p99 ratio computed from").page_only(),
 ];
 
-/// Compares each number of replicas with the usual one.
+/// Compares each number of replicas with the default cluster size.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let pairs = pairs(context);
     let groups: Vec<&Group<'_>> = pairs
@@ -89,11 +89,14 @@ pub(crate) fn sizes_of<'c, 'a>(
     let mut groups =
         context.select(|group| same_but_replicas(group, main) && !group.valid_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
-    (groups.len() > 1).then_some(groups)
+    if groups.len() < 2 {
+        return None;
+    }
+    Some(groups)
 }
 
-/// Returns the sizes of the first usual cluster that was measured in several. Closed loops come
-/// first. If they were also measured with CPU limits, that curve comes before the one without.
+/// Returns one main configuration at each measured cluster size, preferring closed loops. If it
+/// was also measured with CPU limits, the curve with limits comes first.
 pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut main = context.main_groups();
     main.sort_by_key(|group| (group.directory(), group.is_open()));
@@ -292,11 +295,11 @@ impl<'a> CpuLimitComparison<'a> {
 
     /// For example `at 0.1 CPU per replica, throughput is 26 % lower with 5`.
     fn effect(self) -> String {
-        let side = format!(" with {}", self.row.replicas);
+        let size_phrase = format!(" with {}", self.row.replicas);
         format!(
             "at {} CPU per replica, throughput is {}{}",
             Setting::Cpus.amount(self.row),
-            phrases::lower_or_higher(self.with_limits, PER_SECOND, &side),
+            phrases::lower_or_higher(self.with_limits, PER_SECOND, &size_phrase),
             phrases::caveat_clause(&[self.with_limits])
         )
     }
@@ -325,7 +328,7 @@ impl<'a> CpuLimitComparison<'a> {
 enum Understatement {
     /// The leader's CPU time per operation without limits suggests this loss.
     Suggested { percent: f64, replicas: usize },
-    /// These times were not measured.
+    /// The leader's CPU time without limits was not measured.
     Unchecked,
 }
 
@@ -361,16 +364,22 @@ fn understatement(curves: &[Vec<&Group<'_>>]) -> Option<Understatement> {
     let [measured_percent, percent] =
         [measured.ratio.value, expected].map(|ratio| ((1.0 - ratio) * 100.0).round());
     let replicas = largest.config().replicas;
-    (percent > measured_percent.max(0.0)).then_some(Understatement::Suggested { percent, replicas })
+    if percent > measured_percent.max(0.0) {
+        Some(Understatement::Suggested { percent, replicas })
+    } else {
+        None
+    }
 }
 
-/// Adds the cost without CPU limits to that with them, or says that the replicas competed for CPU.
+/// Gives the replication cost without CPU limits, or says that the replicas competed for CPU.
 pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let unlimited_effect = curves.get(1).and_then(|sizes| {
         let (effect, ratios) = effect(context, sizes)?;
-        let contention_clause =
-            sharing::contention(context, sizes).map_or("", |_| ", the replicas compete for CPU");
+        let contention_clause = text_if(
+            sharing::contention(context, sizes).is_some(),
+            ", the replicas compete for CPU",
+        );
         Some(format!(
             "Without CPU limits{contention_clause}: {effect}{}.",
             phrases::caveat_clause(&ratios)
@@ -388,7 +397,7 @@ pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
-/// Compares the usual and the largest cluster with the smallest, and returns the ratios too. For
+/// Compares the default and the largest cluster with the smallest, and returns the ratios too. For
 /// open loops, it compares the median of the largest.
 fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
     let smallest = *sizes.first()?;
@@ -405,15 +414,19 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
     }
     let mut parts = Vec::new();
     let mut ratios = Vec::new();
-    let named = [USUAL_REPLICAS, largest.config().replicas];
+    let reported_sizes = [USUAL_REPLICAS, largest.config().replicas];
     for larger in sizes[1..]
         .iter()
-        .filter(|cluster| named.contains(&cluster.config().replicas))
+        .filter(|cluster| reported_sizes.contains(&cluster.config().replicas))
     {
         let comparison = difference(larger, smallest, main_op(larger), Metric::OkPerS)?;
         ratios.push(comparison);
-        let side = format!(" with {}", larger.config().replicas);
-        parts.push(phrases::lower_or_higher(comparison, PER_SECOND, &side));
+        let size_phrase = format!(" with {}", larger.config().replicas);
+        parts.push(phrases::lower_or_higher(
+            comparison,
+            PER_SECOND,
+            &size_phrase,
+        ));
     }
     let base = phrases::replicas(context, smallest);
     let changes = parts.join(", and ");
@@ -421,7 +434,7 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
     Some((text, ratios))
 }
 
-/// Pairs each group with the one that differs only in the number of replicas and has the usual
+/// Pairs each group with the one that differs only in the number of replicas and has the default
 /// number, or else the smallest one.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
     let with_base = |group: &'c Group<'a>| {
@@ -430,7 +443,10 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c
         let size = |cluster: &Group<'_>| cluster.config().replicas;
         let base =
             similar.min_by_key(|cluster| (size(cluster) != USUAL_REPLICAS, size(cluster)))?;
-        (size(base) != size(group)).then_some((group, base))
+        if size(base) == size(group) {
+            return None;
+        }
+        Some((group, base))
     };
     let groups = context.select(|group| !group.is_null_system() && !group.is_stress());
     groups.into_iter().filter_map(with_base).collect()

@@ -169,8 +169,13 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
     synced: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
     let has_fsync = |group: &Group<'_>| group.config().durability != LogStorage::NotSynced;
-    let mut others = context.groups.iter().filter(|group| !has_fsync(group));
-    others.find(|group| has_fsync(synced) && same_but(group, synced, &[Setting::Durability]))
+    if !has_fsync(synced) {
+        return None;
+    }
+    context
+        .groups
+        .iter()
+        .find(|group| !has_fsync(group) && same_but(group, synced, &[Setting::Durability]))
 }
 
 /// Compares throughput with and without fsync.

@@ -25,7 +25,11 @@ pub(crate) fn leader_cpu_us_per_op(group: &Group<'_>) -> Option<f64> {
         Some((run.ok_per_s() * seconds, cores * seconds))
     });
     let per_cpu_s = stats::rate(&trials)?.value;
-    (per_cpu_s > 0.0).then(|| 1e6 / per_cpu_s)
+    if per_cpu_s > 0.0 {
+        Some(1e6 / per_cpu_s)
+    } else {
+        None
+    }
 }
 
 /// Whether the replicas competed for the CPUs of one machine.
@@ -55,7 +59,10 @@ pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<
         }
         None => "the replicas competed for CPU",
     };
-    competed(context, largest).then_some(text)
+    if !competed(context, largest) {
+        return None;
+    }
+    Some(text)
 }
 
 /// Plots relative throughput by number of replicas, with and without CPU limits.

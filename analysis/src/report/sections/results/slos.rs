@@ -1,4 +1,4 @@
-//! Whether each configuration met the service levels of its workload.
+//! Whether each configuration met the SLOs of its workload.
 
 use crate::groups::group::Group;
 use crate::input::goals::pooled_slo_misses;
@@ -39,7 +39,10 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
         Some(workload) if must_pool => pooled_slo_misses(workload, &runs),
         _ => None,
     };
-    (!runs.is_empty()).then(|| SloVerdict {
+    if runs.is_empty() {
+        return None;
+    }
+    Some(SloVerdict {
         group,
         trials: runs.len(),
         misses: pooled_misses.unwrap_or(trial_misses),

@@ -81,8 +81,8 @@ pub(crate) fn ratio_basis(share: Difference) -> String {
     text_if(share.differs_from_rows, figures)
 }
 
-/// Returns the usual closed loops that differ from the first one only in their workloads.
-fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+/// Returns the main closed loops that differ from the first one only in their workloads.
+fn comparable_closed_loops<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let key = |group: &Group<'_>| {
         let load = phrases::load(context, group, &[]);
         (
@@ -97,9 +97,9 @@ fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     groups
 }
 
-/// Names the throughput of the usual cluster.
+/// Names the throughput of the main configuration.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let mut groups = similar_closed(context);
+    let mut groups = comparable_closed_loops(context);
     let first = *groups.first()?;
     groups.truncate(MAX_WORKLOADS);
     let name = |nth: usize| &groups[nth].config().workload;
@@ -127,7 +127,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Compares the workload that has the fewest sends with the similar one that has the most.
 pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
-    let mut groups = similar_closed(context);
+    let mut groups = comparable_closed_loops(context);
     groups.sort_by(|one, other| {
         share_of_sends(context, one).total_cmp(&share_of_sends(context, other))
     });

@@ -41,7 +41,10 @@ pub(crate) fn means(group: &Group<'_>) -> StageMeans {
 fn leader(stages: &[StageRow]) -> Option<u64> {
     let commits = stages.iter().filter(|row| row.stage == "commit");
     let busiest = commits.max_by_key(|row| row.count)?;
-    (busiest.count > 0).then_some(busiest.replica)
+    if busiest.count == 0 {
+        return None;
+    }
+    Some(busiest.replica)
 }
 
 /// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log,
@@ -60,7 +63,11 @@ fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
             }
         }
     }
-    (count > 0.0).then(|| sum / count / 1000.0)
+    if count > 0.0 {
+        Some(sum / count / 1000.0)
+    } else {
+        None
+    }
 }
 
 /// The only stage that followers report too.

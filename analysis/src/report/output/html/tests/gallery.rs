@@ -71,7 +71,11 @@ fn runs_table(name: &'static str, rows: u32) -> Table {
             },
             Cell::Number(ops),
             Cell::Interval(low, high),
-            Cell::number((index % 7 != 3).then_some(value / 1000.0)),
+            Cell::number(if index % 7 == 3 {
+                None
+            } else {
+                Some(value / 1000.0)
+            }),
             if index % 9 == 4 {
                 Cell::BeyondTimeout
             } else {

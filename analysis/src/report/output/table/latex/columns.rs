@@ -1,4 +1,4 @@
-//! Converts the columns of a table to LaTeX: alignment, heads and cells.
+//! Converts the columns of a table to LaTeX: alignment, headers and cells.
 
 use super::escape::escape;
 use super::width::width;
@@ -18,7 +18,7 @@ const MAX_ASYMMETRY: f64 = 1.5;
 #[derive(Debug)]
 pub(super) struct LatexColumn {
     pub(super) align: Align,
-    /// The lines of the head, not escaped.
+    /// The lines of the header, not escaped.
     pub(super) head: Vec<String>,
     /// The unit, if there is one.
     pub(super) unit: Option<String>,
@@ -30,7 +30,7 @@ pub(super) struct LatexColumn {
     pub(super) content_width: f64,
     /// The width of the widest part that cannot be broken, in points at 10 pt.
     pub(super) widest_piece: f64,
-    /// The width of the unit, which is below the head and cannot be broken.
+    /// The width of the unit, which is below the header and cannot be broken.
     pub(super) unit_width: f64,
     /// Whether the column may wrap.
     pub(super) wraps: bool,
@@ -123,7 +123,7 @@ impl LatexColumn {
             .iter()
             .map(|text| width(text))
             .fold(min_width, f64::max);
-        let head = head_lines(&column.head, content_width);
+        let head = header_lines(&column.head, content_width);
         LatexColumn {
             widest_piece: LatexColumn::widest_piece_of(&head, &shown).max(width(column.unit)),
             unit_width: width(column.unit),
@@ -140,20 +140,24 @@ impl LatexColumn {
     }
 }
 
-/// Returns the larger distance of a value to the ends of its interval; `None` if the other one is
-/// much smaller.
+/// Returns the margin for `±`: the distance to the farther end of the interval. Returns `None` if
+/// the interval is too asymmetric.
 fn margin(value: Number, low: Number, high: Number) -> Option<Number> {
     let below = value.value - low.value;
     let above = high.value - value.value;
     let larger = below.max(above);
-    (larger <= MAX_ASYMMETRY * below.min(above)).then_some(Number {
-        value: larger,
-        decimals: value.decimals,
-    })
+    if larger <= MAX_ASYMMETRY * below.min(above) {
+        Some(Number {
+            value: larger,
+            decimals: value.decimals,
+        })
+    } else {
+        None
+    }
 }
 
-/// Splits a head into two lines if it is wider than the cells.
-fn head_lines(head: &str, content_width: f64) -> Vec<String> {
+/// Splits a header into two lines if it is wider than the cells.
+fn header_lines(head: &str, content_width: f64) -> Vec<String> {
     if width(head) <= content_width {
         return vec![head.to_owned()];
     }
@@ -241,7 +245,11 @@ fn table_format(cells: &[&Cell]) -> Option<NumberFormat> {
 /// Returns the digits of a number if a column can be aligned by them.
 fn digits(number: Number) -> Option<String> {
     let digits = number.digits();
-    (number.value.is_finite() && digits.len() <= MAX_DIGITS).then_some(digits)
+    if number.value.is_finite() && digits.len() <= MAX_DIGITS {
+        Some(digits)
+    } else {
+        None
+    }
 }
 
 /// Returns a number in LaTeX.
@@ -340,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_are_aligned_right_and_heads_wrap() {
+    fn counts_are_aligned_right_and_headers_wrap() {
         let counts = vec![
             Cell::text("1,234"),
             Cell::text("2/3").marked(),

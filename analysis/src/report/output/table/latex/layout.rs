@@ -20,7 +20,7 @@ const LINE_WIDTHS: [f64; 4] = [
 /// The height of the text of `article` on letter paper, in points. A4 is higher.
 const HEIGHT: f64 = 550.0;
 
-/// The height that caption, heads and rules need, in points.
+/// The height that caption, headers and rules need, in points.
 const FRAME_HEIGHT: f64 = 75.0;
 
 /// The height of a line of the notes, in points.
@@ -30,7 +30,7 @@ const NOTE_LINE_HEIGHT: f64 = 9.5;
 const NOTE_SCALE: f64 = 0.85;
 
 /// The number of lines that a part of a table has at least, even if its notes are very long.
-const MIN_LINES: f64 = 6.0;
+const MIN_LINES_PER_FLOAT: f64 = 6.0;
 
 /// The largest relative error of an estimated width.
 const SAFETY_FACTOR: f64 = 1.02;
@@ -39,7 +39,7 @@ const SAFETY_FACTOR: f64 = 1.02;
 const LONG_TABLE_ROWS: usize = 12;
 
 /// The maximum number of lines in a cell.
-const CELL_LINES: f64 = 4.0;
+const MAX_CELL_LINES: f64 = 4.0;
 
 /// A font size.
 #[derive(Debug, PartialEq)]
@@ -196,7 +196,7 @@ impl Layout {
         let largest = self.larger.map_or(self.size, |larger| larger.size);
         let notes_height = (notes_width * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
         let lines_per_float =
-            ((height - FRAME_HEIGHT - notes_height) / largest.line_height).max(MIN_LINES);
+            ((height - FRAME_HEIGHT - notes_height) / largest.line_height).max(MIN_LINES_PER_FLOAT);
         let widths: Vec<Option<f64>> = self
             .width_fractions
             .iter()
@@ -233,7 +233,10 @@ fn larger_font(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> Opt
     let largest = SIZES
         .iter()
         .find(|candidate| fits(columns, candidate, line_width))?;
-    (largest != size).then_some(LargerFont {
+    if largest == size {
+        return None;
+    }
+    Some(LargerFont {
         min_line_width: line_width,
         size: largest,
     })
@@ -242,7 +245,7 @@ fn larger_font(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> Opt
 /// Returns the maximum number of lines in a cell.
 fn max_cell_lines(space: Space) -> f64 {
     match space {
-        Space::Column | Space::Page | Space::WidePage => CELL_LINES,
+        Space::Column | Space::Page | Space::WidePage => MAX_CELL_LINES,
         Space::Rotated => f64::INFINITY,
     }
 }
@@ -325,7 +328,7 @@ fn wrapped_widths(
             if wraps && !has_room {
                 return None;
             }
-            widths.push(wraps.then_some(width));
+            widths.push(if wraps { Some(width) } else { None });
         }
         return Some(widths);
     }

@@ -167,8 +167,10 @@ pub(in crate::report) fn macro_name(table: &str) -> String {
 
 /// A macro's name may have only letters, so 0 becomes A, 1 becomes B, and so on.
 fn digit_as_letter(c: char) -> char {
-    c.to_digit(10)
-        .map_or(c, |digit| char::from(b'A' + digit as u8))
+    match c.to_digit(10) {
+        Some(digit) => char::from(b'A' + digit as u8),
+        None => c,
+    }
 }
 
 impl Cell {
@@ -292,7 +294,7 @@ impl TableWriter<'_> {
         text
     }
 
-    /// Returns some rows below the heads of the table.
+    /// Returns some rows below the header of the table.
     fn tabular(&self, rows: Range<usize>) -> String {
         let mut text = self.font_selection();
         if self.layout.scaled {
@@ -305,7 +307,7 @@ impl TableWriter<'_> {
             .iter()
             .any(|column| !column.head.is_empty())
         {
-            let _ = writeln!(text, "{}\\midrule", self.heads());
+            let _ = writeln!(text, "{}\\midrule", self.header_rows());
         }
         text += &self.rows(rows);
         text += "\\bottomrule\n\\end{tabular}";
@@ -338,7 +340,7 @@ impl TableWriter<'_> {
             .columns
             .iter()
             .zip(&self.layout.width_fractions)
-            .map(|(column, share)| column_specification(&column.align, *share))
+            .map(|(column, width_fraction)| column_specification(&column.align, *width_fraction))
             .collect();
         if columns.iter().any(|column| column.len() > 1) {
             // Each column specification has its own line.
@@ -348,20 +350,20 @@ impl TableWriter<'_> {
         }
     }
 
-    /// Returns the heads, aligned at their last lines, with the units below them.
-    fn heads(&self) -> String {
+    /// Returns the headers, aligned at their last lines, with the units below them.
+    fn header_rows(&self) -> String {
         let heights = self.columns.iter().map(|column| column.head.len());
         let height = heights.max().unwrap_or(0);
         let mut text = String::new();
         for line in 0..height {
-            let head_cell = |column: &LatexColumn| {
+            let header_cell = |column: &LatexColumn| {
                 let at = (line + column.head.len()).checked_sub(height);
                 let head = at.and_then(|at| column.head.get(at));
                 head.map_or(String::new(), |head| {
                     format!("{{{}}}", escape::escape(head))
                 })
             };
-            text += &row(self.columns.iter().map(head_cell));
+            text += &row(self.columns.iter().map(header_cell));
         }
         if self.columns.iter().any(|column| column.unit.is_some()) {
             let unit_cell = |column: &LatexColumn| match &column.unit {
@@ -394,10 +396,10 @@ impl TableWriter<'_> {
     }
 }
 
-/// Returns a column's entry in the preamble. A column with a `share` of the line width wraps.
-fn column_specification(align: &Align, share: Option<f64>) -> String {
-    if let Some(share) = share {
-        return format!(">{{\\raggedright\\arraybackslash}}p{{{share:.3}\\linewidth}}");
+/// Returns a column's entry in the preamble. A column with a `width_fraction` wraps.
+fn column_specification(align: &Align, width_fraction: Option<f64>) -> String {
+    if let Some(width_fraction) = width_fraction {
+        return format!(">{{\\raggedright\\arraybackslash}}p{{{width_fraction:.3}\\linewidth}}");
     }
     match align {
         Align::Left => "l".to_owned(),

@@ -54,7 +54,7 @@ impl Table {
         table.without_columns(|column, _| column.kind == ColumnKind::Interval)
     }
 
-    /// Returns a table of few rows with a row for each column, and without heads.
+    /// Returns a table of few rows with a row for each column, and without a header.
     pub(super) fn transposed(&self) -> Option<Table> {
         if self.rows.len() > MAX_TRANSPOSED_ROWS {
             return None;

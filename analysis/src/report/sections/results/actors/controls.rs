@@ -210,41 +210,40 @@ impl<'c, 'a> Control<'c, 'a> {
         };
         let text =
             format!("{name} is {with} {unit}, compared with {without}{basis}{insignificance}");
-        (with.value > 0.0 || without.value > 0.0).then_some(text)
+        if with.value > 0.0 || without.value > 0.0 {
+            Some(text)
+        } else {
+            None
+        }
     }
 
     /// Returns the name of the batching hypothesis, and a sentence that splits the gain between
     /// batching itself and the shared fsync.
     fn batching_breakdown(&self, context: &'c Context<'a>) -> (&'static str, String) {
         let gain = |control: &Self| Some(control.difference(RunMetric::Throughput)?.ratio.value);
-        let parts = self.unsynced(context).and_then(|unsynced| {
-            let batch_gain = gain(&unsynced)?;
-            Some((
-                unsynced.clause(THROUGHPUT)?,
-                batch_gain,
-                gain(self)? / batch_gain,
-            ))
-        });
-        match parts {
-            Some((rates, batch_gain, fsync_gain)) => {
-                let [batch_factor, fsync_factor] = [batch_gain, fsync_gain].map(times);
-                let text = format!(
-                    " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {batch_factor}, and the \
+        if let Some(unsynced) = self.unsynced(context)
+            && let Some(batch_gain) = gain(&unsynced)
+            && let Some(rates) = unsynced.clause(THROUGHPUT)
+            && let Some(total_gain) = gain(self)
+        {
+            let fsync_gain = total_gain / batch_gain;
+            let [batch_factor, fsync_factor] = [batch_gain, fsync_gain].map(times);
+            let text = format!(
+                " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {batch_factor}, and the \
                      shared fsync a further factor of {fsync_factor}."
-                );
-                let name = if fsync_gain > batch_gain {
-                    "group commit"
-                } else {
-                    "batching"
-                };
-                (name, text)
-            }
-            None if self.has_fsync() => {
-                let text =
-                    " No run here separates the effect of batching from that of the shared fsync.";
-                ("group commit", text.to_owned())
-            }
-            None => ("batching", String::new()),
+            );
+            let name = if fsync_gain > batch_gain {
+                "group commit"
+            } else {
+                "batching"
+            };
+            (name, text)
+        } else if self.has_fsync() {
+            let text =
+                " No run here separates the effect of batching from that of the shared fsync.";
+            ("group commit", text.to_owned())
+        } else {
+            ("batching", String::new())
         }
     }
 
@@ -300,8 +299,8 @@ impl<'c, 'a> Control<'c, 'a> {
         let load = conditions(self.with, Some(setting));
         let lead = format!("For {name}, the {outcome}.");
         let clause = self.clause(deciding)?;
-        let limits = phrases::caveat_clause(self.difference(measure).as_slice());
-        let result = phrases::capitalized(&format!("{change} ({load}), {clause}{limits}."));
+        let caveats = phrases::caveat_clause(self.difference(measure).as_slice());
+        let result = phrases::capitalized(&format!("{change} ({load}), {clause}{caveats}."));
         let elections = text_if(self.choice == DesignChoice::Lanes, self.elections());
         let gain = match (measure, self.difference(measure)) {
             (RunMetric::Throughput, Some(gain)) if gain.is_significant() => {

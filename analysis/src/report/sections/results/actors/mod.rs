@@ -165,7 +165,7 @@ fn load(group: &Group<'_>) -> String {
     }
 }
 
-/// Names the load and the unusual settings of the experiment, except one that is `compared`.
+/// Names the load and the non-default settings of the experiment, except one that is `compared`.
 fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
     let mut named = vec![load(group)];
     for &setting in &VARIED[1..] {
@@ -312,10 +312,12 @@ fn rejections(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         .iter()
         .map(|(reason, count)| format!("{reason} ({} %)", sig3(count / total * 100.0)));
     let load = workload_and_load(context, group);
-    (total > 0.0).then(|| {
-        format!(
+    if total > 0.0 {
+        Some(format!(
             "In {load}, requests were rejected for {}.",
             listed(shares, "and")
-        )
-    })
+        ))
+    } else {
+        None
+    }
 }
