@@ -308,7 +308,7 @@ fn exit_code(outcome: &SuiteTotals) -> Exit {
     } else if outcome.not_audited + outcome.failed > 0 || outcome.has_failed_check {
         Exit::Failed
     } else {
-        outcome.goals.into()
+        outcome.slos.into()
     }
 }
 

@@ -11,7 +11,7 @@ use telegraft_cluster::say;
 use telegraft_cluster::tls::CertsError;
 use telegraft_history::export::ExportError;
 use telegraft_loadgen::jobs::JobError;
-use telegraft_loadgen::jobs::goals::GoalOutcome;
+use telegraft_loadgen::jobs::goals::SloOutcome;
 use telegraft_loadgen::jobs::stress::StressError;
 
 use crate::admin::RequestError;
@@ -51,12 +51,12 @@ impl Exit {
     }
 }
 
-impl From<GoalOutcome> for Exit {
-    fn from(slo_outcome: GoalOutcome) -> Exit {
+impl From<SloOutcome> for Exit {
+    fn from(slo_outcome: SloOutcome) -> Exit {
         match slo_outcome {
-            GoalOutcome::Passed => Exit::Done,
-            GoalOutcome::Missed => Exit::SloMissed,
-            GoalOutcome::Unjudged | GoalOutcome::NoValidRun => Exit::Failed,
+            SloOutcome::Passed => Exit::Done,
+            SloOutcome::Missed => Exit::SloMissed,
+            SloOutcome::Unjudged | SloOutcome::NoValidRun => Exit::Failed,
         }
     }
 }

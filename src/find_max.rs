@@ -8,7 +8,7 @@ use telegraft_cluster::say;
 use telegraft_cluster::tls::Right;
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::counted;
-use telegraft_formats::workload::units::{parse_duration, parse_share};
+use telegraft_formats::workload::units::{parse_duration, parse_fraction};
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::{self, Job, SearchResult, SizeResults};
@@ -135,7 +135,7 @@ struct SearchArgs {
     ///
     /// The search stops when the lowest failing rate is within this fraction of the highest passing rate.
     #[arg(long, value_name = "FRACTION", default_value_t = 0.02)]
-    #[arg(value_parser = |text: &str| parse_share(text).ok_or("write it as 5% or 0.05"))]
+    #[arg(value_parser = |text: &str| parse_fraction(text).ok_or("write it as 5% or 0.05"))]
     precision: f64,
 }
 

@@ -10,7 +10,7 @@ use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
-use telegraft_loadgen::jobs::goals::GoalOutcome;
+use telegraft_loadgen::jobs::goals::SloOutcome;
 use telegraft_loadgen::jobs::load::{self, Job, Outcome};
 
 use crate::args::{self, LoadArgs};
@@ -151,7 +151,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit_code(outcome: &Outcome, slo_outcome: GoalOutcome) -> Exit {
+fn exit_code(outcome: &Outcome, slo_outcome: SloOutcome) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,

@@ -24,7 +24,7 @@ pub(crate) struct Options<const TOPIC: u8>(Vec<(Setting, Vec<Value>)>);
 
 impl<const TOPIC: u8> Options<TOPIC> {
     fn settings() -> impl Iterator<Item = Setting> {
-        Setting::further().filter(|setting| {
+        Setting::except_system_and_replicas().filter(|setting| {
             let definition = setting.definition();
             definition.topic as u8 == TOPIC && !definition.help.is_empty()
         })
@@ -141,7 +141,7 @@ fn option(setting: Setting) -> Arg {
 pub(crate) fn for_bench(arg: Arg) -> Arg {
     let matches_arg =
         |setting: &Setting| !setting.definition().help.is_empty() && arg.get_id() == setting.name();
-    let Some(setting) = Setting::further().find(matches_arg) else {
+    let Some(setting) = Setting::except_system_and_replicas().find(matches_arg) else {
         return arg;
     };
     let definition = setting.definition();
@@ -150,7 +150,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         return arg;
     }
     arg.value_name(match definition.kind {
-        _ if setting.is_share() => "SHARE,…",
+        _ if setting.is_percentage() => "SHARE,…",
         Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
         Kind::Size(_) | Kind::Bandwidth => "BYTES,…",

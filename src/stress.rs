@@ -272,7 +272,7 @@ impl Args {
             clients: self.clients,
             rooms: self.rooms,
             mailbox: self.mailbox,
-            added: tuning,
+            extra_settings: tuning,
             retain_messages: self.retain_messages,
             namespaces: self.netns,
             out: self.output.out,

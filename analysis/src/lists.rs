@@ -50,7 +50,7 @@ pub(crate) fn grouped_by_fit<T>(
 }
 
 /// Splits items into the fewest parts of similar size with at most `max_len` items.
-pub(crate) fn evenly<T>(items: &[T], max_len: usize) -> impl Iterator<Item = &[T]> {
+pub(crate) fn even_chunks<T>(items: &[T], max_len: usize) -> impl Iterator<Item = &[T]> {
     let parts = items.len().div_ceil(max_len).max(1);
     items.chunks(items.len().div_ceil(parts).max(1))
 }
@@ -90,7 +90,7 @@ pub(crate) fn text_if(is_wanted: bool, text: impl Into<String>) -> String {
 }
 
 /// Joins the parts that are not empty.
-pub(crate) fn join_filled(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+pub(crate) fn join_non_empty(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
     let filled: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     filled.join(separator)
 }

@@ -48,8 +48,8 @@ fn create_missing_fixtures() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let fixtures = [
-            ("well", fixtures::well as fn(&Path)),
-            ("troubled", fixtures::troubled),
+            ("well", fixtures::valid_suite as fn(&Path)),
+            ("troubled", fixtures::suite_with_problems),
             ("open", fixtures::open),
             ("shards", fixtures::shards),
             ("search", fixtures::search),

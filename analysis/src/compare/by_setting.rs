@@ -10,7 +10,7 @@ use super::pairs::{
     with_settings,
 };
 use crate::groups::differences::{Policy, differ_only_in};
-use crate::groups::group::as_planned;
+use crate::groups::group::runs_in_planned_order;
 use crate::groups::settings::{Aspect, settings};
 use crate::input::data::Data;
 use crate::input::system::{is_null_system, system_and_replicas_label};
@@ -141,7 +141,7 @@ struct SystemOrder {
 /// Without that file, the first trial shows the order, unless a system could not run.
 fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<SystemOrder> {
     let row = configuration.row.as_ref()?;
-    let runs = as_planned(data);
+    let runs = runs_in_planned_order(data);
     let first_run = runs
         .iter()
         .position(|run| run.config().system == row.system)?;

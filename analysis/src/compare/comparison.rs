@@ -11,7 +11,7 @@ use super::rows::{self, Correction, MetricRow};
 use super::side::Side;
 use super::stalls::Stalls;
 use super::trend_rows::Trend;
-use crate::groups::causes::{mixed_rates, summarise};
+use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
@@ -217,7 +217,7 @@ impl Comparison {
             Side::Results(data) => &data.runs[..],
             Side::OtherTool(_) => &[],
         });
-        self.warnings.extend(mixed_rates(runs));
+        self.warnings.extend(mixed_throughput_rules_warning(runs));
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
@@ -254,7 +254,7 @@ impl Comparison {
             let violated = data
                 .situations
                 .iter()
-                .filter(|situation| situation.standing == SituationOutcome::Violated);
+                .filter(|situation| situation.outcome == SituationOutcome::Violated);
             self.warnings.push(format!(
                 "not compared (no metrics): {situations} of {side} ({} violated); see `telegraft report`",
                 violated.count()

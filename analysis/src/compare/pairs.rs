@@ -11,7 +11,7 @@ use telegraft_formats::workload::AS_NEEDED;
 
 use super::trial::{self, Trial};
 use crate::groups::differences::changed;
-use crate::groups::group::as_planned;
+use crate::groups::group::runs_in_planned_order;
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
@@ -467,7 +467,7 @@ fn group_into_configurations(
     machine_and_build: impl Fn(&Run) -> usize,
     parts: SuiteParts,
 ) -> Vec<Configuration> {
-    let groups = grouped_by(as_planned(data), |&run| {
+    let groups = grouped_by(runs_in_planned_order(data), |&run| {
         let row = run.config();
         let system = (&row.system, row.replicas, delay_mechanism(row));
         let part = match parts {

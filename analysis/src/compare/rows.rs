@@ -188,9 +188,7 @@ pub(super) fn in_ratio_order(
 fn unpaired_in_ratio_order(sides: [&[(Round, TrialValue)]; 2]) -> [Vec<(Round, TrialValue)>; 2] {
     [1, 0].map(|side: usize| {
         // Trials from different directories are never paired, so give each side its own directory.
-        let directory = side;
-        let trial_number = 0;
-        let round = (directory, trial_number);
+        let round = Round { source: side, trial: 0 };
         sides[side]
             .iter()
             .map(|(_, value)| (round, value.clone()))

@@ -52,7 +52,7 @@ pub(super) struct Trial {
 impl Trial {
     /// The key by which interleaved trials are paired.
     pub(super) fn round(&self) -> Round {
-        (self.directory, self.number)
+        Round { source: self.directory, trial: self.number }
     }
 }
 
@@ -131,7 +131,7 @@ impl Statistic {
             (Statistic::OkPerS, _) if is_pseudo_operation(op.as_str()) => None,
             // If the read ratio is varied, it determines each operation's rate, so more reads
             // would look like slower sends.
-            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
+            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.differs_from_default(run.config()) => None,
             _ => self.metric().trial_value(run, op),
         }
     }
@@ -141,7 +141,7 @@ impl Statistic {
 pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
     // A sweep of the read ratio compares totals, even where a run has only one kind of operation.
-    if operations.len() > 1 || Setting::Reads.is_unusual(run.config()) {
+    if operations.len() > 1 || Setting::Reads.differs_from_default(run.config()) {
         operations.push(ALL);
     }
     let recorded_ops = run.rows.iter().map(|row| &row.op);
@@ -161,11 +161,10 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
             });
         }
     }
-    let (directory, number) = run.turn();
+    let round = run.round();
     Trial {
         readings,
-        directory,
-        number,
+        directory: round.source, number: round.trial,
         is_invalid: !run.valid(),
         waits: Waits::from_run(run, data),
     }

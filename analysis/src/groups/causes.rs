@@ -8,7 +8,7 @@ use crate::input::run::Run;
 use crate::stats::NOISE;
 
 /// One kind of disturbance, with its worst case and the number of runs that it affected.
-pub(crate) struct Occurrence {
+pub(crate) struct Disturbance {
     pub(crate) worst: Cause,
     pub(crate) runs: usize,
     /// The arrival model of the worst run.
@@ -16,7 +16,7 @@ pub(crate) struct Occurrence {
 }
 
 /// Returns one occurrence for each cause of these runs.
-pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurrence> {
+pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Disturbance> {
     let mut disturbances: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
         // A saturated generator makes its run invalid, and invalid runs are reported separately.
@@ -27,7 +27,7 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurren
     disturbances.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
     let describe = |same_cause: &[(Cause, Option<ArrivalModel>)]| {
         let (worst, arrival) = same_cause[same_cause.len() - 1];
-        Occurrence {
+        Disturbance {
             worst,
             runs: same_cause.len(),
             arrival: arrival.unwrap_or(ArrivalModel::Closed),
@@ -41,7 +41,7 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurren
 
 /// Warns if some runs count operations by start time, as earlier versions did, and others by
 /// completion time.
-pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+pub(crate) fn mixed_throughput_rules_warning<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let lines = runs.filter(|run| !run.is_stress()).map(Run::line);
     let (current, earlier): (Vec<_>, Vec<_>) =
         lines.partition(|line| line.measures.value(Measurement::Overloaded).is_some());

@@ -55,7 +55,7 @@ pub(crate) fn differ_only_in(
         Policy::Report => {
             // A system without the setting `ids` deduplicates sends, if it can.
             let same_ids =
-                !systems_differ || Setting::Ids.is_unusual(a) == Setting::Ids.is_unusual(b);
+                !systems_differ || Setting::Ids.differs_from_default(a) == Setting::Ids.differs_from_default(b);
             !only_one_is_null && !delays_differ(a, b) && same_ids
         }
         Policy::Compare => planned_duration(a) == planned_duration(b),
@@ -65,7 +65,7 @@ pub(crate) fn differ_only_in(
 /// Rounds the duration, because measured ones differ in their last digits. With an operation limit,
 /// the duration is a result, not a setting.
 fn planned_duration(row: &RunLine) -> Option<String> {
-    let has_operation_limit = Setting::Operations.is_unusual(row);
+    let has_operation_limit = Setting::Operations.differs_from_default(row);
     if has_operation_limit {
         None
     } else {
@@ -94,13 +94,13 @@ fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -
 }
 
 /// Like [`differ_only_in_aspects`], for settings.
-pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
+pub(crate) fn differ_only_in_settings(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
     let free: Vec<Aspect> = free.iter().copied().map(Aspect::Of).collect();
     differ_only_in_aspects(one, other, &free)
 }
 
-pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
-    same_but(one, other, &[Setting::Replicas])
+pub(crate) fn differ_only_in_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
+    differ_only_in_settings(one, other, &[Setting::Replicas])
 }
 
 /// Whether the ratio of two groups shows the effect of the `changed` settings alone. Within one
@@ -121,7 +121,7 @@ pub(crate) fn share_curve(
     all: &[Group<'_>],
 ) -> bool {
     match along {
-        Setting::System => are_rivals(one, other, all),
+        Setting::System => are_compared_systems(one, other, all),
         _ => are_comparable(one, other, &[along]),
     }
 }
@@ -129,7 +129,7 @@ pub(crate) fn share_curve(
 /// Whether the report compares two systems through these groups. Groups from different directories
 /// are compared only if neither was interleaved with the other's system, because the machine may
 /// have changed in between.
-pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {
+pub(crate) fn are_compared_systems(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {
     if !differ_only_in_system(one, other) {
         return false;
     }

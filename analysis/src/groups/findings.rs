@@ -96,7 +96,7 @@ fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
 /// Returns the metrics that show a setting's effect on a curve, each with its points. Under
 /// overload, latency only grows with the run's duration, so throughput takes its place. An outage
 /// without a quorum says nothing about a setting.
-pub(crate) fn judged_by<'g>(
+pub(crate) fn effect_metrics<'g>(
     curve: &[&'g Group<'g>],
     setting: Setting,
 ) -> Vec<(Metric, Vec<&'g Group<'g>>)> {

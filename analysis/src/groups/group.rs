@@ -14,7 +14,7 @@ use super::metric::{Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{Run, ascending, missed, recorded, sum};
+use crate::input::run::{Run, ascending, missed, recorded_percentile, sum};
 use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
@@ -41,7 +41,7 @@ pub(crate) struct Group<'a> {
 }
 
 /// Pooled latencies that several tables and plots use; none if there are no latencies.
-type CachedLatencies = Option<Rc<Pooled>>;
+type CachedLatencies = Option<Rc<PooledLatencies>>;
 
 /// A cache of results from a group's histograms, because several tables and plots need the same.
 #[derive(Debug, Default)]
@@ -99,7 +99,7 @@ impl<'a> Group<'a> {
     /// Whether the group is an open loop that served its offered load in most trials.
     pub(crate) fn keeps_up(&self) -> bool {
         let falls_behind = |run: &&&Run| {
-            let offered: f64 = run.operations().map(RunRow::due).sum();
+            let offered: f64 = run.operations().map(RunRow::scheduled).sum();
             let served = run.ok_per_s() * run.config().duration_s;
             overload(run.line()).is_some() || served < offered * MIN_SERVED
         };
@@ -210,7 +210,7 @@ impl<'a> Group<'a> {
 
     /// Returns the pooled latencies of the trials. A mean of the trials' percentiles would be
     /// meaningless.
-    pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<Pooled>> {
+    pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<PooledLatencies>> {
         let key = (op.clone(), suffix.to_owned());
         let mut cache = self.cache.pooled.borrow_mut();
         let pool = || pooled(&self.valid_runs, op, suffix).map(Rc::new);
@@ -219,7 +219,7 @@ impl<'a> Group<'a> {
 }
 
 /// Pools the latencies of several runs.
-pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
+pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<PooledLatencies> {
     let trials: Vec<_> = runs
         .iter()
         .filter_map(|run| run.responses(op, suffix))
@@ -235,7 +235,7 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
         if !suffix.is_empty() || rows.is_empty() {
             return None;
         }
-        return Some(Pooled {
+        return Some(PooledLatencies {
             latencies: Latencies::default(),
             missed: sum(rows.iter().map(missed)),
             left_out: runs.len(),
@@ -243,7 +243,7 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
         });
     }
     let Responses { latencies, missed } = Responses::together(&trials);
-    Some(Pooled {
+    Some(PooledLatencies {
         latencies,
         missed,
         left_out: runs.len() - trials.len(),
@@ -253,7 +253,7 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
 
 /// The pooled latencies of several trials.
 #[derive(Debug)]
-pub(crate) struct Pooled {
+pub(crate) struct PooledLatencies {
     /// The latencies. Empty if no trial has a histogram.
     pub(crate) latencies: Latencies,
     /// The number of operations that were scheduled in these trials and did not succeed.
@@ -264,7 +264,7 @@ pub(crate) struct Pooled {
     rows: Vec<RunRow>,
 }
 
-impl Pooled {
+impl PooledLatencies {
     /// The number of latencies.
     pub(crate) fn operations(&self) -> u64 {
         self.latencies.count() + sum(self.rows.iter().map(|row| row.ok))
@@ -283,7 +283,7 @@ impl Pooled {
         if self.rows.is_empty() {
             return self.latencies.percentile(percentile, self.missed);
         }
-        let mut by_trial = ascending(self.rows.iter().map(|row| recorded(row, percentile)));
+        let mut by_trial = ascending(self.rows.iter().map(|row| recorded_percentile(row, percentile)));
         if percentile < Percentile::per_mille(1000) {
             by_trial.truncate(by_trial.len() / 2 + 1);
         }
@@ -293,16 +293,16 @@ impl Pooled {
 
 /// Returns the runs in the order of the plan, whatever the order of their rows. The suite's own
 /// configurations come first in it, and the others are compared with them.
-pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
+pub(crate) fn runs_in_planned_order(data: &Data) -> Vec<&Run> {
     let mut runs: Vec<&Run> = data.runs.iter().collect();
-    runs.sort_by_key(|run| (run.turn(), &run.config().started_at, run.start));
+    runs.sort_by_key(|run| (run.round(), &run.config().started_at, run.start));
     runs
 }
 
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
 /// are sorted by name and replicas, with `null` last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
-    let configurations = grouped_by(as_planned(data), |&run| run.configuration());
+    let configurations = grouped_by(runs_in_planned_order(data), |&run| run.configuration());
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::new).collect();
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
@@ -396,11 +396,11 @@ fn have_same_load(one: &RunLine, other: &RunLine) -> bool {
 /// Returns the settings that a cluster must share with the `null` that it is compared with.
 fn load_settings(row: &RunLine) -> Vec<Setting> {
     use Setting::{ClientRtt, Cpus, HttpClient, Tls, Transport};
-    let load = Setting::further().filter(|setting| setting.is_load());
+    let load = Setting::except_system_and_replicas().filter(|setting| setting.is_load());
     // A system with a protocol of its own is compared with `null` over HTTP.
     let request_path = [ClientRtt, Transport, Tls, Cpus, HttpClient]
         .into_iter()
-        .filter(|setting| setting.is_unusual(row));
+        .filter(|setting| setting.differs_from_default(row));
     load.chain(request_path).collect()
 }
 

@@ -42,7 +42,7 @@ impl Key {
     }
 
     /// The name of a column or an axis, with the unit.
-    pub(crate) fn head(self) -> &'static str {
+    pub(crate) fn header(self) -> &'static str {
         self.setting()
             .map_or("workload", |setting| setting.names().head)
     }

@@ -112,8 +112,8 @@ fn has_unmeasured_delays(run: &Run) -> bool {
     let row = run.config();
     row.bandwidth_bytes_per_s.is_some()
         || row.places().is_some()
-        || Setting::Loss.is_unusual(row)
-        || Setting::Jitter.is_unusual(row)
+        || Setting::Loss.differs_from_default(row)
+        || Setting::Jitter.differs_from_default(row)
 }
 
 /// Whether the disk was busy with full batches, so that more connections would only queue. Two
@@ -144,7 +144,7 @@ fn cpu_limit_used(run: &Run) -> Option<f64> {
 }
 
 /// Whether the CPUs were saturated in at least half of these runs.
-pub(crate) fn has_busy_processors(runs: &[&Run]) -> bool {
+pub(crate) fn has_saturated_cpus(runs: &[&Run]) -> bool {
     let is_busy = |run: &&&Run| processors_used(run.config()) >= Some(SCARCE);
     runs.iter().filter(is_busy).count() * 2 >= runs.len()
 }

@@ -6,9 +6,9 @@ use telegraft_formats::results::{ELECTION, LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
 use crate::input::cluster::{Rate, ReplicaTotals};
-use crate::input::op::{ALL, Op, SEND, seen};
+use crate::input::op::{ALL, Op, SEND, delivery};
 pub(crate) use crate::input::resources::Replicas;
-use crate::input::run::{P50, P999, Run, missed, recorded, sum};
+use crate::input::run::{P50, P999, Run, missed, recorded_percentile, sum};
 use crate::number::mean;
 use crate::stats::{Better, Estimate, Responses, Sample};
 
@@ -85,7 +85,7 @@ impl TrialValue {
     }
 
     /// Takes a histogram, with one of its percentiles.
-    pub(crate) fn of_histogram(
+    pub(crate) fn from_histogram(
         responses: Arc<Responses>,
         percentile: impl Into<Percentile>,
     ) -> TrialValue {
@@ -128,7 +128,7 @@ impl Metric {
     pub(crate) const P99: Metric = Metric::Response(Percentile::per_mille(990));
 
     /// The metrics that are compared, in the order of tables.
-    pub(crate) const EACH: [Metric; 3] = [Metric::OkPerS, Metric::P50, Metric::P99];
+    pub(crate) const COMPARED: [Metric; 3] = [Metric::OkPerS, Metric::P50, Metric::P99];
 
     /// Returns the value in a run; `None` if the run did not measure it.
     pub(crate) fn trial_value(self, run: &Run, op: &Op) -> Option<TrialValue> {
@@ -161,7 +161,7 @@ impl Metric {
             }
             Metric::ErrorRate => {
                 let errors = sum(rows().into_iter().map(missed)) as f64;
-                quotient(100.0 * errors, rows().iter().map(|row| row.due()).sum())
+                quotient(100.0 * errors, rows().iter().map(|row| row.scheduled()).sum())
             }
             Metric::MessageBytesPerS if op != ALL && op != SEND => None,
             Metric::MessageBytesPerS => {
@@ -174,7 +174,7 @@ impl Metric {
             Metric::FsyncsPerOp => per_op(replica_rate(run, |replica| replica.fdatasyncs)?),
             Metric::Outage => Some(TrialValue::Rate(run.outage()?.ms, 1.0)),
             Metric::ElectionTime => percentile(run, &ELECTION.into(), P50.into()),
-            Metric::DeliveryLatency => percentile(run, &seen(), P50.into()),
+            Metric::DeliveryLatency => percentile(run, &delivery(), P50.into()),
             Metric::CatchUp => Some(TrialValue::Rate(run.catch_up()?.ms, 1.0)),
             Metric::MessagesPerOp => per_op(run.raft_messages_per_s()?),
             Metric::Cpu(replicas) => Some(TrialValue::Rate(run.cpu_cores(replicas)?, seconds)),
@@ -195,12 +195,12 @@ impl Metric {
     }
 
     /// The name of a column or an axis, without the unit: `p99 latency`.
-    pub(crate) fn head(self) -> String {
-        let [_, _, head] = self.names();
-        head
+    pub(crate) fn header(self) -> String {
+        let [_, _, header] = self.names();
+        header
     }
 
-    /// Returns [`Metric::name`], [`Metric::key`] and [`Metric::head`], in this order.
+    /// Returns [`Metric::name`], [`Metric::key`] and [`Metric::header`], in this order.
     fn names(self) -> [String; 3] {
         let names = match self {
             Metric::Response(at) => return [at.name(), at.key() + "_ms", at.name() + " latency"],
@@ -356,9 +356,9 @@ pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
 /// Returns the histogram of an operation, or else the percentile in its row.
 fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
     let Some(responses) = run.responses(op, "") else {
-        return TrialValue::from_latency(recorded(run.row(op)?, at));
+        return TrialValue::from_latency(recorded_percentile(run.row(op)?, at));
     };
-    Some(TrialValue::of_histogram(Arc::new(responses), at))
+    Some(TrialValue::from_histogram(Arc::new(responses), at))
 }
 
 /// Returns a counter's growth per second, as the mean over the replicas. Returns `None` if it is

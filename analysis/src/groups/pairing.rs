@@ -35,7 +35,7 @@ pub(crate) fn difference(
     let quotient_of_rows =
         numerator.pooled(op, metric).known()?.value / denominator.pooled(op, metric).known()?.value;
     let sides = [numerator, denominator]
-        .map(|group| group.per_trial(|run| Some((run.turn(), metric.trial_value(run, op)?))));
+        .map(|group| group.per_trial(|run| Some((run.round(), metric.trial_value(run, op)?))));
     let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
         spans_directories: !share_directory(&numerator.valid_runs, &denominator.valid_runs),
@@ -57,7 +57,7 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
         runs.retain(|run| {
             groups
                 .iter()
-                .all(|other| has_valid_trial(other, run.turn()))
+                .all(|other| has_valid_trial(other, run.round()))
         });
         if runs.is_empty() {
             return None;
@@ -68,7 +68,7 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
 }
 
 fn has_valid_trial(group: &Group<'_>, round: Round) -> bool {
-    group.valid_runs.iter().any(|run| run.turn() == round)
+    group.valid_runs.iter().any(|run| run.round() == round)
 }
 
 /// Returns the trials that have a value. A percentile beyond the timeout has no logarithm. If at
@@ -91,7 +91,7 @@ fn rounds(side: &[&(Round, TrialValue)]) -> BTreeSet<Round> {
 }
 
 fn directories(rounds: &BTreeSet<Round>) -> BTreeSet<usize> {
-    rounds.iter().map(|(directory, _)| *directory).collect()
+    rounds.iter().map(|round| round.source).collect()
 }
 
 /// The trials that two rows both have, by directory and trial number.

@@ -79,7 +79,7 @@ impl<'a> Capacity<'a> {
     /// Returns the highest rate. It is 0 if no rate meets the SLO, and `None` if that is unknown.
     pub(crate) fn rate_per_s(&self) -> Option<f64> {
         let median = self.median()?;
-        let is_judged = median.rate_per_s > 0.0 || median.above.is_some_and(|probe| probe.valid);
+        let is_judged = median.rate_per_s > 0.0 || median.lowest_failing.is_some_and(|probe| probe.valid);
         if is_judged {
             Some(median.rate_per_s)
         } else {
@@ -101,7 +101,7 @@ impl<'a> Capacity<'a> {
     /// Returns the reason if the highest rate is only a lower bound.
     pub(crate) fn cap(&self) -> Option<Cap> {
         let median = self.median().filter(|median| median.rate_per_s > 0.0)?;
-        match median.above {
+        match median.lowest_failing {
             _ if median.probes.len() == MAX_PROBES => Some(Cap::Probes),
             None => Some(Cap::MaxRate),
             Some(probe) if !probe.valid => Some(Cap::Generator),

@@ -35,7 +35,7 @@ const ALWAYS_NAMED: [Aspect; 9] = [
 
 impl Aspect {
     pub(crate) fn all() -> impl Iterator<Item = Aspect> {
-        let others = Setting::further().map(Aspect::Of);
+        let others = Setting::except_system_and_replicas().map(Aspect::Of);
         let others = others.filter(|aspect| aspect.is_optional());
         ALWAYS_NAMED.into_iter().chain(others)
     }
@@ -89,7 +89,7 @@ impl Aspect {
 
     /// Whether readers assume this value, so that a report need not name it.
     pub(crate) fn is_assumed(self, value: &str) -> bool {
-        self.is_optional() && self.is(|setting| setting.is_usual_text(value))
+        self.is_optional() && self.is(|setting| setting.is_default_text(value))
     }
 
     /// Whether this aspect follows from the others: each client has its own connection, unless the

@@ -27,7 +27,7 @@ pub(crate) struct ActorMetrics {
     pub(crate) depth: Option<f64>,
     pub(crate) batch: Option<Rate>,
     pub(crate) refusals: Option<Rate>,
-    pub(crate) syncs: Option<Rate>,
+    pub(crate) fsyncs: Option<Rate>,
     /// The highest p99 of the heartbeats' delay in any second.
     pub(crate) heartbeat_ms: Option<f64>,
 }
@@ -263,7 +263,7 @@ impl RunRows {
                 }
                 last_leader = Some(leader_and_term);
                 cluster.actor.add(leader.actor);
-                add_second(&mut cluster.actor.syncs, leader.fdatasyncs);
+                add_second(&mut cluster.actor.fsyncs, leader.fdatasyncs);
                 add_second(&mut cluster.leader_cores, leader.cpu_cores);
             }
             let committed = leader.and_then(|leader| leader.state.commit_index);

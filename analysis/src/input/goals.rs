@@ -18,7 +18,7 @@ pub(crate) fn pooled_slo_misses(workload: &Workload, runs: &[&Run]) -> Option<Ve
     for (operation, slo) in &workload.slo {
         let op = Op::from(operation.as_str());
         let rows = || runs.iter().filter_map(|run| run.row(&op));
-        if rows().next().is_none() && Setting::Reads.is_unusual(runs[0].config()) {
+        if rows().next().is_none() && Setting::Reads.differs_from_default(runs[0].config()) {
             // `--reads` has removed this operation from the mix, so its SLOs do not apply.
             continue;
         }

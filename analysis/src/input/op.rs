@@ -11,7 +11,7 @@ pub(crate) const ALL: &Op = &OrOther::Known(Operation::All);
 
 /// Returns the pseudo-operation that lasts from a send until a member has the message. It is not a
 /// request, so [`ALL`] does not include it.
-pub(crate) fn seen() -> Op {
+pub(crate) fn delivery() -> Op {
     SEEN.into()
 }
 

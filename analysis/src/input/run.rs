@@ -101,7 +101,7 @@ pub(crate) const P99: u64 = 990;
 pub(crate) const P999: u64 = 999;
 
 /// Returns a percentile of the response times, if it is one of [`PER_MILLE`].
-pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
+pub(crate) fn recorded_percentile(row: &RunRow, at: Percentile) -> LatencyUs {
     let columns = [
         row.response_p50_us,
         row.response_p90_us,
@@ -130,7 +130,8 @@ pub(crate) struct ConfigurationKey<'a> {
 
 /// A run's directory and trial number. Runs that agree in both belong to the same round of
 /// interleaved trials.
-pub(crate) type Round = (usize, u32);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Round { pub(crate) source: usize, pub(crate) trial: u32 }
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
@@ -231,7 +232,7 @@ impl Run {
 
     /// Returns what the audits of the rows found, or `ok`.
     pub(crate) fn audits(&self) -> String {
-        unusual_values(self.rows.iter().map(|row| row.audit.as_str()), "ok")
+        non_default_values(self.rows.iter().map(|row| row.audit.as_str()), "ok")
     }
 
     /// Whether `telegraft stress` made the run. Such a run has faults and a history, and its rates
@@ -323,8 +324,8 @@ impl Run {
             && is_otherwise_valid
     }
 
-    pub(crate) fn turn(&self) -> Round {
-        (self.source, self.config().trial)
+    pub(crate) fn round(&self) -> Round {
+        Round { source: self.source, trial: self.config().trial }
     }
 
     /// Returns the line for all operations, or any other if it is missing.
@@ -372,7 +373,7 @@ impl Run {
     /// Returns the different verdicts of the rows, and what is missing.
     pub(crate) fn verdict(&self) -> String {
         let valid = RunVerdict::Valid.name();
-        let verdict = unusual_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
+        let verdict = non_default_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
         let mut problems = Vec::new();
         if let Some(shards) = &self.shards
             && !shards.complete()
@@ -554,7 +555,7 @@ pub(crate) fn sum(counts: impl Iterator<Item = u64>) -> u64 {
 }
 
 /// Lists the different values except `default`, or returns `default` if there are no others.
-pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, default: &str) -> String {
+pub(crate) fn non_default_values<'a>(values: impl Iterator<Item = &'a str>, default: &str) -> String {
     let found = distinct(values.filter(|value| *value != default));
     if found.is_empty() {
         return default.to_owned();

@@ -15,7 +15,7 @@ use telegraft_formats::workload::{Workload, counted};
 use crate::input::data::Data;
 use crate::input::goals::pooled_slo_misses;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{self, Run, Shards, StartSkew, missed, unusual_values};
+use crate::input::run::{self, Run, Shards, StartSkew, missed, non_default_values};
 use crate::input::timeline::Timeline;
 use crate::lists::{distinct, grouped_by};
 
@@ -457,7 +457,7 @@ fn merged_audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
     let findings = texts_by_shard(rows, |row| &row.audit);
     if findings.is_empty() {
         let audits = rows.iter().map(|row| row.audit.as_str());
-        unusual_values(audits, AuditResult::Ok.name()).into()
+        non_default_values(audits, AuditResult::Ok.name()).into()
     } else {
         findings.join("; ").into()
     }

@@ -37,7 +37,8 @@ pub(crate) struct Situation {
     pub(crate) name: String,
     /// What happens in the situation.
     pub(crate) text: String,
-    pub(crate) standing: SituationOutcome,
+    #[serde(rename = "standing")]
+    pub(crate) outcome: SituationOutcome,
     /// Why the script did not come to its end.
     pub(crate) reason: Option<String>,
     pub(crate) violations: Vec<String>,
@@ -47,7 +48,7 @@ impl Situation {
     /// Describes the result. A snapshot situation passes without proof that a snapshot was sent.
     /// It is recognised by its name, because older files do not record this caveat.
     pub(crate) fn result(&self) -> String {
-        match self.standing {
+        match self.outcome {
             SituationOutcome::Passed if self.name.starts_with("snapshot-") => {
                 "passed with no snapshot seen".to_owned()
             }

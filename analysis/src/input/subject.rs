@@ -156,7 +156,7 @@ impl Data {
         self.situations.retain(|situation| {
             let is_earlier =
                 |other: &Situation| other.source < situation.source && other.name == situation.name;
-            situation.standing == SituationOutcome::Violated
+            situation.outcome == SituationOutcome::Violated
                 || !all_situations.iter().any(is_earlier)
         });
         let dropped_runs = runs_before - self.runs.len();

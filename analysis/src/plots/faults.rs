@@ -39,7 +39,7 @@ pub(crate) struct Faults {
     /// What the letters in the lanes of replicas mean: `K: kill`.
     pub(crate) letters: Vec<String>,
     /// When leader changes were observed, in seconds.
-    pub(crate) leaders_s: Vec<f64>,
+    pub(crate) leader_changes_s: Vec<f64>,
     /// The end of the load, in seconds.
     pub(crate) end_s: f64,
 }
@@ -75,7 +75,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             bands_s: drawable(&lane.bands_s),
         })
         .collect();
-    let leader_changes_s = input.leaders_s.iter().copied().filter_map(finite);
+    let leader_changes_s = input.leader_changes_s.iter().copied().filter_map(finite);
     let leader_changes_s: Vec<f64> = leader_changes_s.take(MAX_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
     let TimeAxis { bucket_s, end_s } = TimeAxis::covering(seconds.map(|&(at_s, _)| at_s));
@@ -199,7 +199,7 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
             all_digits(bucket_s)
         ));
     }
-    if input.leaders_s.iter().any(|at_s| finite(*at_s).is_some()) {
+    if input.leader_changes_s.iter().any(|at_s| finite(*at_s).is_some()) {
         caption.push("◆: observed leader change.".to_owned());
     }
     let omitted_faults: usize = input
@@ -207,7 +207,7 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
         .iter()
         .map(|lane| lane.bands_s.len().saturating_sub(MAX_BANDS))
         .sum();
-    let left_out = omitted_faults + input.leaders_s.len().saturating_sub(MAX_BANDS);
+    let left_out = omitted_faults + input.leader_changes_s.len().saturating_sub(MAX_BANDS);
     if left_out > 0 {
         caption.push(format!("{left_out} later faults or changes are not drawn."));
     }
@@ -215,7 +215,7 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
 }
 
 /// Draws a lane for each kind of fault, and one for leader changes if there are any.
-fn draw_lanes(panel: &Panel, top: f64, lanes: &[Lane], leaders_s: &[f64], labels: &[String]) {
+fn draw_lanes(panel: &Panel, top: f64, lanes: &[Lane], leader_changes_s: &[f64], labels: &[String]) {
     let band = Paint::from(Role::Ink);
     let mut y = top + LANE_HEIGHT / 2.0;
     let mut labels = labels.iter();
@@ -236,7 +236,7 @@ fn draw_lanes(panel: &Panel, top: f64, lanes: &[Lane], leaders_s: &[f64], labels
     }
     if let Some(label) = labels.next() {
         draw_lane_name(panel, y, Some(label));
-        for at_s in leaders_s {
+        for at_s in leader_changes_s {
             let at = (panel.pixel_x(*at_s), y);
             let paint = Role::Ink.into();
             panel.canvas.marker(at, Marker::Diamond, paint, 4.6);

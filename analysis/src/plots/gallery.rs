@@ -104,10 +104,10 @@ pub(super) fn replicas_input() -> Sweep {
     Sweep {
         measured_x: None,
         heading: heading("replicas", "Throughput by number of replicas"),
-        what: "Operations per second".to_owned(),
+        description: "Operations per second".to_owned(),
         axis: "replicas".to_owned(),
         x_labels: ["1", "3", "5"].map(str::to_owned).to_vec(),
-        numbers: vec![1.0, 3.0, 5.0],
+        x_values: vec![1.0, 3.0, 5.0],
         bars: false,
         series: workloads(&["write-heavy", "read-heavy"]),
         quantities: vec![Quantity {
@@ -162,10 +162,10 @@ pub(super) fn latency_replicas_input() -> Sweep {
     Sweep {
         measured_x: None,
         heading: heading("latency-replicas", "Response time by number of replicas"),
-        what: "Response time".to_owned(),
+        description: "Response time".to_owned(),
         axis: "replicas".to_owned(),
         x_labels: ["1", "3", "5"].map(str::to_owned).to_vec(),
-        numbers: vec![1.0, 3.0, 5.0],
+        x_values: vec![1.0, 3.0, 5.0],
         bars: false,
         series: workloads(&["write-heavy", "read-heavy", "chat"]),
         quantities: vec![quantity("p50", 1.0), p99],
@@ -364,7 +364,7 @@ pub(super) fn faults_input() -> Faults {
                 },
             })
             .collect(),
-        leaders_s: vec![5.2, 12.1, 23.4],
+        leader_changes_s: vec![5.2, 12.1, 23.4],
         end_s: 60.0,
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct Probes {
     /// What the SLO limits, for example `p95 of send`.
     pub(crate) measure: String,
     pub(crate) limit_ms: Option<f64>,
-    pub(crate) answer_per_s: Option<f64>,
+    pub(crate) highest_passing_per_s: Option<f64>,
     pub(crate) points: Vec<Point>,
 }
 
@@ -86,7 +86,7 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
         panel.reference_line(ms, &label, reference, LabelSide::BelowLeft);
         alt += &format!(" A line marks the {label}.");
     }
-    if let Some(rate) = input.answer_per_s.and_then(finite) {
+    if let Some(rate) = input.highest_passing_per_s.and_then(finite) {
         let x = panel.pixel_x(rate);
         let label = fit(&format!("highest rate: {}/s", all_digits(rate)), 220.0);
         canvas.path(&[(x, labels_top), (x, bottom)], line(reference, 1.6));

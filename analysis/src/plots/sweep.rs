@@ -47,14 +47,14 @@ pub(crate) struct Sweep {
     pub(crate) heading: Heading,
     /// What the plot shows, for the alternative text:
     /// `Operations per second by number of replicas`.
-    pub(crate) what: String,
+    pub(crate) description: String,
     /// The name of the horizontal axis, with the unit.
     pub(crate) axis: String,
     /// The values of the setting.
     pub(crate) x_labels: Vec<String>,
     /// The same values as numbers, for a linear or logarithmic axis. Without them, the values are
     /// evenly spaced, and no line joins them.
-    pub(crate) numbers: Vec<f64>,
+    pub(crate) x_values: Vec<f64>,
     /// If x is a metric, each point has its own x value, and a line joins the points in their
     /// order. The field holds the text beside each point, which may be empty.
     pub(crate) measured_x: Option<Vec<String>>,
@@ -212,8 +212,8 @@ impl Sweep {
 
     /// Returns the positions of the values on an axis that is drawn to scale; none for other axes.
     fn positions(&self) -> &[f64] {
-        let is_to_scale = !self.bars && self.numbers.len() == self.x_labels.len();
-        if is_to_scale { &self.numbers } else { &[] }
+        let is_to_scale = !self.bars && self.x_values.len() == self.x_labels.len();
+        if is_to_scale { &self.x_values } else { &[] }
     }
 
     fn x_scale(&self, quantity: &Quantity, custom: &Custom) -> Scale {
@@ -514,7 +514,7 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
         };
         let layout = SeriesLayout {
             panel,
-            numbers: input.positions(),
+            x_values: input.positions(),
             labels: input.measured_x.as_deref().unwrap_or_default(),
             tooltip: &tooltip,
             x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
@@ -566,7 +566,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
 struct SeriesLayout<'a> {
     panel: &'a Panel<'a>,
     /// See [`Sweep::positions`].
-    numbers: &'a [f64],
+    x_values: &'a [f64],
     /// See [`Sweep::measured_x`].
     labels: &'a [String],
     tooltip: &'a dyn Fn(&Point) -> String,
@@ -579,7 +579,7 @@ struct SeriesLayout<'a> {
 
 impl SeriesLayout<'_> {
     fn at(&self, point: &Point, value: f64) -> (f64, f64) {
-        let number = self.numbers.get(point.x_index).copied();
+        let number = self.x_values.get(point.x_index).copied();
         let (x, y) = self.panel.at(number.unwrap_or(float(point.x_index)), value);
         (x + self.x_offset, y)
     }
@@ -588,7 +588,7 @@ impl SeriesLayout<'_> {
         points.sort_by_key(|point| point.x_index);
         let is_known = |point: &Point| point.estimate().is_some();
         let are_joined = |one: &&Point, other: &&Point| {
-            !self.numbers.is_empty() && is_known(one) && is_known(other)
+            !self.x_values.is_empty() && is_known(one) && is_known(other)
         };
         for segment in points.chunk_by(are_joined) {
             let segment: Vec<(f64, f64)> = segment
@@ -685,7 +685,7 @@ fn alt(input: &Sweep) -> String {
     let described: Vec<String> = quantities
         .map(|quantity| describe(input, quantity))
         .collect();
-    format!("{}. {}", input.what, described.join(" "))
+    format!("{}. {}", input.description, described.join(" "))
 }
 
 fn describe(input: &Sweep, quantity: &Quantity) -> String {

@@ -346,7 +346,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
             ..Sweep::default()
         };
         assert!(first_hue_lines(&sweep::draw(&input)).is_empty());
-        input.numbers = numbers;
+        input.x_values = numbers;
         let plot = sweep::draw(&input);
         assert_eq!(
             plot.svg.matches("[log]").count(),
@@ -355,7 +355,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
         // The value is proportional to the setting, so the line is straight.
         let line = &first_hue_lines(&plot)[0];
         let [x0, y0] = line[0];
-        let [x1, y1] = line[input.numbers.len() - 1];
+        let [x1, y1] = line[input.x_values.len() - 1];
         assert!(
             line.iter()
                 .all(|[x, y]| (y0 + (x - x0) / (x1 - x0) * (y1 - y0) - y).abs() < 0.5),
@@ -602,12 +602,12 @@ proptest! {
     #[test]
     fn any_search_can_be_drawn(
         heading in heading(),
-        (measure, limit_ms, answer_per_s) in (label(), option::of(any_number()), option::of(any_number())),
+        (measure, limit_ms, highest_passing_per_s) in (label(), option::of(any_number()), option::of(any_number())),
         points in vec((any_number(), latency(), option::of(any::<bool>())), 0..8),
     ) {
         let point = |(offered_per_s, latency, meets)| search::Point { offered_per_s, latency, meets };
         let points = points.into_iter().map(point).collect();
-        check(&search::draw(&heading, &search::Probes { measure, limit_ms, answer_per_s, points }));
+        check(&search::draw(&heading, &search::Probes { measure, limit_ms, highest_passing_per_s, points }));
     }
 
     #[test]
@@ -658,14 +658,14 @@ proptest! {
         heading in heading(),
         series in vec((label(), colour(), vec((any_number(), any_number()), 0..30), tenths()), 0..12),
         lanes in vec((label(), vec((any_number(), any_number()), 0..6)), 0..20),
-        leaders_s in vec(any_number(), 0..8),
+        leader_changes_s in vec(any_number(), 0..8),
         end_s in any_number(),
     ) {
         let series = series.into_iter().map(|(label, colour, seconds, tenths)| faults::Series { label, colour, seconds, tenths });
         let lanes = lanes.into_iter().map(|(label, bands_s)| faults::Lane { label, bands_s });
         check(&faults::draw(&Faults {
             letters: Vec::new(),
-            heading, series: series.collect(), lanes: lanes.collect(), leaders_s, end_s, replicas: Vec::new(),
+            heading, series: series.collect(), lanes: lanes.collect(), leader_changes_s, end_s, replicas: Vec::new(),
         }));
     }
 

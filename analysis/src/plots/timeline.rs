@@ -75,7 +75,7 @@ pub(crate) struct Axes {
 pub(crate) struct Curves {
     pub(crate) lines: Vec<Segments>,
     /// The times at which a percentile is beyond the timeout.
-    pub(crate) beyond_s: Vec<Vec<f64>>,
+    pub(crate) timeouts_s: Vec<Vec<f64>>,
     unit: &'static str,
 }
 
@@ -96,10 +96,10 @@ impl TimelinePlot {
             Quantity::P50 => latency(series, bucket_s, |second| second.p50),
             Quantity::P99 => latency(series, bucket_s, |second| second.p99),
         };
-        let (lines, beyond_s): (Vec<Segments>, _) = self.shown().iter().map(curve).unzip();
+        let (lines, timeouts_s): (Vec<Segments>, _) = self.shown().iter().map(curve).unzip();
         Curves {
             lines: split_at_faults(&lines, &self.marks),
-            beyond_s,
+            timeouts_s,
             unit: if quantity == Quantity::Throughput {
                 "ops/s"
             } else {
@@ -111,7 +111,7 @@ impl TimelinePlot {
 
 impl Curves {
     fn has_timeouts(&self) -> bool {
-        self.beyond_s.iter().any(|times| !times.is_empty())
+        self.timeouts_s.iter().any(|times| !times.is_empty())
     }
 
     fn draw(&self, panel: &Panel, series: &[Series], styles: &[SeriesStyle]) {
@@ -125,7 +125,7 @@ impl Curves {
             );
         }
         let mut occupied_x = Vec::new();
-        for (times_s, style) in self.beyond_s.iter().zip(styles) {
+        for (times_s, style) in self.timeouts_s.iter().zip(styles) {
             draw_beyond_timeout(panel, times_s, style.line, &mut occupied_x);
         }
     }
@@ -237,9 +237,9 @@ fn split_at_faults(lines: &[Segments], marks: &[Mark]) -> Vec<Segments> {
 
 /// Marks the times at which a percentile is beyond the timeout. `occupied_x` has the markers of
 /// earlier series.
-fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x: &mut Vec<f64>) {
+fn draw_beyond_timeout(panel: &Panel, timeouts_s: &[f64], paint: Paint, occupied_x: &mut Vec<f64>) {
     let mut drawn_x = Vec::new();
-    for at_s in beyond_s {
+    for at_s in timeouts_s {
         let x = panel.pixel_x(*at_s);
         // Markers of different series at the same time are drawn below each other.
         let overlapping = |other: &&f64| (**other - x).abs() < 9.0;
@@ -304,15 +304,15 @@ fn latency(
         Latency::BeyondTimeout => Some(1.0),
         Latency::Ms(_) | Latency::Unknown => None,
     });
-    let beyond_s: Vec<f64> = timeouts
+    let timeouts_s: Vec<f64> = timeouts
         .into_iter()
         .filter(|(_, timeout)| timeout.is_some())
         .map(|(at_s, _)| at_s)
         .collect();
     // In a bucket with a timeout, the largest known value is not the worst one.
     let mut known = buckets(Latency::ms);
-    known.retain(|(at_s, _)| !beyond_s.contains(at_s));
-    (segments(known.into_iter(), bucket_s * 1.5), beyond_s)
+    known.retain(|(at_s, _)| !timeouts_s.contains(at_s));
+    (segments(known.into_iter(), bucket_s * 1.5), timeouts_s)
 }
 
 fn describe(series: &Series) -> String {

@@ -8,7 +8,7 @@ use super::style::{Colour, SeriesStyle, series_styles};
 use super::sweep::DrawnEstimate;
 use super::text::{float, list, not_drawn, three_digits, width, with_interval};
 use super::{Heading, MAX_LINES, Plot};
-use crate::lists::{evenly, present};
+use crate::lists::{even_chunks, present};
 
 /// The data for the plot of a trend.
 #[derive(Clone, Debug, Default)]
@@ -89,7 +89,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     let is_small = shown.len() > MAX_LINES;
     let columns = if is_small { metrics.len() } else { 1 };
     let panel_height = if is_small { SMALL_HEIGHT } else { HEIGHT };
-    let mut groups: Vec<&[Series]> = evenly(shown, MAX_LINES).collect();
+    let mut groups: Vec<&[Series]> = even_chunks(shown, MAX_LINES).collect();
     if groups.is_empty() {
         groups.push(&[]);
     }

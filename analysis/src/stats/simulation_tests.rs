@@ -199,7 +199,7 @@ fn percentile_coverage(
         panic!("no operation missed");
     };
     let to_value =
-        |responses: &Responses| TrialValue::of_histogram(Arc::new(responses.clone()), per_mille);
+        |responses: &Responses| TrialValue::from_histogram(Arc::new(responses.clone()), per_mille);
     let trials: Vec<TrialValue> = population.iter().map(to_value).collect();
     percent_covering(truth as f64, || {
         let drawn: Vec<&TrialValue> = (0..n)

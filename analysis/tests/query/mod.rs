@@ -294,7 +294,7 @@ fn invalid_runs_and_violations_stay_visible() {
 fn equal_settings_on_another_machine_get_their_own_rows() {
     let dir = tempfile::tempdir().unwrap();
     for name in ["a", "b"] {
-        crate::fixtures::well(&dir.path().join(name));
+        crate::fixtures::valid_suite(&dir.path().join(name));
     }
     // With the same nonce, the runs would be taken for copies.
     fs::remove_file(dir.path().join("b/suite.toml")).unwrap();

@@ -119,21 +119,21 @@ pub(crate) enum Action {
         /// The links that are hit.
         on: LinkSelector,
         /// The probability for each frame.
-        share: f64,
+        probability: f64,
     },
     /// Duplicates frames.
     Duplicate {
         /// The links that are hit.
         on: LinkSelector,
         /// The probability for each frame.
-        share: f64,
+        probability: f64,
     },
     /// Makes frames overtake others.
     Reorder {
         /// The links that are hit.
         on: LinkSelector,
         /// The probability for each frame.
-        share: f64,
+        probability: f64,
     },
     /// Fills the disks of replicas.
     DiskFull(ReplicaSelector),
@@ -162,7 +162,7 @@ impl Action {
 
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let per_cent = |share: f64| share * 100.0;
+        let per_cent = |probability: f64| probability * 100.0;
         match self {
             Action::Kill(selector) => write!(f, "kill -9 of {selector}"),
             Action::Pause(selector) => write!(f, "pause of {selector}"),
@@ -179,12 +179,12 @@ impl fmt::Display for Action {
             Action::Throttle { on, bytes_per_s } => {
                 write!(f, "throttle of {on}: {} KiB/s", bytes_per_s >> 10)
             }
-            Action::Loss { on, share } => write!(f, "loss on {on}: {:.0} %", per_cent(*share)),
-            Action::Duplicate { on, share } => {
-                write!(f, "duplicates on {on}: {:.0} %", per_cent(*share))
+            Action::Loss { on, probability } => write!(f, "loss on {on}: {:.0} %", per_cent(*probability)),
+            Action::Duplicate { on, probability } => {
+                write!(f, "duplicates on {on}: {:.0} %", per_cent(*probability))
             }
-            Action::Reorder { on, share } => {
-                write!(f, "reordering on {on}: {:.0} %", per_cent(*share))
+            Action::Reorder { on, probability } => {
+                write!(f, "reordering on {on}: {:.0} %", per_cent(*probability))
             }
             Action::DiskFull(selector) => write!(f, "full disk of {selector}"),
             Action::Members(selector) => write!(f, "removal of {selector}"),

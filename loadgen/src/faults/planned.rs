@@ -65,7 +65,7 @@ pub(crate) struct FaultTiming {
     /// usage, because their agents wait until the planned end.
     pub(crate) has_fixed_end: bool,
     /// The factor by which a long election timeout lengthens the wait for a leader.
-    pub(crate) slowness: u32,
+    pub(crate) timeout_factor: u32,
 }
 
 /// Injects the faults at their times in the window, and measures the CPU time until the window ends
@@ -84,7 +84,7 @@ pub(crate) async fn inject(
     let FaultTiming {
         window,
         has_fixed_end,
-        slowness,
+        timeout_factor,
     } = timing;
     let host_measurement = if has_fixed_end {
         cluster.measure_hosts(window.from, window.to)
@@ -132,7 +132,7 @@ pub(crate) async fn inject(
         // While no replica leads, the fault waits, and earlier ones end on time.
         let deadline = window
             .to
-            .max(Instant::now() + FIND_LEADER_TIMEOUT * slowness + injection.injector.margin);
+            .max(Instant::now() + FIND_LEADER_TIMEOUT * timeout_factor + injection.injector.margin);
         let ends = edges
             .iter()
             .find(|(_, edge)| matches!(edge, FaultEdge::Ends(_)));

@@ -385,15 +385,15 @@ impl ScheduleBuilder {
             },
             (FaultKind::Loss, Variant::Links(on)) => Action::Loss {
                 on,
-                share: draw_probability(draws, 5, 30),
+                probability: draw_probability(draws, 5, 30),
             },
             (FaultKind::Duplicate, Variant::Links(on)) => Action::Duplicate {
                 on,
-                share: draw_probability(draws, 10, 50),
+                probability: draw_probability(draws, 10, 50),
             },
             (FaultKind::Reorder, Variant::Links(on)) => Action::Reorder {
                 on,
-                share: draw_probability(draws, 10, 50),
+                probability: draw_probability(draws, 10, 50),
             },
             _ => unreachable!("{kind} has no variant {variant:?}"),
         }

@@ -34,7 +34,7 @@ pub(crate) struct TargetPicker {
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
     pub(crate) action: Action,
-    pub(crate) hit: Vec<NodeId>,
+    pub(crate) replicas: Vec<NodeId>,
     pub(crate) links: BTreeMap<Link, LinkFault>,
     /// The leader, if it is known.
     pub(crate) leader: Option<NodeId>,
@@ -43,7 +43,7 @@ pub(crate) struct Target {
 impl TargetPicker {
     /// Chooses the replicas or links that an action hits.
     pub(crate) fn target(&self, action: Action) -> Target {
-        let hit = match action {
+        let replicas = match action {
             Action::Kill(selector)
             | Action::Pause(selector)
             | Action::Restart(selector)
@@ -53,7 +53,7 @@ impl TargetPicker {
         };
         Target {
             action,
-            hit,
+            replicas,
             links: self.links(&action),
             leader: self.leader,
         }
@@ -66,7 +66,7 @@ impl TargetPicker {
         let cut = LinkFault::cut(LinkCut::Silent);
         Target {
             action,
-            hit: Vec::new(),
+            replicas: Vec::new(),
             links: links.into_iter().map(|link| (link, cut)).collect(),
             leader: self.leader,
         }
@@ -127,9 +127,9 @@ impl TargetPicker {
                 fault.jitter = jitter;
             }
             Action::Throttle { bytes_per_s, .. } => fault.bytes_per_s = Some(bytes_per_s),
-            Action::Loss { share, .. } => fault.loss = share,
-            Action::Duplicate { share, .. } => fault.duplicate = share,
-            Action::Reorder { share, .. } => fault.reorder = share,
+            Action::Loss { probability, .. } => fault.loss = probability,
+            Action::Duplicate { probability, .. } => fault.duplicate = probability,
+            Action::Reorder { probability, .. } => fault.reorder = probability,
             _ => {}
         }
         let links = match *action {

@@ -359,7 +359,7 @@ impl Launcher for RemoteCluster {
         ))
     }
 
-    fn ended(&self) -> Vec<(NodeId, String)> {
+    fn exited_replicas(&self) -> Vec<(NodeId, String)> {
         self.exited_replicas(self.host_states().unwrap_or_default())
     }
 

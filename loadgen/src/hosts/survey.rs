@@ -170,7 +170,7 @@ impl Hosts {
 
 /// Passes the measured round trips to this process's time limits, which grow with the distance.
 /// Call it in the process that generates the load.
-pub(crate) fn note_distances(testbed: &Testbed) {
+pub(crate) fn register_round_trips(testbed: &Testbed) {
     let longest = testbed.links(usize::MAX).map(|(_, time)| time).max();
     for ([from, to], time) in testbed.links(usize::MAX) {
         let is_from_generator = testbed.host(from).is_none();

@@ -23,7 +23,7 @@ use super::run::RunError;
 use super::run::generators::{GeneratorWorker, RecordingUpload, prepare_remote_generators};
 use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
-use crate::hosts::survey::note_distances;
+use crate::hosts::survey::register_round_trips;
 use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
 
 /// The part of a job that makes its runs.
@@ -178,7 +178,7 @@ fn use_remote_recording_paths(suite: &mut Suite) -> Vec<RecordingUpload> {
 fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Result<Value, String> {
     let task = Task::deserialize(task).map_err(|error| error.to_string())?;
     if let Some(testbed) = &task.testbed {
-        note_distances(testbed);
+        register_round_trips(testbed);
     }
     let path = directory.join("results");
     let overrides = Overrides {

@@ -21,7 +21,7 @@ use super::run::{misses, sum_of_kinds, too_many_errors};
 
 /// Whether runs meet their SLOs. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum GoalOutcome {
+pub enum SloOutcome {
     /// All SLOs are met, or there are none.
     #[default]
     Passed,
@@ -57,14 +57,14 @@ pub(crate) fn judge(
     configurations: &[Configuration<'_>],
     is_suite: bool,
     notes: &mut Vec<String>,
-) -> Result<GoalOutcome, ResultsError> {
+) -> Result<SloOutcome, ResultsError> {
     let mut rows: BTreeMap<String, Vec<RunRow>> = BTreeMap::new();
     results.for_each(|_, row: RunRow| {
         if row.verdict != RunVerdict::Interrupted {
             rows.entry(row.run_id.clone()).or_default().push(row);
         }
     })?;
-    let mut slo_outcome = GoalOutcome::Passed;
+    let mut slo_outcome = SloOutcome::Passed;
     let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
@@ -75,7 +75,7 @@ pub(crate) fn judge(
                 Ok(trial) => trial,
                 Err(error) => {
                     notes.push(format!("{}: SLO not evaluated: {error}", rows[0].run_id));
-                    slo_outcome = slo_outcome.max(GoalOutcome::Unjudged);
+                    slo_outcome = slo_outcome.max(SloOutcome::Unjudged);
                     continue;
                 }
             };
@@ -105,7 +105,7 @@ pub(crate) fn judge(
             _ => "too many operations failed".to_owned(),
         };
         notes.push(format!("No run of {system} is valid: {why}."));
-        slo_outcome = GoalOutcome::NoValidRun;
+        slo_outcome = SloOutcome::NoValidRun;
     }
     Ok(slo_outcome)
 }
@@ -186,7 +186,7 @@ impl Configuration<'_> {
         valid: &PooledTrials,
         invalid: &PooledTrials,
         notes: &mut Vec<String>,
-    ) -> GoalOutcome {
+    ) -> SloOutcome {
         let name = self.name;
         let pooled_note = match valid.trials {
             1 => String::new(),
@@ -198,7 +198,7 @@ impl Configuration<'_> {
         }
         let enforced = self.workload_with_enforced_slos();
         if !valid.misses(&enforced).is_empty() {
-            return GoalOutcome::Missed;
+            return SloOutcome::Missed;
         }
         if !misses.is_empty() {
             notes.push(format!(
@@ -213,7 +213,7 @@ impl Configuration<'_> {
         let has_failed =
             sum_of_kinds(&invalid.total).missed() > 0 || invalid.deliveries.missed() > 0;
         if valid.trials >= invalid.trials && !has_failed {
-            return GoalOutcome::Passed;
+            return SloOutcome::Passed;
         }
         let mut all_trials = valid.clone();
         all_trials.add(invalid);
@@ -225,9 +225,9 @@ impl Configuration<'_> {
         };
         notes.extend(misses.iter().map(note));
         if misses.is_empty() {
-            GoalOutcome::Passed
+            SloOutcome::Passed
         } else {
-            GoalOutcome::Unjudged
+            SloOutcome::Unjudged
         }
     }
 
@@ -295,7 +295,7 @@ mod tests {
     }
 
     struct Judged {
-        outcome: GoalOutcome,
+        outcome: SloOutcome,
         notes: String,
     }
 
@@ -354,7 +354,7 @@ mod tests {
         }
     }
 
-    fn slo_outcome(trials: &[Trial]) -> GoalOutcome {
+    fn slo_outcome(trials: &[Trial]) -> SloOutcome {
         judged("chat", Stalls::NotTolerated, trials).outcome
     }
 
@@ -362,14 +362,14 @@ mod tests {
     fn valid_trials_are_pooled() {
         assert_eq!(
             slo_outcome(&[trial(Valid).slow(15), trial(Valid)]),
-            GoalOutcome::Passed
+            SloOutcome::Passed
         );
         let Judged { outcome, notes } = judged(
             "chat",
             Stalls::NotTolerated,
             &[trial(NotSteady).slow(40), trial(Valid)],
         );
-        assert_eq!(outcome, GoalOutcome::Missed);
+        assert_eq!(outcome, SloOutcome::Missed);
         assert!(
             notes.starts_with("mine: SLO missed: send: response_p99"),
             "{notes}"
@@ -381,11 +381,11 @@ mod tests {
     fn an_invalid_trial_misses_no_slo() {
         assert_eq!(
             slo_outcome(&[trial(GeneratorSaturated).slow(500), trial(Valid)]),
-            GoalOutcome::Passed
+            SloOutcome::Passed
         );
         assert_eq!(
             slo_outcome(&[trial(Interrupted).slow(500).failed(500)]),
-            GoalOutcome::Passed
+            SloOutcome::Passed
         );
     }
 
@@ -393,16 +393,16 @@ mod tests {
     fn no_check_passes_because_a_trial_is_left_out() {
         assert_eq!(
             slo_outcome(&[trial(Errors).failed(500), trial(Valid)]),
-            GoalOutcome::Unjudged
+            SloOutcome::Unjudged
         );
         let slow = trial(GeneratorSaturated).slow(500);
         assert_eq!(
             slo_outcome(&[slow, slow, trial(Valid)]),
-            GoalOutcome::Unjudged
+            SloOutcome::Unjudged
         );
         assert_eq!(
             slo_outcome(&[trial(Errors).failed(500), trial(Valid).slow(50)]),
-            GoalOutcome::Missed
+            SloOutcome::Missed
         );
     }
 
@@ -412,22 +412,22 @@ mod tests {
             |trials: &[Trial]| judged("send-only", Stalls::NotTolerated, trials).outcome;
         assert_eq!(
             slo_outcome(&[trial(Errors).failed(500)]),
-            GoalOutcome::NoValidRun
+            SloOutcome::NoValidRun
         );
         assert_eq!(
             slo_outcome(&[trial(GeneratorSaturated).failed(500)]),
-            GoalOutcome::NoValidRun
+            SloOutcome::NoValidRun
         );
         let Judged { outcome, notes } =
             judged("chat", Stalls::NotTolerated, &[trial(GeneratorSaturated)]);
-        assert_eq!(outcome, GoalOutcome::NoValidRun);
+        assert_eq!(outcome, SloOutcome::NoValidRun);
         assert_eq!(
             notes,
             "No run of telegraft is valid: invalid:generator-saturated."
         );
         assert_eq!(
             slo_outcome(&[trial(Errors).failed(500), trial(Valid)]),
-            GoalOutcome::Passed
+            SloOutcome::Passed
         );
     }
 
@@ -435,18 +435,18 @@ mod tests {
     fn tolerated_stalls_are_reported_and_a_slow_cluster_still_fails() {
         let Judged { outcome, notes } =
             judged("chat", Stalls::Tolerated, &[trial(Valid).slow(120); 3]);
-        assert_eq!(outcome, GoalOutcome::Passed);
+        assert_eq!(outcome, SloOutcome::Passed);
         assert!(
             notes.contains("SLO missed") && notes.contains("bench chat"),
             "{notes}"
         );
         assert_eq!(
             judged("chat", Stalls::Tolerated, &[trial(Valid).slow(600)]).outcome,
-            GoalOutcome::Missed
+            SloOutcome::Missed
         );
         assert_eq!(
             judged("chat", Stalls::Tolerated, &[trial(Valid).failed(5)]).outcome,
-            GoalOutcome::Missed
+            SloOutcome::Missed
         );
     }
 }

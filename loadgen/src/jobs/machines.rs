@@ -24,7 +24,7 @@ use super::run::RunError;
 use super::{DATA, JobError, environment, new_nonce, result_dir};
 use crate::hosts::programs::Upload;
 use crate::hosts::protocol::Request;
-use crate::hosts::survey::{Survey, note_distances};
+use crate::hosts::survey::{Survey, register_round_trips};
 use crate::hosts::{HostError, Hosts, blocking, cluster, overview};
 use crate::launch::{Launcher, Spec, local};
 
@@ -168,7 +168,7 @@ impl Machines {
             survey_hosts.survey(&list, replicas, cert_files.as_ref(), &programs)
         });
         let survey = machines.unless_stopped_or_lost(stop, checking).await??;
-        note_distances(&survey.testbed);
+        register_round_trips(&survey.testbed);
         overview::show(&survey, replicas, quiet);
         machines.survey = Some(survey);
         if replicas > replica_hosts {

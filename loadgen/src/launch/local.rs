@@ -123,7 +123,7 @@ impl Launcher for Local {
         }
     }
 
-    fn ended(&self) -> Vec<(NodeId, String)> {
+    fn exited_replicas(&self) -> Vec<(NodeId, String)> {
         self.cluster.ended()
     }
 

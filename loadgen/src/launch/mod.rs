@@ -118,7 +118,7 @@ pub(crate) trait Launcher: Send + Sync {
 
     /// Returns the replicas that have ended by themselves, each with its exit status and the end of
     /// its log.
-    fn ended(&self) -> Vec<(NodeId, String)>;
+    fn exited_replicas(&self) -> Vec<(NodeId, String)>;
 
     /// Returns the CPU time of all processes so far, in seconds. For a process that exited by
     /// itself, the last reading is used.

@@ -45,7 +45,8 @@ pub(crate) struct Spec {
     pub(crate) disk_bytes: Option<u64>,
     pub(crate) segment_bytes: Option<u64>,
     pub(crate) retention: Retention,
-    pub(crate) added: Added,
+    #[serde(rename = "added")]
+    pub(crate) extra_settings: Added,
     /// The seed that decides which messages `--loss` drops.
     pub(crate) loss_seed: u64,
 }
@@ -65,7 +66,7 @@ impl Spec {
             0
         };
         // A replica with less than two CPUs gains nothing from further threads.
-        let max_threads = match self.added.cpus() {
+        let max_threads = match self.extra_settings.cpus() {
             Some(cpus) => cpus.max(1.0) as usize - 1,
             None => usize::MAX,
         };
@@ -74,7 +75,7 @@ impl Spec {
             durability: self.durability,
             mailbox: self.mailbox,
             conditions: self.conditions,
-            ready_timeout: READY_TIMEOUT * self.added.slowness(),
+            ready_timeout: READY_TIMEOUT * self.extra_settings.slowness(),
             links: self.links,
             disk: self.disk_bytes.map(|bytes| DiskLimit { bytes }),
             segment_bytes: self.segment_bytes,
@@ -84,7 +85,7 @@ impl Spec {
                 .map(|replicas| http_threads(replicas).min(max_threads).max(min_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
-        driver::of(self.system).configure(&mut options, program, &self.added);
+        driver::of(self.system).configure(&mut options, program, &self.extra_settings);
         options
     }
 
@@ -95,9 +96,9 @@ impl Spec {
             self.tls == Tls::Off || certs.is_some(),
             "a job with TLS makes certificates"
         );
-        let placement = Places::of(&self.added, self.replicas).expect("the suite has checked them");
-        let mut arguments = self.added.node_arguments();
-        if self.added.loss().is_some() {
+        let placement = Places::of(&self.extra_settings, self.replicas).expect("the suite has checked them");
+        let mut arguments = self.extra_settings.node_arguments();
+        if self.extra_settings.loss().is_some() {
             arguments.push(format!("--loss-seed={}", self.loss_seed));
         }
         Extras {

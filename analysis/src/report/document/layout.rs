@@ -35,7 +35,7 @@ impl Document {
         }
         let mut notes = take_notes(&mut page.lead);
         notes.extend(page.lead.extract_if(.., |block| {
-            matches!(block, Block::Paragraph(_) | Block::Filed(_))
+            matches!(block, Block::Paragraph(_) | Block::FileOnlyTable(_))
         }));
         page.lead.extend(folded("Notes", notes));
         page.sections.iter_mut().for_each(arrange);
@@ -82,7 +82,7 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
             Block::Folded { title, blocks } => {
                 folds.extend(folded(&title, with_notes_last(blocks)))
             }
-            Block::Paragraph(_) | Block::Filed(_) => notes.push(block),
+            Block::Paragraph(_) | Block::FileOnlyTable(_) => notes.push(block),
             _ => shown.push(block),
         }
     }

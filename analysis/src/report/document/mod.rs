@@ -11,7 +11,7 @@ pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
 };
 pub(crate) use text::{Span, Text};
-pub(crate) use titles::{PART_PREFIX, TableId};
+pub(crate) use titles::{MICROBENCH_PREFIX, TableId};
 
 use crate::plots::{Drawing, Plot};
 use layout::MAX_UNFOLDED_ROWS;
@@ -54,7 +54,7 @@ pub(crate) enum Block {
     Warnings(Vec<Text>),
     Table(Table),
     /// A table that appears only in `tables/` and JSON. The report names the file.
-    Filed(Table),
+    FileOnlyTable(Table),
     Figure(Figure),
     Picture(Picture),
     /// Details that readers open if they want them.
@@ -204,7 +204,7 @@ impl Section {
     /// Adds a table that few readers need. If it is long, the report only names its file.
     pub(crate) fn appendix(&mut self, table: Table) {
         if table.brief().rows.len() > MAX_UNFOLDED_ROWS {
-            self.blocks.push(Block::Filed(table));
+            self.blocks.push(Block::FileOnlyTable(table));
         } else {
             self.table(table);
         }
@@ -253,7 +253,7 @@ impl Document {
     /// Returns all tables, in order.
     pub(crate) fn tables(&self) -> Vec<&Table> {
         let tables = self.blocks().filter_map(|block| match block {
-            Block::Table(table) | Block::Filed(table) => Some(table),
+            Block::Table(table) | Block::FileOnlyTable(table) => Some(table),
             _ => None,
         });
         tables.collect()

@@ -41,7 +41,7 @@ pub(crate) struct Table {
 pub(crate) struct Column {
     /// The name in CSV files, with the unit at its end, for example `p99_ms`.
     pub(crate) key: Cow<'static, str>,
-    pub(crate) head: Cow<'static, str>,
+    pub(crate) header: Cow<'static, str>,
     /// The unit of the numbers; empty if they have none.
     pub(crate) unit: &'static str,
     pub(crate) kind: ColumnKind,
@@ -113,13 +113,13 @@ pub(crate) const FEW_SAMPLES: &str =
 impl Column {
     const fn new(
         key: Cow<'static, str>,
-        head: Cow<'static, str>,
+        header: Cow<'static, str>,
         unit: &'static str,
         kind: ColumnKind,
     ) -> Self {
         Column {
             key,
-            head,
+            header,
             unit,
             kind,
             page_only: false,
@@ -131,19 +131,19 @@ impl Column {
         }
     }
 
-    pub(crate) const fn text(key: &'static str, head: &'static str) -> Self {
+    pub(crate) const fn text(key: &'static str, header: &'static str) -> Self {
         Column::new(
             Cow::Borrowed(key),
-            Cow::Borrowed(head),
+            Cow::Borrowed(header),
             "",
             ColumnKind::Text,
         )
     }
 
-    pub(crate) const fn number(key: &'static str, head: &'static str, unit: &'static str) -> Self {
+    pub(crate) const fn number(key: &'static str, header: &'static str, unit: &'static str) -> Self {
         Column::new(
             Cow::Borrowed(key),
-            Cow::Borrowed(head),
+            Cow::Borrowed(header),
             unit,
             ColumnKind::Number,
         )
@@ -151,12 +151,12 @@ impl Column {
 
     pub(crate) const fn interval(
         key: &'static str,
-        head: &'static str,
+        header: &'static str,
         unit: &'static str,
     ) -> Self {
         Column::new(
             Cow::Borrowed(key),
-            Cow::Borrowed(head),
+            Cow::Borrowed(header),
             unit,
             ColumnKind::Interval,
         )
@@ -177,24 +177,24 @@ impl Column {
     }
 
     /// Returns a text column whose names are only known at run time.
-    pub(crate) fn owned_text(key: String, head: impl Into<Cow<'static, str>>) -> Self {
-        Column::new(key.into(), head.into(), "", ColumnKind::Text)
+    pub(crate) fn owned_text(key: String, header: impl Into<Cow<'static, str>>) -> Self {
+        Column::new(key.into(), header.into(), "", ColumnKind::Text)
     }
 
     pub(crate) fn owned_number(
         key: String,
-        head: impl Into<Cow<'static, str>>,
+        header: impl Into<Cow<'static, str>>,
         unit: &'static str,
     ) -> Self {
-        Column::new(key.into(), head.into(), unit, ColumnKind::Number)
+        Column::new(key.into(), header.into(), unit, ColumnKind::Number)
     }
 
     pub(crate) fn owned_interval(
         key: String,
-        head: impl Into<Cow<'static, str>>,
+        header: impl Into<Cow<'static, str>>,
         unit: &'static str,
     ) -> Self {
-        Column::new(key.into(), head.into(), unit, ColumnKind::Interval)
+        Column::new(key.into(), header.into(), unit, ColumnKind::Interval)
     }
 
     /// Returns the column of a percentile in milliseconds. `prefix` begins the key and the heading;
@@ -239,8 +239,8 @@ impl Column {
     /// Returns the header with the unit, for example `p99 (ms)`.
     pub(crate) fn title(&self) -> String {
         match self.unit {
-            "" => self.head.to_string(),
-            unit => format!("{} ({unit})", self.head),
+            "" => self.header.to_string(),
+            unit => format!("{} ({unit})", self.header),
         }
     }
 }

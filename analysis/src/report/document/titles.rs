@@ -77,7 +77,7 @@ impl From<TableId> for String {
 }
 
 /// The prefix of the table name for a criterion benchmark group.
-pub(crate) const PART_PREFIX: &str = "part-";
+pub(crate) const MICROBENCH_PREFIX: &str = "part-";
 
 impl Table {
     /// Returns the table's title. Tables that are in no report have none.

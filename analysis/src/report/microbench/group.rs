@@ -6,7 +6,7 @@ use crate::input::criterion::{Benchmark, Throughput};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, Column, PART_PREFIX, Table, Text};
+use crate::report::document::{Cell, Column, MICROBENCH_PREFIX, Table, Text};
 use crate::report::output::table::latex::macro_name;
 use crate::report::wording::cells::numbered;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
@@ -210,7 +210,7 @@ fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
         .split(|c: char| !c.is_ascii_alphanumeric())
         .filter(|word| !word.is_empty())
         .collect();
-    let stem = format!("{PART_PREFIX}{}", words.join("-"));
+    let stem = format!("{MICROBENCH_PREFIX}{}", words.join("-"));
     let mut names = (0..).map(|nth| numbered(&stem, nth));
     let name = names
         .find(|name| !taken.contains(&macro_name(name).to_lowercase()))

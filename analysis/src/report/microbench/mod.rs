@@ -74,7 +74,7 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
 /// repeat.
 fn for_terminal(table: &Table) -> Table {
     let mut table = table.clone();
-    table.columns[0].head = table.title().to_owned().into();
+    table.columns[0].header = table.title().to_owned().into();
     table.caption = Text::default();
     table
 }

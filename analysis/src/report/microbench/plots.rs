@@ -2,7 +2,7 @@
 
 use super::group::{Group, name, time};
 use crate::input::criterion::Benchmark;
-use crate::lists::{evenly, grouped_by};
+use crate::lists::{even_chunks, grouped_by};
 use crate::number::all_digits;
 use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
@@ -36,10 +36,10 @@ pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
         _ => heading(format!("{}_{nth}", group.file), &group.title),
     });
     let mut plots = Vec::new();
-    for (chunk, heading) in evenly(&curves, MAX_LINES).zip(&mut headings) {
+    for (chunk, heading) in even_chunks(&curves, MAX_LINES).zip(&mut headings) {
         plots.push(line_plot(group, chunk, heading));
     }
-    for (chunk, heading) in evenly(&others.concat(), MAX_BARS).zip(headings) {
+    for (chunk, heading) in even_chunks(&others.concat(), MAX_BARS).zip(headings) {
         let bar = |benchmark: &&Benchmark| {
             (
                 name(benchmark),
@@ -66,17 +66,17 @@ fn drawn_estimate(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
 }
 
 fn line_plot(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Figure {
-    let mut numbers: Vec<f64> = curves
+    let mut x_values: Vec<f64> = curves
         .iter()
         .flatten()
         .filter_map(|benchmark| parameter(benchmark))
         .collect();
-    numbers.sort_by(f64::total_cmp);
-    numbers.dedup();
+    x_values.sort_by(f64::total_cmp);
+    x_values.dedup();
     let panel = |axis: String, estimate: &dyn Fn(&Benchmark) -> Option<Estimate>| {
         let point = |benchmark: &&Benchmark| {
             Some(Point {
-                x_index: numbers
+                x_index: x_values
                     .iter()
                     .position(|number| Some(*number) == parameter(benchmark))?,
                 value: PointValue::Known(drawn_estimate(group, estimate(benchmark)?)),
@@ -107,13 +107,13 @@ fn line_plot(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) ->
         .iter()
         .map(|curve| curve[0].id.function_id.clone().unwrap_or_default());
     let plot = sweep::draw(&Sweep {
-        what: format!("{} by the parameter of the benchmark", heading.title),
+        description: format!("{} by the parameter of the benchmark", heading.title),
         heading,
         axis: "parameter".to_owned(),
-        x_labels: numbers.iter().copied().map(all_digits).collect(),
+        x_labels: x_values.iter().copied().map(all_digits).collect(),
         series: series.zip((0..).map(Colour::Hue)).collect(),
         quantities,
-        numbers,
+        x_values,
         ..Sweep::default()
     });
     Figure::from_plot(plot, "Time per iteration, by the benchmark's parameter.")

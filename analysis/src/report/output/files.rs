@@ -10,7 +10,7 @@ use super::html::html;
 use super::own_files;
 use super::table;
 use crate::plots::PNG_SCALE;
-use crate::report::document::{Document, PART_PREFIX, TableId};
+use crate::report::document::{Document, MICROBENCH_PREFIX, TableId};
 use crate::{AnalysisError, io_failure};
 
 /// The directory of the tables.
@@ -152,7 +152,7 @@ fn has_table_name(path: &Path) -> bool {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     // Only a report on criterion's groups has such tables, and it has an overview too.
     let is_microbenchmark =
-        stem.starts_with(PART_PREFIX) && path.with_file_name("parts.tex").exists();
+        stem.starts_with(MICROBENCH_PREFIX) && path.with_file_name("parts.tex").exists();
     let has_name = is_microbenchmark || stem == VALUES || stem.parse::<TableId>().is_ok();
     has_name && TABLE_EXTENSIONS.iter().any(has_extension)
 }

@@ -219,7 +219,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         service_ms: percentiles(group, op, SERVICE_SUFFIX),
     };
     // An added setting is listed only if it does not have its default.
-    let is_left_out = |setting: Setting| setting.is_added() && !setting.is_unusual(row);
+    let is_left_out = |setting: Setting| setting.is_added() && !setting.differs_from_default(row);
     let settings = group
         .settings
         .iter()

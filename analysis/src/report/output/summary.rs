@@ -4,7 +4,7 @@ use anstyle::{AnsiColor, Style};
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::systems::System;
 
-use crate::lists::{join_filled, text_if};
+use crate::lists::{join_non_empty, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN};
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
@@ -61,8 +61,8 @@ impl Summary {
             None => styled_table(&main) + &self.row_notes(),
         };
         let extra_tables: Vec<String> = layout.secondary_tables.iter().map(titled_table).collect();
-        let marked_notes: String = layout
-            .marked_notes
+        let omitted_table_warnings: String = layout
+            .omitted_table_warnings
             .iter()
             .map(|text| note(&text.terminal()))
             .collect();
@@ -78,7 +78,7 @@ impl Summary {
             self.styled_verdict() + &warnings(above),
             results,
             warnings(below),
-            extra_tables.join("\n") + &marked_notes,
+            extra_tables.join("\n") + &omitted_table_warnings,
             labelled(&answers, LABEL),
             labelled(&facts, NOTE),
             end.to_owned(),
@@ -88,7 +88,7 @@ impl Summary {
     /// Explains the marks below the table, because a terminal has no room for another column.
     fn row_notes(&self) -> String {
         let marked = self.rows.iter().filter(|row| row.remark.is_marked());
-        let remarks = join_filled(marked.map(|row| row.remark.shown()), "; ");
+        let remarks = join_non_empty(marked.map(|row| row.remark.shown()), "; ");
         let remarks = text_if(
             !remarks.is_empty(),
             note(&format!("Marked ops/s, from the top: {remarks}.")),
@@ -314,8 +314,8 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
 
 fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     let mut columns = Vec::new();
-    if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
-        let delivery_p50 = |row: &Row| latency(row.seen_p50).shown();
+    if rows.iter().any(|row| row.delivery_p50 != LatencyUs::None) {
+        let delivery_p50 = |row: &Row| latency(row.delivery_p50).shown();
         columns.push(TextColumn::numbers("delivery p50 ms", rows, delivery_p50));
     }
     columns.push(TextColumn::numbers("ops/s", rows, rate));

@@ -171,14 +171,14 @@ fn summary_macros(summary: &Summary) -> String {
 /// Returns the rows that get macros. A sweep's `is_usual` rows appear twice: with their settings,
 /// and as an alias without them.
 fn named_rows(rows: &[Row]) -> Vec<Row> {
-    let is_alias = |row: &&Row| row.is_usual && row.settings.iter().any(|setting| setting.is_named);
+    let is_alias = |row: &&Row| row.is_main && row.settings.iter().any(|setting| setting.is_named);
     let aliases = rows.iter().filter(is_alias).map(|row| Row {
         settings: Vec::new(),
         ..row.clone()
     });
     let mut rows: Vec<Row> = aliases.chain(rows.iter().cloned()).collect();
     // If names collide, the `is_usual` rows keep the name without a suffix.
-    rows.sort_by_key(|row| !row.is_usual);
+    rows.sort_by_key(|row| !row.is_main);
     rows
 }
 
@@ -317,12 +317,12 @@ mod tests {
             p99: LatencyUs::None,
             percentiles: Vec::new(),
             sparse: Vec::new(),
-            seen_p50: LatencyUs::None,
+            delivery_p50: LatencyUs::None,
             trials: 5,
             audit: Audit::Ok,
             settings: Vec::new(),
             directory: None,
-            is_usual: true,
+            is_main: true,
             interrupted: None,
             remark: Cell::Unknown,
         }

@@ -6,7 +6,7 @@ use telegraft_formats::settings::Setting;
 use super::latency::{main_groups, sentence};
 use super::speed::{clients, main_group};
 use super::workloads::mostly;
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
@@ -14,7 +14,7 @@ use crate::input::run::P99;
 use crate::lists::{listed, present, text_if};
 use crate::number::{percent_off, sig3, signed_percent};
 use crate::report::sections::preconditions::Claim;
-use crate::report::sections::results::speed::share_of_ceiling;
+use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
     actors, consistency, failover, floor, replicas, sharing, stress, transports,
@@ -199,7 +199,7 @@ fn effect(
 fn main_share_of_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
     let group =
         main_group(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
-    Some((group, share_of_ceiling(group, main_op(group), context)?))
+    Some((group, ratio_to_ceiling(group, main_op(group), context)?))
 }
 
 /// Gives the loss against the ceiling, for the abstract.
@@ -211,8 +211,8 @@ pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
 
 /// Names the parts of the `loss` against the ceiling that consensus does not cause.
 fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> Option<String> {
-    let competed = group.config().replicas > 1 && sharing::competed(context, group);
-    let cpus = text_if(competed, ", and the replicas' competition for CPUs");
+    let has_cpu_contention = group.config().replicas > 1 && sharing::has_cpu_contention(context, group);
+    let cpus = text_if(has_cpu_contention, ", and the replicas' competition for CPUs");
     if loss.is_significant() && loss.ratio.value < 1.0 {
         Some(format!(
             "Consensus is only a part of that cost, which includes storing the messages{cpus}."
@@ -299,8 +299,8 @@ fn single_replica_loss(
     let single = context
         .groups
         .iter()
-        .find(|other| other.config().replicas == 1 && same_but_replicas(other, group))?;
-    let ceiling_ratio = share_of_ceiling(single, main_op(single), context)?;
+        .find(|other| other.config().replicas == 1 && differ_only_in_replicas(other, group))?;
+    let ceiling_ratio = ratio_to_ceiling(single, main_op(single), context)?;
     let explains_part_of_loss =
         ceiling_ratio.ratio.value > loss.ratio.value && ceiling_ratio.ratio.value < 1.0;
     if !ceiling_ratio.is_significant() || !explains_part_of_loss {
@@ -322,7 +322,7 @@ fn other_losses<'c, 'a>(
     let mut others = transports::with_ceilings(context);
     others.retain(|group| *group != main && Claim::ReplicationCost.is_allowed(context, group));
     let loss = |group: &&Group<'_>| {
-        let comparison = share_of_ceiling(group, main_op(group), context)?;
+        let comparison = ratio_to_ceiling(group, main_op(group), context)?;
         let mix = phrases::mix(context, group);
         let transport = phrases::over_transport(group);
         let percent = percent_off(comparison.ratio.value);

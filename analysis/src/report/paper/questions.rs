@@ -4,7 +4,7 @@ use super::{conclusions, latency, replicas, speed};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
-use crate::lists::{join_filled, listed, present, text_if};
+use crate::lists::{join_non_empty, listed, present, text_if};
 use crate::report::document::{Document, Figure, Table, TableId, Text};
 use crate::report::sections::answers::Question;
 use crate::report::sections::results::versions::Versions;
@@ -207,7 +207,7 @@ fn throughput_section(
             // Gaps appear in the consistency section, and hints in the latency section.
             let mut facts = summary::facts(context, &summary.rows);
             facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints));
-            let caption = Text::plain(join_filled(facts.iter().map(Fact::sentence), " "));
+            let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
             let rows = table(document, TableId::Summary).map(|table| Table { caption, ..table });
             (rows, summary::groups(context))
         }

@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -81,11 +81,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let op = main_op(group);
         let step = groups[..nth]
             .last()
-            .filter(|smaller| same_but_replicas(group, smaller))
+            .filter(|smaller| differ_only_in_replicas(group, smaller))
             .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
         let smallest = groups[..nth]
             .iter()
-            .find(|other| same_but_replicas(group, other));
+            .find(|other| differ_only_in_replicas(group, other));
         let total = smallest.and_then(|smallest| difference(group, smallest, op, Metric::OkPerS));
         let [messages, _] = cells::measurement(&group.measure(op, Metric::MessagesPerOp));
         let [rate, _] = cells::estimate(group.throughput(op));

@@ -2,7 +2,7 @@
 
 use super::dataset::as_argument;
 use super::{Filter, PlotLayout, Query, TableLayout};
-use crate::lists::{join_filled, text_if};
+use crate::lists::{join_non_empty, text_if};
 
 /// Quotes a word for a shell, unless that is unnecessary. The crate `shlex` would quote every
 /// `replicas=3,5` too, and these commands are there to be read.
@@ -37,7 +37,7 @@ pub(super) fn where_options(filters: &[Filter]) -> String {
     let options = filters
         .iter()
         .map(|filter| option("where", &filter.to_string()));
-    join_filled(options, " ")
+    join_non_empty(options, " ")
 }
 
 fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> String {
@@ -49,12 +49,12 @@ fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> S
         parts.push(option("relative-to", &reference.to_string()));
     }
     parts.push(text_if(query.without_intervals, "--no-ci"));
-    join_filled(parts, " ")
+    join_non_empty(parts, " ")
 }
 
 fn list_option(name: &str, values: &[String]) -> String {
     let values = values.iter().map(|value| as_argument(value));
-    option(name, &join_filled(values, ","))
+    option(name, &join_non_empty(values, ","))
 }
 
 /// Returns nothing for an empty value.

@@ -73,7 +73,7 @@ pub(crate) trait Dataset {
 /// The latencies of a row.
 pub(crate) struct Distribution {
     /// Histogram buckets in ascending order: the upper bound in milliseconds, and the count.
-    pub(crate) steps: Vec<(f64, u64)>,
+    pub(crate) buckets: Vec<(f64, u64)>,
     /// The operations that did not succeed.
     pub(crate) failed: u64,
 }
@@ -85,7 +85,7 @@ pub(crate) struct Dimension {
     /// The name in CSV and JSON.
     pub(crate) key: String,
     /// The name of a column or an axis, with the unit. The command line accepts it too.
-    pub(crate) head: String,
+    pub(crate) header: String,
     pub(crate) kind: DimensionKind,
     /// The setting of `bench`, whose parser reads the values.
     pub(crate) setting: Option<Setting>,
@@ -124,7 +124,7 @@ pub(crate) struct MetricInfo {
     pub(crate) name: String,
     /// The name in CSV and JSON, with the unit.
     pub(crate) key: String,
-    pub(crate) head: String,
+    pub(crate) header: String,
     pub(crate) unit: &'static str,
     /// Whether a table shows this metric unless the user chooses metrics.
     pub(crate) is_default: bool,

@@ -5,7 +5,7 @@ use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, parti
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
-use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::wording::phrases::capitalized;
@@ -43,7 +43,7 @@ impl Selection<'_> {
             }
         });
         let filters = self.filters.iter().map(Filter::to_string);
-        one_line(&join_filled(operation.into_iter().chain(filters), "; "))
+        one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
     }
 
     /// Names the operation and the filters in a sentence that begins with a space. May be empty.
@@ -68,7 +68,7 @@ impl Selection<'_> {
             !values.is_empty(),
             format!("with {}", listed(&values, "and")),
         );
-        let scope = one_line(&join_filled([operation, conditions], ", "));
+        let scope = one_line(&join_non_empty([operation, conditions], ", "));
         text_if(!scope.is_empty(), format!(" Measured {scope}."))
     }
 
@@ -150,7 +150,7 @@ fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) 
     if !shown.is_empty() {
         let rows = distinct(values.iter().map(|value| value.row));
         let names = rows.iter().take(MAX_NAMED).map(|row| label(*row, shown));
-        note += &format!(": {}", join_filled(names, "; "));
+        note += &format!(": {}", join_non_empty(names, "; "));
         if rows.len() > MAX_NAMED {
             note += &format!("; and {} more", rows.len() - MAX_NAMED);
         }

@@ -170,7 +170,7 @@ impl<'a> Selection<'a> {
 
     pub(super) fn dimension(&self, name: &str) -> Result<&'a Dimension, QueryError> {
         let is_named = |dimension: &&Dimension| {
-            [&dimension.name, &dimension.key, &dimension.head]
+            [&dimension.name, &dimension.key, &dimension.header]
                 .iter()
                 .any(|alias| same_name(alias, name))
         };

@@ -3,7 +3,7 @@
 use super::dataset::{Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition};
 use super::selection::Selection;
 use super::{Output, QueryError};
-use crate::lists::{join_filled, listed, text_if};
+use crate::lists::{join_non_empty, listed, text_if};
 use crate::number::Number;
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown};
@@ -151,17 +151,17 @@ pub(super) fn build(
                 format!("{}_{}_", dimension.key, dimension.spelled(column_rows[0]))
             });
             let key = values.collect::<String>() + &metric.key;
-            let head = join_filled(
+            let header = join_non_empty(
                 [
                     label(column_rows[0], column_dimensions),
-                    metric.head.clone(),
+                    metric.header.clone(),
                 ],
                 " ",
             );
             builder.add_metric(
                 metric,
                 &key,
-                &head,
+                &header,
                 &lines.iter().map(row_in_column).collect::<Vec<_>>(),
             );
         }
@@ -171,15 +171,15 @@ pub(super) fn build(
 
 /// For example `Throughput and p99 latency by replicas`.
 pub(super) fn title(metrics: &[MetricInfo], by: &[&Dimension]) -> String {
-    let metrics = listed(metrics.iter().map(|metric| &metric.head), "and");
-    let by = listed(by.iter().map(|dimension| &dimension.head), "and");
-    capitalized(&join_filled([metrics, by], " by "))
+    let metrics = listed(metrics.iter().map(|metric| &metric.header), "and");
+    let by = listed(by.iter().map(|dimension| &dimension.header), "and");
+    capitalized(&join_non_empty([metrics, by], " by "))
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
 fn latex_name(file: &str) -> String {
     let words = file.split(|c: char| !c.is_ascii_alphanumeric());
-    match join_filled(words.map(str::to_owned), "-") {
+    match join_non_empty(words.map(str::to_owned), "-") {
         name if name.is_empty() => "results".to_owned(),
         name => name,
     }
@@ -202,12 +202,12 @@ impl Builder<'_> {
             _ => dimension.shown(row).map_or(Cell::Unknown, Cell::Text),
         });
         let cells: Vec<Cell> = cells.collect();
-        let [key, head] = [&dimension.key, &dimension.head].map(|text| one_line(text));
+        let [key, header] = [&dimension.key, &dimension.header].map(|text| one_line(text));
         self.push(
             if is_numeric {
-                Column::owned_number(key, head, "")
+                Column::owned_number(key, header, "")
             } else {
-                Column::owned_text(key, head)
+                Column::owned_text(key, header)
             },
             cells,
         );
@@ -233,9 +233,9 @@ impl Builder<'_> {
     }
 
     /// Adds the values of `rows`, one for each line, and their ratios.
-    fn add_metric(&mut self, metric: &MetricInfo, key: &str, head: &str, rows: &[Option<Row>]) {
+    fn add_metric(&mut self, metric: &MetricInfo, key: &str, header: &str, rows: &[Option<Row>]) {
         let selection = self.selection;
-        let column = Column::owned_number(one_line(key), one_line(head), metric.unit);
+        let column = Column::owned_number(one_line(key), one_line(header), metric.unit);
         let digits = match metric.kind {
             MetricKind::Count => Digits::Count,
             MetricKind::Latency | MetricKind::Other => Digits::Measurement,

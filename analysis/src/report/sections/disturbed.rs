@@ -7,7 +7,7 @@ use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
 
 use super::warnings::advice;
-use crate::groups::causes::{Occurrence, summarise};
+use crate::groups::causes::{Disturbance, summarise};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::stalls::Waits;
@@ -28,7 +28,7 @@ const MAX_CONFIGURATIONS: usize = 2;
 const MAX_WORKLOADS: usize = 4;
 
 /// All runs that one kind of disturbance has hit.
-struct Disturbance<'c, 'a> {
+struct DisturbedRuns<'c, 'a> {
     kind: Kind<'a>,
     runs: Vec<&'a Run>,
     /// The configurations whose results may be wrong. Without any, the disturbance is harmless.
@@ -88,7 +88,7 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
 }
 
 /// Groups the disturbed runs by the kind of disturbance.
-fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
+fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> {
     let runs = || {
         context
             .groups
@@ -96,7 +96,7 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
             .flat_map(|group| group.runs.iter().copied())
     };
     let mut runs_by_kind: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
-    for Occurrence { worst, arrival, .. } in summarise(runs()) {
+    for Disturbance { worst, arrival, .. } in summarise(runs()) {
         // An overload has its own warning, above the table.
         if !matches!(worst, Cause::Overload(_)) {
             let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
@@ -125,7 +125,7 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
         let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
         let mut distorted = deviating.clone();
         distorted.retain(|group| group.runs.iter().any(is_hit));
-        Disturbance {
+        DisturbedRuns {
             kind,
             runs,
             distorted,
@@ -155,7 +155,7 @@ impl Kind<'_> {
     }
 }
 
-impl Disturbance<'_, '_> {
+impl DisturbedRuns<'_, '_> {
     /// Says what happened in how many runs, which results it may distort, and what a user can do.
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = context.data.runs.len();
@@ -229,7 +229,7 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
         .percentiles
         .iter()
         .map(|at| Metric::Response(*at));
-    chosen_percentiles.chain(Metric::EACH).all(|metric| {
+    chosen_percentiles.chain(Metric::COMPARED).all(|metric| {
         let [all, undisturbed] =
             [group, &undisturbed].map(|side| side.pooled(main_op(group), metric));
         let rounded = |value| Number::sig3(value).rounded();

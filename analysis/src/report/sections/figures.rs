@@ -2,9 +2,9 @@
 
 use super::results::{latency, stages};
 use super::sweep_figures;
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
-use crate::lists::evenly;
+use crate::lists::even_chunks;
 use crate::plots::{self, MAX_LINES};
 use crate::report::document::{Block, Figure, Section, Text};
 use crate::report::wording::cells::{heading, ms};
@@ -30,7 +30,7 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
         let tall: Vec<_> = full_plot.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
         with_stages.retain(|group| {
-            main_group.is_some_and(|main_group| same_but_replicas(group, main_group))
+            main_group.is_some_and(|main_group| differ_only_in_replicas(group, main_group))
         });
         section.figures(stage_means("stages-usual", &with_stages));
     }
@@ -64,7 +64,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
                 format!("percentiles-{workload}"),
                 format!("Response time by percentile: {workload}"),
             ),
-            panels: evenly(&series, MAX_LINES).map(panel).collect(),
+            panels: even_chunks(&series, MAX_LINES).map(panel).collect(),
         };
         if input.panels.is_empty() {
             continue;

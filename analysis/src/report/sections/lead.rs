@@ -96,7 +96,7 @@ pub(super) fn blocks(
     if context.is_sweep() {
         lead.blocks
             .extend(sweep::tables(context).into_iter().map(Block::Table));
-        lead.blocks.push(Block::Filed(summary.table()));
+        lead.blocks.push(Block::FileOnlyTable(summary.table()));
     } else {
         lead.table(summary.table());
     }

@@ -6,7 +6,7 @@ use telegraft_formats::results::cause::{verdict_advice, why_invalid};
 use super::warnings;
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
-use crate::input::run::{P50, P99, Run, missed, recorded};
+use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
@@ -37,7 +37,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),
-            (Some(row), None) => latency(recorded(row, per_mille.into())),
+            (Some(row), None) => latency(recorded_percentile(row, per_mille.into())),
             (None, None) => Cell::Unknown,
         };
         table.row(vec![

@@ -45,11 +45,20 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     plotted
 }
 
-/// Plots throughput and p99 over time, for the runs with faults or for those without.
-pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure> {
-    let mut figures = Vec::new();
-    let runs = plotted_runs(context).into_iter();
-    for run in runs.filter(|run| run.has_faults() == with_faults) {
+pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
+let runs = plotted_runs(context).into_iter();
+timelines(runs.filter(|run| run.has_faults()))
+}
+
+pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {
+let runs = plotted_runs(context).into_iter();
+timelines(runs.filter(|run| !run.has_faults()))
+}
+
+/// Plots throughput and p99 over time.
+fn timelines<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Figure> {
+let mut figures = Vec::new();
+for run in runs {
         let Some(timeline) = &run.timeline else {
             continue;
         };

@@ -5,7 +5,7 @@ use telegraft_formats::results::cause::Cause;
 
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
-use crate::input::run::{Run, unusual_values};
+use crate::input::run::{Run, non_default_values};
 use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
@@ -31,7 +31,7 @@ const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
 
 /// Returns the distinct values of a column in a run's rows.
 fn distinct_values<'a>(run: &'a Run, value: impl Fn(&'a RunRow) -> &'a str) -> String {
-    unusual_values(run.rows.iter().map(|row| value(row)), "")
+    non_default_values(run.rows.iter().map(|row| value(row)), "")
 }
 
 /// The results of the runs that have SLOs.

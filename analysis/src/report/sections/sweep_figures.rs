@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::results::settings::twin_without_fsync;
 use super::results::sweep::command_paths;
 use super::results::{latency, sharing, transports};
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
@@ -168,7 +168,7 @@ pub(super) fn by_setting(
         Metric::Response(_) => "Response time".to_owned(),
         Metric::ElectionTime => "Median election time".to_owned(),
         Metric::DeliveryLatency => "Median delivery latency".to_owned(),
-        metric => phrases::capitalized(&metric.head()),
+        metric => phrases::capitalized(&metric.header()),
     };
     let title = match setting {
         Setting::Rtt => format!("{subject} by added RTT"),
@@ -258,7 +258,7 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
     curves.retain(|curve| {
         curve
             .iter()
-            .any(|group| first.iter().any(|other| same_but_replicas(group, other)))
+            .any(|group| first.iter().any(|other| differ_only_in_replicas(group, other)))
     });
     curves.sort_by_key(|curve| curve[0].config().replicas);
     curves

@@ -153,7 +153,7 @@ fn directory_caveat(runs: &[Run]) -> Option<&'static str> {
 
 fn short_trials(context: &Context<'_>) -> Threat {
     let groups = context.select(|group| !group.is_stress());
-    let extent = trials::extent(&groups);
+    let extent = trials::count_and_length(&groups);
     let subject = if groups.len() < context.groups.len() {
         "Apart from stress runs, a"
     } else {

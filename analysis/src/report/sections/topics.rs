@@ -13,7 +13,7 @@ use crate::groups::metric::Metric;
 use crate::lists::distinct;
 use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::pointer;
+use crate::report::wording::effects::table_reference;
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::varied::Varied;
 
@@ -64,7 +64,7 @@ const TOPICS: [Topic; 11] = [
             section.table(capacity::table(context));
             section.figures(find_max::figures(context));
             section.figures(sweep_figures::workloads(context));
-            section.figures(over_time::timelines(context, false));
+            section.figures(over_time::timelines_without_faults(context));
             section.table(transports::table(context));
             add_table_as_answer(section, speed::throughput(context));
             section.table(efficiency::table(context));
@@ -127,7 +127,7 @@ const TOPICS: [Topic; 11] = [
                 section.figures(floor::round_trip_figure(context));
             }
             if let Some(grid) = sweep::grid::table(context) {
-                section.blocks.push(Block::Filed(grid));
+                section.blocks.push(Block::FileOnlyTable(grid));
             }
             // A sweep has its effects at the top of the page.
             let has_effects =
@@ -181,7 +181,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.list(failover::findings(context));
             section.figures(sweep_figures::outages(context));
-            section.figures(over_time::timelines(context, true));
+            section.figures(over_time::timelines_with_faults(context));
             section.table(failover::table(context));
         },
     },
@@ -255,7 +255,7 @@ const TOPICS: [Topic; 11] = [
 
 fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
-        ranked(Rank::Peak, Question::Speed, [pointer(TableId::Results)])
+        ranked(Rank::Peak, Question::Speed, [table_reference(TableId::Results)])
     } else {
         ranked(Rank::Normal, Question::Speed, speed::answer(context))
     };
@@ -406,7 +406,7 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
                     }
                 );
                 if !is_on_swept_setting && answer.question != Question::Limit {
-                    answer.text = pointer(topic.table);
+                    answer.text = table_reference(topic.table);
                 }
             }
         }
@@ -434,7 +434,7 @@ fn add_table_as_answer(section: &mut Section, table: Table) {
         && !table.is_empty()
         && section.sentences().next().is_none()
     {
-        section.list(vec![Text::plain(pointer(id))]);
+        section.list(vec![Text::plain(table_reference(id))]);
     }
     section.table(table);
 }

@@ -6,7 +6,7 @@ use telegraft_formats::settings::Setting;
 
 use super::results::{delivery, slos};
 use super::{disturbed, own_program, precision};
-use crate::groups::causes::{mixed_rates, summarise};
+use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
 use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
 use crate::input::run::Run;
@@ -53,7 +53,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(overloads(context, audience));
     warnings.extend(lost_quorum(runs));
     warnings.extend(unplanned_elections(runs, audience));
-    if let Some(text) = mixed_rates(runs.iter()) {
+    if let Some(text) = mixed_throughput_rules_warning(runs.iter()) {
         warnings.push(phrases::capitalized(&text) + ".");
     }
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
@@ -174,7 +174,7 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
     let mut warnings: Vec<_> = imprecise
         .map(|shortfall| phrases::capitalized(&shortfall.text) + ".")
         .collect();
-    let judged = slos::judged(context);
+    let judged = slos::verdicts(context);
     let missed = judged
         .iter()
         .filter(|result| !result.misses.is_empty())

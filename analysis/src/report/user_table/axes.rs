@@ -45,7 +45,7 @@ pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
     let mut axes: Vec<Axis<'_>> = Vec::new();
     for setting in varied
         .iter()
-        .filter(|column| column.basis != Basis::Follows)
+        .filter(|column| column.basis != Basis::Dependent)
     {
         let mut confounded = axes.iter().flat_map(|axis| &axis.confounded);
         let is_confounded = confounded.any(|other| other.name == setting.name);
@@ -75,7 +75,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
         if is_determined && determines(other, setting) {
             confounded.push(other);
             changing.push(other);
-        } else if other.basis == Basis::Follows || is_determined && setting.has_text() {
+        } else if other.basis == Basis::Dependent || is_determined && setting.has_text() {
             changing.push(other);
         } else {
             // Each system may have been measured at its own numbers of clients, and still has its
@@ -97,7 +97,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     });
     // Labels are numbered in the order of the file, after the other settings.
     let mut numbered = columns(table, Meaning::is_setting);
-    numbered.retain(|column| column.varies() && column.basis != Basis::Follows);
+    numbered.retain(|column| column.varies() && column.basis != Basis::Dependent);
     numbered.sort_by_key(|column| column.meaning == Meaning::Label);
     let is_on_axis = |column: &&Column| {
         column.name == setting.name || confounded.iter().any(|other| other.name == column.name)

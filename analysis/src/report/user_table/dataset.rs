@@ -107,9 +107,9 @@ impl<'t> UserDataset<'t> {
         Dimension {
             name: one_line(&column.name),
             key: prefix + &setting_name(column),
-            head: setting_name(column),
+            header: setting_name(column),
             kind: match column.meaning {
-                _ if column.basis == Basis::Follows => DimensionKind::Tiebreak,
+                _ if column.basis == Basis::Dependent => DimensionKind::Tiebreak,
                 Meaning::Clients | Meaning::Load => DimensionKind::Load,
                 _ if column.has_text() => DimensionKind::Subject,
                 _ => DimensionKind::Plain,
@@ -146,7 +146,7 @@ fn metric_info(name: &str, stem: &str, units: Units, kind: MetricKind) -> Metric
     MetricInfo {
         name: name.to_owned(),
         key: units.key(stem),
-        head: name.to_owned(),
+        header: name.to_owned(),
         unit: units.symbol(),
         is_default: false,
         kind,
@@ -171,7 +171,7 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
 fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
     let scope = text_if(rates.has_outcome_rows, " over all outcomes");
     MetricInfo {
-        head: format!("error rate{scope}"),
+        header: format!("error rate{scope}"),
         ..metric_info(
             "error-rate",
             ERRORS_PERCENT,
@@ -276,7 +276,7 @@ impl Dataset for UserDataset<'_> {
 
     fn distribution(&self, row: Row) -> Option<Distribution> {
         Some(Distribution {
-            steps: self.request_latencies().next()?.column.latencies[row].steps(),
+            buckets: self.request_latencies().next()?.column.latencies[row].steps(),
             failed: self.table.requests.as_ref()?.without_latency[row] as u64,
         })
     }

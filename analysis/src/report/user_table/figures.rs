@@ -41,7 +41,7 @@ pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&
 
 /// Returns the rate and latency columns that have a value. The first is the main metric.
 pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
-    let mut metrics = columns(table, Meaning::is_figure);
+    let mut metrics = columns(table, Meaning::is_rate_or_latency);
     metrics.retain(|column| column.numbers.iter().any(Option::is_some));
     metrics.sort_by(|one, other| metric_order(one).cmp(&metric_order(other)));
     let (latencies, rates): (Vec<&Column>, Vec<_>) = metrics

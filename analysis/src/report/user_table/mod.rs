@@ -15,7 +15,7 @@ use telegraft_formats::run_table::{Choices, RunTable};
 
 use crate::AnalysisError;
 use crate::input::locate::unreadable;
-use crate::lists::{distinct, grouped_by, join_filled};
+use crate::lists::{distinct, grouped_by, join_non_empty};
 use crate::report::document::text::shortened;
 use crate::report::document::{
     Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, TableId, Text,
@@ -111,7 +111,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let rows = table
         .columns
         .iter()
-        .map(|column| [column.name.clone(), column.understood()]);
+        .map(|column| [column.name.clone(), column.describe_meaning()]);
     lead.folded(
         "How the columns were read",
         vec![Block::Table(meanings_table(distinct(rows).into_iter()))],
@@ -135,7 +135,7 @@ fn add_effects(
     }
     let compared: Vec<_> = rows.iter().map(|row| row.comparison.clone()).collect();
     let mut whole = effects::table(&compared);
-    whole.command = join_filled(distinct(rows.iter().map(|row| row.command.clone())), "\n");
+    whole.command = join_non_empty(distinct(rows.iter().map(|row| row.command.clone())), "\n");
     let mut short = effects::short_table(&compared);
     let has_errors = table
         .configurations
@@ -157,7 +157,7 @@ fn add_effects(
         terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {
-        lead.list(vec![Text::plain(effects::pointer(TableId::Effects))]);
+        lead.list(vec![Text::plain(effects::table_reference(TableId::Effects))]);
     }
     lead.table(whole);
 }
@@ -207,12 +207,12 @@ fn meanings_table(rows: impl Iterator<Item = [String; 2]>) -> Table {
 
 /// Groups the column names by meaning. Omits constant columns, which the conditions already list.
 fn short_meanings_table(table: &RunTable) -> Table {
-    let columns = table.columns.iter().filter(|column| !column.is_condition());
+    let columns = table.columns.iter().filter(|column| !column.is_constant());
     let mut rows = Vec::new();
-    for same_meaning in grouped_by(columns, |column| column.understood()) {
+    for same_meaning in grouped_by(columns, |column| column.describe_meaning()) {
         let names = distinct(same_meaning.iter().map(|column| column.name.as_str())).join(", ");
         let names = shortened(&names, MAX_NAMES_CHARS);
-        let mut meaning = same_meaning[0].understood();
+        let mut meaning = same_meaning[0].describe_meaning();
         for line in textwrap::wrap(&names, NAMES_WIDTH) {
             // Only the first line shows the meaning.
             rows.push([line.to_string(), std::mem::take(&mut meaning)]);

@@ -46,7 +46,7 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
                 "{names} change together, so their effects are confounded."
             ))
         });
-    let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Follows);
+    let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Dependent);
     let guessed = table.columns.iter().filter(is_guess).map(|column| {
         let (reading, alternative) = match column.meaning {
             Meaning::Load => (
@@ -93,7 +93,7 @@ fn advice(condition: String, option: String) -> Text {
 
 /// Lists the columns that are the same in all rows.
 pub(super) fn conditions(table: &RunTable) -> String {
-    let constant = table.columns.iter().filter(|column| column.is_condition());
+    let constant = table.columns.iter().filter(|column| column.is_constant());
     let named = constant.map(|column| {
         format!(
             "{} {}",
@@ -207,7 +207,7 @@ fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
 /// in the previous row.
 fn truncation_warning(table: &RunTable) -> Option<Text> {
     let last = table.columns.iter().rfind(|column| !column.is_from_path)?;
-    if table.requests.is_some() || !last.meaning.is_figure() {
+    if table.requests.is_some() || !last.meaning.is_rate_or_latency() {
         return None;
     }
     let drops = |row: usize| match (last.numbers[row - 1], last.numbers[row]) {
@@ -268,7 +268,7 @@ struct TrialSpread<'t> {
 
 /// Warns if the trials of a configuration differ several-fold.
 fn spread_warning(table: &RunTable) -> Option<Text> {
-    let metrics = columns(table, Meaning::is_figure);
+    let metrics = columns(table, Meaning::is_rate_or_latency);
     let mut wide_spreads = Vec::new();
     for &metric in &metrics {
         let limit = if metric.meaning.is_latency() {
@@ -392,7 +392,7 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
         }
         return warnings;
     }
-    let mut needed = columns(table, |meaning| meaning.is_figure() || meaning.is_setting());
+    let mut needed = columns(table, |meaning| meaning.is_rate_or_latency() || meaning.is_setting());
     needed.retain(|column| !lines_without_value(column).is_empty());
     for same_gaps in grouped_by(needed, |column| lines_without_value(column)) {
         let verb = if same_gaps.len() == 1 { "has" } else { "have" };
@@ -410,7 +410,7 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
 fn lines_without_value(column: &Column) -> Vec<String> {
     let mut lines = Vec::new();
     for (row, text) in column.texts.iter().enumerate() {
-        if text.is_empty() || column.meaning.is_figure() && column.numbers[row].is_none() {
+        if text.is_empty() || column.meaning.is_rate_or_latency() && column.numbers[row].is_none() {
             lines.push(column.lines[row].to_string());
         }
     }

@@ -5,7 +5,7 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 use super::axes::{Axis, is_numeric};
 use super::figures::{Measure, phrase, setting_name, varied};
 use super::tables;
-use crate::lists::{distinct, evenly, join_filled};
+use crate::lists::{distinct, even_chunks, join_non_empty};
 use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::{self, DrawnEstimate};
 use crate::report::document::text::one_line;
@@ -62,7 +62,7 @@ fn sweeps(
         .confounded
         .iter()
         .map(|setting| format!(" {} changes too.", setting_name(setting)));
-    let note = join_filled(confounded, "");
+    let note = join_non_empty(confounded, "");
     let figures = view
         .figures(&layout, &heading(&axis.file, title))?
         .into_iter();
@@ -88,7 +88,7 @@ fn named_bars(
     others.retain(|setting| setting.name != axis.setting.name);
     let name = |rows: &[usize]| {
         let parts = [axis.setting.texts[rows[0]].clone(), phrase(&others, rows)];
-        join_filled(parts, ", ")
+        join_non_empty(parts, ", ")
     };
     let ranks = axis.setting.ranks();
     let mut ordered = table.configurations.clone();
@@ -107,7 +107,7 @@ fn named_bars(
         };
         let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
         let command = tables::command(view, vec![measure.name.clone()]);
-        for (chunk_index, chunk) in evenly(&all_bars, MAX_BARS).enumerate() {
+        for (chunk_index, chunk) in even_chunks(&all_bars, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
             let plot = bars::draw(&heading(file, title), &measure.axis(), chunk);

@@ -55,7 +55,7 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
         None => SINGLE_TRIAL_CAPTION,
     };
     let mut outcomes = outcome_measures(table);
-    outcomes.retain(|outcome| !outcome.column.is_condition());
+    outcomes.retain(|outcome| !outcome.column.is_constant());
     let mut summary = Builder::new(table, "summary", caption);
     summary.add_counts();
     summary.add_estimates(&measures[0], ShowInterval::Everywhere);
@@ -103,7 +103,7 @@ impl<'t> Builder<'t> {
                 _ => name.clone(),
             };
             let mut column = Column::owned_text(key, name);
-            if setting.is_condition() {
+            if setting.is_constant() {
                 column = column.data_only();
             }
             builder.add(column, |rows| match setting.numbers[rows[0]] {
@@ -128,12 +128,12 @@ impl<'t> Builder<'t> {
                 Cell::count(rows.len() as u64)
             });
         };
-        for (key, head, counts) in [
+        for (key, header, counts) in [
             (REQUESTS, "requests", &requests.counts),
             (WITHOUT_LATENCY, "no latency", &requests.without_latency),
         ] {
             if counts.iter().any(|count| *count > 0) {
-                self.add(Column::number(key, head, ""), |rows| {
+                self.add(Column::number(key, header, ""), |rows| {
                     Cell::count(counts[rows[0]] as u64)
                 });
                 self.metrics.push(key.to_owned());

@@ -73,7 +73,7 @@ fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
 }
 
 /// Names the systems whose responses wait for a delayed ACK.
-pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
+pub(crate) fn systems_with_delayed_ack(groups: &[&Group<'_>]) -> Vec<String> {
     let waiting = groups.iter().filter(|group| waits_for_ack(group));
     distinct(waiting.map(|group| group.config().system.to_string()))
 }
@@ -81,7 +81,7 @@ pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
 /// Returns a short caveat for a table of rates. The paper explains the wait with the response
 /// times.
 pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
-    let systems = listed(waiting_systems(groups), "and");
+    let systems = listed(systems_with_delayed_ack(groups), "and");
     if systems.is_empty() {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
 
-use crate::groups::group::{Group, Pooled};
+use crate::groups::group::{Group, PooledLatencies};
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
@@ -95,7 +95,7 @@ pub(crate) fn latency(latency: LatencyUs) -> Cell {
 }
 
 /// A percentile of all trials together, with a mark if some trials are missing.
-pub(crate) fn pooled(pooled: Option<&Pooled>, percentile: impl Into<Percentile>) -> Cell {
+pub(crate) fn pooled(pooled: Option<&PooledLatencies>, percentile: impl Into<Percentile>) -> Cell {
     let Some(pooled) = pooled else {
         return Cell::Unknown;
     };
@@ -145,7 +145,7 @@ pub(crate) fn rounded(estimate: Estimate) -> Number {
 }
 
 /// Rounds a fraction of the ceiling to a whole percent, keeping at least two significant digits.
-pub(crate) fn share(value: f64) -> Number {
+pub(crate) fn rounded_fraction(value: f64) -> Number {
     let decimals = (Number::sig3(value).decimals - 1).max(2);
     Number { value, decimals }
 }
@@ -203,7 +203,7 @@ pub(crate) fn ratio_operands(difference: Difference) -> ([Number; 2], &'static s
 }
 
 /// Names the two values of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
-pub(crate) fn figures(difference: Difference) -> String {
+pub(crate) fn describe_ratio_operands(difference: Difference) -> String {
     let ([numerator, denominator], unit) = ratio_operands(difference);
     format!(
         "{numerator} vs {denominator}{unit} in {}",
@@ -214,7 +214,7 @@ pub(crate) fn figures(difference: Difference) -> String {
 /// Returns the two values of a ratio, if they differ from the pooled values in the tables.
 pub(crate) fn ratio_basis(difference: Option<Difference>) -> Cell {
     match difference {
-        Some(difference) if difference.differs_from_rows => Cell::Text(figures(difference)),
+        Some(difference) if difference.differs_from_rows => Cell::Text(describe_ratio_operands(difference)),
         _ => Cell::Unknown,
     }
 }
@@ -260,7 +260,7 @@ pub(crate) fn numbered(name: &str, nth: usize) -> String {
 
 /// Returns a share of the ceiling in percent.
 pub(crate) fn percent_of_ceiling(of_ceiling: Estimate) -> Number {
-    let share = share(of_ceiling.value);
+    let share = rounded_fraction(of_ceiling.value);
     Number {
         value: of_ceiling.value * 100.0,
         decimals: share.decimals - 2,

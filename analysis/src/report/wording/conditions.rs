@@ -3,12 +3,12 @@
 use telegraft_formats::results::{Environment, NOTHING};
 use telegraft_formats::settings::Setting;
 
-use super::hosts::{self, processor};
+use super::hosts::{self, describe_cpu};
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
-use crate::lists::{distinct, grouped_by, join_filled, listed};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed};
 use crate::number::sig3;
 use crate::report::document::text::one_line;
 
@@ -63,7 +63,7 @@ impl Conditions {
 
     /// Returns the settings and the machine in one line.
     pub(crate) fn line(&self) -> String {
-        join_filled([self.settings(), self.machine.clone()], SEPARATOR)
+        join_non_empty([self.settings(), self.machine.clone()], SEPARATOR)
     }
 }
 
@@ -83,14 +83,14 @@ fn machine(data: &Data, runs: &[&Run]) -> String {
             .any(|run| run.source == source_index && !run.is_external())
         {
             [
-                processor(environment),
+                describe_cpu(environment),
                 environment.file_system.clone(),
                 fdatasync_summary(environment),
             ]
             .join(SEPARATOR)
         } else {
             // The cluster was started elsewhere, so the generator's disk does not matter.
-            format!("load from {}", processor(environment))
+            format!("load from {}", describe_cpu(environment))
         };
         if environment.profile != "release" {
             machine += &format!("{SEPARATOR}{} build", environment.profile);

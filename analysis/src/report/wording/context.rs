@@ -24,7 +24,7 @@ use crate::report::wording::phrases::pluralize;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
-pub(crate) const USUAL_REPLICAS: usize = 3;
+pub(crate) const MAIN_CLUSTER_SIZE: usize = 3;
 
 /// A note lists up to this many invalid runs by name. Above that, it only counts them.
 const MAX_NAMED_RUNS: usize = 4;
@@ -50,7 +50,7 @@ impl<'a> Context<'a> {
         let mut varied_loads = Vec::new();
         for same_workload in by_workload(&groups) {
             let workload = same_workload[0].config().workload.as_str();
-            for setting in Setting::further() {
+            for setting in Setting::except_system_and_replicas() {
                 if setting.is_load() && setting.varies(same_workload.iter().map(Group::config)) {
                     varied_loads.push((workload, setting));
                 }
@@ -97,17 +97,17 @@ impl<'a> Context<'a> {
 
     /// Returns the settings that a sentence about a group must name: those that differ from the
     /// default, and those of the load that vary within its workload.
-    pub(crate) fn named(&self, group: &Group<'_>) -> Vec<Setting> {
+    pub(crate) fn settings_to_name(&self, group: &Group<'_>) -> Vec<Setting> {
         let is_named = |setting: &Setting| {
-            setting.is_unusual(group.config()) || self.load_varies(group, *setting)
+            setting.differs_from_default(group.config()) || self.load_varies(group, *setting)
         };
-        Setting::further().filter(is_named).collect()
+        Setting::except_system_and_replicas().filter(is_named).collect()
     }
 
     /// Returns the settings that a label must name. A label appears beside the workload's name,
     /// which already implies the load.
     pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
-        let mut named = self.named(group);
+        let mut named = self.settings_to_name(group);
         let is_implied = |setting: Setting| setting.is_load() && setting != Setting::Reads;
         named.retain(|setting| !is_implied(*setting) || self.load_varies(group, *setting));
         named
@@ -266,7 +266,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the configuration of each workload that the findings describe: the subject or else
-    /// the default system, with [`USUAL_REPLICAS`] if that size was measured. Stress runs have
+    /// the default system, with [`MAIN_CLUSTER_SIZE`] if that size was measured. Stress runs have
     /// none, because they do not measure what a workload can reach.
     pub(crate) fn main_groups(&self) -> Vec<&Group<'a>> {
         let has_general_benchmark = self
@@ -293,9 +293,9 @@ impl<'a> Context<'a> {
         clusters.min_by_key(|group| {
             let row = group.config();
             let is_other_system = !self.is_subject(group);
-            let has_other_size = row.replicas != USUAL_REPLICAS;
+            let has_other_size = row.replicas != MAIN_CLUSTER_SIZE;
             let has_changed_setting =
-                Setting::further().any(|setting| setting.is_added() && setting.is_unusual(row));
+                Setting::except_system_and_replicas().any(|setting| setting.is_added() && setting.differs_from_default(row));
             (
                 is_other_system,
                 group.directory(),

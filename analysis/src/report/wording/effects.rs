@@ -5,7 +5,7 @@
 
 use super::cells;
 use crate::groups::pairing::Change;
-use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, times};
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::stats::{Estimate, LogMean, any_is_significant};
@@ -342,7 +342,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
         _ => format!("lowers {metric} by {} %", percent_off(ratio)),
     };
     let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
-    let remarks = join_filled([label.clone(), untested], "; ");
+    let remarks = join_non_empty([label.clone(), untested], "; ");
     let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
     let [from, to] = row.labels();
     if_short(format!(
@@ -359,7 +359,7 @@ pub(crate) fn if_short(finding: String) -> Option<String> {
 }
 
 /// Names the table that stands in place of a finding.
-pub(crate) fn pointer(table: TableId) -> String {
+pub(crate) fn table_reference(table: TableId) -> String {
     format!(
         "See the table “{}” (tables/{}.md).",
         table.title(),

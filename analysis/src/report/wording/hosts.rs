@@ -40,7 +40,7 @@ fn fdatasync_ms(host: &TestbedHost) -> f64 {
 /// Describes the hosts in one line.
 pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
-    let cpus = distinct(hosts().map(|host| processor(&host.environment)));
+    let cpus = distinct(hosts().map(|host| describe_cpu(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
     let count = pluralize(hosts().len(), "host");
     let machines = format!("{count}: {}", cpus.join("; "));
@@ -84,7 +84,7 @@ pub(crate) fn table(data: &Data) -> Table {
                         1 => format!("{}{file}", host.name),
                         _ => format!("{}/{}{file}", source.name, host.name),
                     }),
-                    Cell::text(processor(&host.environment)),
+                    Cell::text(describe_cpu(&host.environment)),
                     Cell::text(memory(&host.environment)),
                     Cell::text(&host.environment.file_system),
                     Cell::number(Some(fdatasync_ms(host))),
@@ -197,7 +197,7 @@ pub(crate) fn memory(environment: &Environment) -> String {
     )
 }
 
-pub(crate) fn processor(environment: &Environment) -> String {
+pub(crate) fn describe_cpu(environment: &Environment) -> String {
     format!(
         "{}, {} usable",
         environment.cpu,

@@ -12,7 +12,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_default, is_null_system};
-use crate::lists::{distinct, join_filled, listed, text_if};
+use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
@@ -87,7 +87,7 @@ fn settings_with(
     already_named: &[Setting],
     spell: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
-    let mut named = context.named(group);
+    let mut named = context.settings_to_name(group);
     // A sweep has no main configuration, so a default is not assumed either.
     if context.is_sweep() {
         for varied in context.swept() {
@@ -176,7 +176,7 @@ pub(crate) const ACROSS_DIRECTORIES: &str =
 
 /// Ends a comparison by these `ratios`. What both sides have in `common` follows in parentheses.
 pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Difference]) -> String {
-    match join_filled([common.join(", "), ratio_caveats(ratios)], "; ").as_str() {
+    match join_non_empty([common.join(", "), ratio_caveats(ratios)], "; ").as_str() {
         "" => capitalized(&format!("{text}.")),
         notes => capitalized(&format!("{text} ({notes}).")),
     }
@@ -205,7 +205,7 @@ fn ratio_caveats(ratios: &[Difference]) -> String {
         .and_then(few_trials)
         .map(|few| few + ", too few for a CI");
     let spans_directories = ratios.iter().any(|difference| difference.spans_directories);
-    join_filled(
+    join_non_empty(
         [
             few.unwrap_or_default(),
             text_if(spans_directories, ACROSS_DIRECTORIES),
@@ -232,7 +232,7 @@ pub(crate) fn capitalized(text: &str) -> String {
 /// Describes a workload by its most frequent operations: `90 % sends`.
 pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let operations = group.operations();
-    if Setting::Reads.is_unusual(group.config()) {
+    if Setting::Reads.differs_from_default(group.config()) {
         // The sentence names the percentage of reads among its settings.
         return group.config().workload.clone();
     }
@@ -257,7 +257,7 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
 
 /// Returns the share of an operation: by the weights of a closed loop, or else as measured.
 pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
-    let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.config());
+    let has_own_weights = !group.is_open() && !Setting::Reads.differs_from_default(group.config());
     if has_own_weights
         && let Some(workload) = context.workload(group)
         && let OrOther::Known(Operation::Kind(kind)) = op
@@ -364,7 +364,7 @@ pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) ->
 }
 
 pub(crate) fn is_websocket(group: &Group<'_>) -> bool {
-    Setting::Transport.is_unusual(group.config())
+    Setting::Transport.differs_from_default(group.config())
 }
 
 /// Returns `over HTTP` or `over WebSocket`.

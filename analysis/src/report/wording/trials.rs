@@ -36,7 +36,7 @@ impl CountAndLength {
 }
 
 /// For example `20 trials of 0.35 s`; `None` if no trial is valid.
-pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
+pub(crate) fn count_and_length(groups: &[&Group<'_>]) -> Option<String> {
     Some(CountAndLength::from_groups(groups)?.text())
 }
 
@@ -79,11 +79,11 @@ fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(CountAndLength, String)>> {
     Some(per_plan)
 }
 
-/// Like [`extent`], and tells workloads apart:
+/// Like [`count_and_length`], and tells workloads apart:
 /// `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
-pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
+pub(crate) fn count_and_length_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     let Some(per_plan) = by_workload(groups) else {
-        return extent(groups);
+        return count_and_length(groups);
     };
     let per_plan = per_plan
         .iter()
@@ -91,10 +91,10 @@ pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     Some(listed(per_plan, "and"))
 }
 
-/// Like [`extent_by_workload`], but shorter: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
+/// Like [`count_and_length_by_workload`], but shorter: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
 pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
     let Some(per_plan) = by_workload(groups) else {
-        return extent(groups);
+        return count_and_length(groups);
     };
     let others = per_plan[1..]
         .iter()
@@ -111,6 +111,6 @@ fn seconds(run: &Run) -> f64 {
 
 /// Returns the sentence that ends a caption: ` Based on 20 trials of 0.35 s.`
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
-    let extent = extent_by_workload(groups);
+    let extent = count_and_length_by_workload(groups);
     Text::plain(extent.map_or(String::new(), |extent| format!(" Based on {extent}.")))
 }

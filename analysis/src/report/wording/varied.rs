@@ -8,7 +8,7 @@ use crate::groups::differences::share_curve;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::system::is_default;
-use crate::lists::{grouped_by_fit, join_filled};
+use crate::lists::{grouped_by_fit, join_non_empty};
 
 /// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
 /// only a secondary experiment of a larger suite.
@@ -165,5 +165,5 @@ pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> 
 pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>], along: Option<Setting>) -> String {
     let mut keys = distinguishing(group, all);
     keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(group).is_some());
-    join_filled(keys.into_iter().map(|key| phrase(key, group)), ", ")
+    join_non_empty(keys.into_iter().map(|key| phrase(key, group)), ", ")
 }

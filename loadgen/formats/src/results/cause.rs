@@ -90,7 +90,7 @@ enum Bottleneck {
 /// Returns the overload of a run, if it had one. `line` must be the run's line for all operations
 /// together.
 pub fn overload(line: &RunLine) -> Option<Cause> {
-    let is_overloaded = line.measures.value(Measurement::Overloaded)? > 0.0 && line.due() > 0.0;
+    let is_overloaded = line.measures.value(Measurement::Overloaded)? > 0.0 && line.scheduled() > 0.0;
     if !is_overloaded {
         return None;
     }
@@ -104,8 +104,8 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
         } else {
             Bottleneck::Cluster
         },
-        shortfall: 1.0 - line.completed() / line.due(),
-        offered_per_s: line.due() / line.duration_s,
+        shortfall: 1.0 - line.completed() / line.scheduled(),
+        offered_per_s: line.scheduled() / line.duration_s,
     }))
 }
 

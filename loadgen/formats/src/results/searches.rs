@@ -40,7 +40,7 @@ pub struct Search<'a> {
     /// The highest rate that met the SLO; 0 if none did.
     pub rate_per_s: f64,
     /// The probe with the lowest failing rate.
-    pub above: Option<&'a ProbeRow>,
+    pub lowest_failing: Option<&'a ProbeRow>,
 }
 
 /// Splits the probes into their searches. A search tries only rates between the highest that has
@@ -53,7 +53,7 @@ pub fn split(probes: &[ProbeRow]) -> Vec<Search<'_>> {
         let rate = probe.rate_per_s;
         let is_known_to_pass = rate <= search.rate_per_s;
         let is_known_to_fail = search
-            .above
+            .lowest_failing
             .is_some_and(|failing| rate >= failing.rate_per_s);
         if is_known_to_pass || is_known_to_fail {
             searches.push(std::mem::take(&mut search));
@@ -66,7 +66,7 @@ pub fn split(probes: &[ProbeRow]) -> Vec<Search<'_>> {
         if probe.valid && probe.meets {
             search.rate_per_s = rate;
         } else if probe.valid || tries.count() == GENERATOR_TRIES {
-            search.above = Some(probe);
+            search.lowest_failing = Some(probe);
         }
     }
     searches.push(search);

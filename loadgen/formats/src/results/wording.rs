@@ -48,7 +48,7 @@ impl Setting {
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
             // A percentage, rounded to remove floating-point error.
-            Value::Rate(fraction) if self.is_share() => (fraction * 1e14).round() / 1e12,
+            Value::Rate(fraction) if self.is_percentage() => (fraction * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
@@ -144,7 +144,7 @@ impl Setting {
     }
 
     /// Whether a row's value differs from the default.
-    pub fn is_unusual(self, row: &RunLine) -> bool {
+    pub fn differs_from_default(self, row: &RunLine) -> bool {
         let (Some(value), Some(default)) = (self.of(row), self.shown_default()) else {
             return false;
         };
@@ -234,7 +234,7 @@ impl Setting {
     }
 
     /// Whether `text`, as [`text`](Self::text) returns it, shows the setting's default value.
-    pub fn is_usual_text(self, text: &str) -> bool {
+    pub fn is_default_text(self, text: &str) -> bool {
         self.shown_default()
             .is_some_and(|default| text == self.value_text(&default))
     }

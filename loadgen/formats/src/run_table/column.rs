@@ -27,7 +27,7 @@ pub enum Basis {
     /// The meaning is an uncertain inference, which the report points out.
     Guessed,
     /// It is a dependent setting: its values change only where other settings do.
-    Follows,
+    Dependent,
     /// Its cells only repeat the values of other columns, as `n3-cache-on` does.
     Repeats,
     /// It is a statistic of the latencies in a request log.
@@ -157,14 +157,14 @@ impl Column {
     }
 
     /// Says how the column was understood.
-    pub fn understood(&self) -> String {
+    pub fn describe_meaning(&self) -> String {
         let meaning = if self.basis == Basis::Computed {
             Meaning::Latency
         } else {
             self.meaning
         };
         match (meaning, self.unit) {
-            _ if self.is_condition() => "constant".to_owned(),
+            _ if self.is_constant() => "constant".to_owned(),
             _ if self.basis == Basis::Repeats => "not used, as it repeats others".to_owned(),
             _ if self.is_other_metric() => "other metric".to_owned(),
             (Meaning::Ignore, _) => "not used".to_owned(),
@@ -174,7 +174,7 @@ impl Column {
             (rate @ (Meaning::Rate | Meaning::Load), _) => {
                 format!("{rate}, in ops/s")
             }
-            (other, _) if !other.is_figure() => other.to_string(),
+            (other, _) if !other.is_rate_or_latency() => other.to_string(),
             (latency, Some(unit)) => format!("{latency}, in {unit}"),
             (latency, None) => format!("{latency}, in the unit of each cell"),
         }
@@ -193,7 +193,7 @@ impl Column {
 
     /// Whether the column is a constant of the experiment: the same in all rows, and neither a
     /// metric nor a count of failures.
-    pub fn is_condition(&self) -> bool {
+    pub fn is_constant(&self) -> bool {
         let is_candidate = match self.meaning {
             Meaning::Errors => self.numbers.first() == Some(&Some(0.0)),
             Meaning::Ignore => {

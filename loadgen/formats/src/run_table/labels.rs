@@ -194,7 +194,7 @@ fn label_dependent_columns(
             && is_dependent_setting(column, guessed_value_counts, has_trials)
         {
             column.meaning = Meaning::Label;
-            column.basis = Basis::Follows;
+            column.basis = Basis::Dependent;
         }
     }
 }
@@ -233,7 +233,7 @@ pub(super) fn is_counter(column: &Column) -> bool {
 /// Marks a label from the paths as dependent if the settings in the files already determine it.
 pub(super) fn mark_dependent_path_labels(columns: &mut [Column]) {
     let in_files = columns.iter().filter(|column| {
-        column.meaning.is_setting() && !column.is_from_path && column.basis != Basis::Follows
+        column.meaning.is_setting() && !column.is_from_path && column.basis != Basis::Dependent
     });
     let configurations = groups(columns[0].texts.len(), in_files);
     for column in columns.iter_mut().filter(|column| column.is_from_path) {
@@ -241,7 +241,7 @@ pub(super) fn mark_dependent_path_labels(columns: &mut [Column]) {
             && column.basis == Basis::ByName
             && !column.varies_in(&configurations)
         {
-            column.basis = Basis::Follows;
+            column.basis = Basis::Dependent;
         }
     }
 }
@@ -282,7 +282,7 @@ fn has_setting_values(column: &Column, has_words: bool) -> bool {
         !is_text && is_round(column) && (all_values_repeat(column) || is_wide_sweep(column))
     } else if is_text {
         all_values_repeat(column) || !is_measured_text(column)
-    } else if words.meaning().is_some_and(Meaning::is_figure) {
+    } else if words.meaning().is_some_and(Meaning::is_rate_or_latency) {
         // A second rate, or a latency without a statistic in its name.
         all_values_repeat(column) || is_round(column) && spread(column) >= MIN_SETTING_SPREAD
     } else {

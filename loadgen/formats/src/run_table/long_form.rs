@@ -38,7 +38,7 @@ pub(super) fn is_value(name: &str) -> bool {
 /// Returns the position of the values, if the header names no metric itself.
 pub(super) fn value_column(header: &[String], choices: &Choices) -> Option<usize> {
     let mut meanings = header.iter().filter_map(|name| choices.meaning(name));
-    if meanings.any(Meaning::is_figure) {
+    if meanings.any(Meaning::is_rate_or_latency) {
         return None;
     }
     header.iter().position(|name| is_value(name))
@@ -52,7 +52,7 @@ pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usi
             .filter(|cell| !is_too_long(cell))
             .filter_map(|cell| choices.meaning(cell));
         let is_named = METRICS.contains(&&*normal_name(&columns[*at].name));
-        let metric_cells = meanings.filter(|meaning| meaning.is_figure()).count();
+        let metric_cells = meanings.filter(|meaning| meaning.is_rate_or_latency()).count();
         // The column's name outweighs any number of cells.
         (is_named, metric_cells)
     };

@@ -42,7 +42,7 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     }
     name_series(columns);
     check_units(columns)?;
-    if columns.iter().any(|column| column.meaning.is_figure()) {
+    if columns.iter().any(|column| column.meaning.is_rate_or_latency()) {
         Ok(())
     } else {
         Err(explain_missing_metrics(columns, choices, listed_names))
@@ -109,7 +109,7 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
     } else if has_only_words && column.meaning.is_measurement() {
         // `failures` may name the faults, and `media` the disks.
         column.meaning = Meaning::Ignore;
-    } else if column.meaning.is_figure() {
+    } else if column.meaning.is_rate_or_latency() {
         column.series = words.series();
         if column.meaning == Meaning::Rate && !words.is_rate() {
             column.basis = Basis::Guessed;
@@ -202,7 +202,7 @@ fn resolve_competing_rates(columns: &mut [Column]) -> Result<(), Refusal> {
 fn ignore_false_latencies(columns: &mut [Column]) {
     let has_unqualified_metric = columns
         .iter()
-        .any(|column| column.meaning.is_figure() && column.series.is_empty());
+        .any(|column| column.meaning.is_rate_or_latency() && column.series.is_empty());
     let mut latencies = with_meaning(columns, Meaning::is_latency);
     let is_plain_statistic =
         |column: &&mut Column| column.meaning.is_latency_statistic() && column.series.is_empty();
@@ -265,7 +265,7 @@ fn name_series(columns: &mut [Column]) {
     let has_name_conflict =
         |column: &Column| columns.iter().any(|other| must_rename(column, other));
     let renamed: Vec<usize> = (0..columns.len())
-        .filter(|at| columns[*at].meaning.is_figure() && has_name_conflict(&columns[*at]))
+        .filter(|at| columns[*at].meaning.is_rate_or_latency() && has_name_conflict(&columns[*at]))
         .collect();
     for at in renamed {
         columns[at].series = normal_name(&columns[at].name);

@@ -81,7 +81,7 @@ impl<'c> MetricRows<'c> {
         let reassigned = [&self.names.name, &self.values.name].map(|name| normal_name(name));
         suggested
             .names
-            .retain(|(meaning, name)| !meaning.is_figure() && !reassigned.contains(name));
+            .retain(|(meaning, name)| !meaning.is_rate_or_latency() && !reassigned.contains(name));
         suggested
             .names
             .push((Meaning::Latency, self.values.name.clone()));

@@ -68,7 +68,7 @@ impl Meaning {
     }
 
     /// Whether the column has a rate or a latency.
-    pub fn is_figure(self) -> bool {
+    pub fn is_rate_or_latency(self) -> bool {
         self >= Meaning::Rate
     }
 
@@ -232,7 +232,7 @@ impl Words {
         // A second rate may be the offered one, and a bare latency a delay that the experiment has
         // added.
         let may_be_setting = matches!(self.meaning(), Some(Meaning::Rate | Meaning::Latency));
-        let is_measured = self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_figure);
+        let is_measured = self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_rate_or_latency);
         let is_incidental = self.has(REMARKS) || is_measured && !has_words && !may_be_setting;
         let may_name_runs = self.meaning() == Some(Meaning::Trial);
         self.is_clock() || is_incidental && !self.suggests_setting() && !may_name_runs
@@ -243,7 +243,7 @@ impl Words {
         self.has(RATES)
             || self.has(LATENCIES)
             || self.percentile().is_some()
-            || self.meaning().is_some_and(Meaning::is_figure)
+            || self.meaning().is_some_and(Meaning::is_rate_or_latency)
     }
 
     /// Whether the words name a statistic and nothing else, such as `p75` or `stddev`.

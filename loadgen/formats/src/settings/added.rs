@@ -28,7 +28,7 @@ impl Eq for Added {}
 impl Added {
     /// Returns the settings whose values are stored in this type.
     pub(crate) fn settings() -> impl Iterator<Item = Setting> {
-        Setting::further().filter(|setting| setting.is_added())
+        Setting::except_system_and_replicas().filter(|setting| setting.is_added())
     }
 
     /// Sets the value of a setting. Panics if the setting has a field of its own in a public

@@ -125,7 +125,7 @@ impl Setting {
 
     /// Returns all settings but the system and its replicas, which every row and sentence names
     /// anyway.
-    pub fn further() -> impl Iterator<Item = Setting> {
+    pub fn except_system_and_replicas() -> impl Iterator<Item = Setting> {
         Setting::ALL.into_iter().skip(2)
     }
 
@@ -174,7 +174,7 @@ impl Setting {
     }
 
     /// Whether the setting's value is a fraction, which reports show in percent.
-    pub fn is_share(self) -> bool {
+    pub fn is_percentage(self) -> bool {
         matches!(self.definition().kind, Kind::Count(_, PERCENT))
     }
 

@@ -11,7 +11,7 @@ use crate::settings::sites::{BadText, Form};
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 use crate::workload::text::with_decimals;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_share, parse_size,
+    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_fraction, parse_size,
     size_text,
 };
 
@@ -233,7 +233,7 @@ pub fn within<T: PartialOrd>(
 
 /// Parses a percentage or a fraction, and returns the fraction.
 fn parse_bounded_fraction(text: &str, max_percent: usize) -> Result<f64, Refusal> {
-    match parse_share(text) {
+    match parse_fraction(text) {
         // `abs` turns -0 into 0.
         Some(share) if (0.0..=max_percent as f64 / 100.0).contains(&share) => Ok(share.abs()),
         _ => Err(Refusal::Bounds(

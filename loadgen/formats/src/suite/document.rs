@@ -16,7 +16,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::workload::names::did_you_mean;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_share, parse_size,
+    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_fraction, parse_size,
 };
 
 /// An error at a position in the text.
@@ -360,7 +360,7 @@ impl<'a> Item<'a> {
         let Some(text) = self.as_text().map(str::trim) else {
             return self.number(0.0..=1.0, NOTE);
         };
-        let share = parse_share(text)
+        let share = parse_fraction(text)
             .ok_or_else(|| self.wrong_type("a fraction, such as 0.001 or \"0.1%\""))?;
         self.within(Some(share), &(0.0..=1.0), NOTE)
     }

@@ -35,7 +35,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     for (setting, list) in overrides.sweep.lists() {
         check_distinct(&format!("values of --{}", setting.name()), Some(list))?;
     }
-    for setting in Setting::further() {
+    for setting in Setting::except_system_and_replicas() {
         if let Some(value) = overrides.field(setting) {
             check_value(setting, value)?;
         }

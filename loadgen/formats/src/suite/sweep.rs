@@ -109,7 +109,7 @@ impl Sweep {
             let kind = setting.definition().kind;
             let values: Vec<String> = list.iter().map(|value| kind.short(*value)).collect();
             let name = setting.key().replace('_', " ");
-            let unit = if setting.is_share() { " (in %)" } else { "" };
+            let unit = if setting.is_percentage() { " (in %)" } else { "" };
             format!("{name}{unit} over {}", values.join(", "))
         })
     }
@@ -223,7 +223,7 @@ impl Sweep {
 /// Returns the settings that can be keys of a suite or a part: those that can be swept, and those
 /// in `field_settings`.
 pub(super) fn settings_with_keys(field_settings: &[Setting]) -> impl Iterator<Item = Setting> {
-    Setting::further()
+    Setting::except_system_and_replicas()
         .filter(|setting| setting.definition().sweeps || field_settings.contains(setting))
 }
 

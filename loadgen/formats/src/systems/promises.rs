@@ -82,7 +82,7 @@ impl Promises {
             .iter()
             .any(|fault| fault.action.changes_members());
         let needs = [
-            (Promise::Subscriptions, workload.measures_seen()),
+            (Promise::Subscriptions, workload.measures_delivery()),
             (
                 Promise::Accounts,
                 is_replay || !workload.kinds().iter().all(is_send_or_read),

@@ -142,7 +142,7 @@ impl Workload {
 
     /// Whether the workload measures `seen`, the delivery latency: the time until online users have
     /// a message.
-    pub fn measures_seen(&self) -> bool {
+    pub fn measures_delivery(&self) -> bool {
         self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
     }
 

@@ -29,7 +29,7 @@ impl Workload {
             return Err(ReadShareError::Recording);
         } else if !self.operations.sequence.is_empty() || self.operations == Operations::default() {
             return Err(ReadShareError::NoWeights);
-        } else if share >= 1.0 && (self.measures_seen() || !self.faults.is_empty()) {
+        } else if share >= 1.0 && (self.measures_delivery() || !self.faults.is_empty()) {
             return Err(ReadShareError::NeedsWrites);
         }
         let mut old = self.operations.clone();

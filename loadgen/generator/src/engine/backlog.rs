@@ -99,7 +99,7 @@ struct Steps(#[serde(with = "super::wire::run_length")] Vec<StepCounts>);
 /// generator.
 #[doc(hidden)]
 #[derive(Debug, Serialize, Deserialize)]
-pub struct BacklogPart {
+pub struct ShardBacklog {
     clients: Option<usize>,
     kinds: [Steps; Kind::ALL.len()],
 }
@@ -214,15 +214,15 @@ impl Backlog {
 
     /// Returns what another generator needs to add this backlog to its own.
     #[doc(hidden)]
-    pub fn into_part(self) -> BacklogPart {
+    pub fn into_shard(self) -> ShardBacklog {
         let Backlog { clients, kinds, .. } = self;
-        BacklogPart { clients, kinds }
+        ShardBacklog { clients, kinds }
     }
 
     /// Adds the operations and the clients of another generator, which has the same warm-up and
     /// measured time.
     #[doc(hidden)]
-    pub fn add_part(&mut self, part: &BacklogPart) {
+    pub fn add_shard(&mut self, part: &ShardBacklog) {
         self.clients = match (self.clients, part.clients) {
             (Some(own), Some(other)) => Some(own + other),
             _ => None,

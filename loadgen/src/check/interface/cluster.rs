@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::exchange::{Exchange, Request};
 use super::routes::Room;
 use super::stall::{self, StallDetector};
-use super::{Defect, Mistake};
+use super::{Defect, ConformanceError};
 use crate::launch::Launcher as _;
 use crate::launch::local::Local;
 
@@ -53,15 +53,15 @@ pub(super) struct Cluster<'a> {
 }
 
 /// Returns the first replica that has ended.
-pub(super) fn first_exit(launcher: &Local) -> Option<Mistake> {
+pub(super) fn first_exit(launcher: &Local) -> Option<ConformanceError> {
     let (replica, status) = launcher.cluster.exits().into_iter().next()?;
     let defect = Defect::Ended(status.to_string());
-    Some(Mistake { replica, defect })
+    Some(ConformanceError { replica, defect })
 }
 
 impl<'a> Cluster<'a> {
     /// Waits until all replicas listen and one leads.
-    pub(super) async fn wait_for(launcher: &'a Local) -> Result<Self, Mistake> {
+    pub(super) async fn wait_for(launcher: &'a Local) -> Result<Self, ConformanceError> {
         let urls = launcher.urls();
         let routes = Routes::new(&urls, Targets::Any).expect("the launcher has made these URLs");
         let mut cluster = Cluster {
@@ -87,7 +87,7 @@ impl<'a> Cluster<'a> {
         &self,
         to: ReplicaIndex,
         request: &Request,
-    ) -> Result<Exchange, Mistake> {
+    ) -> Result<Exchange, ConformanceError> {
         let exchange = self.ask_once(to, request).await;
         if !matches!(exchange.status(), Some(..500 | 503)) {
             let statuses = Inspector::new(&self.urls).statuses().await;
@@ -95,7 +95,7 @@ impl<'a> Cluster<'a> {
             let has_stepped_down = statuses.get(&replica).is_some_and(|status| !status.leads());
             if has_stepped_down || statuses.values().any(|status| status.term > self.term) {
                 let defect = Defect::Deposed;
-                return Err(Mistake { replica, defect });
+                return Err(ConformanceError { replica, defect });
             }
         }
         Ok(exchange)
@@ -106,7 +106,7 @@ impl<'a> Cluster<'a> {
         &self,
         to: ReplicaIndex,
         request: &Request,
-    ) -> Result<Exchange, Mistake> {
+    ) -> Result<Exchange, ConformanceError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let exchange = self.ask(to, request).await?;
@@ -119,7 +119,7 @@ impl<'a> Cluster<'a> {
 
     /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer
     /// leads.
-    pub(super) async fn ask_leader(&mut self, request: &Request) -> Result<Exchange, Mistake> {
+    pub(super) async fn ask_leader(&mut self, request: &Request) -> Result<Exchange, ConformanceError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let exchange = self.ask(self.leader, request).await?;
@@ -141,7 +141,7 @@ impl<'a> Cluster<'a> {
 
     /// Waits until each replica has applied its whole log, with the room's last message. Returns
     /// the lowest applied index.
-    pub(super) async fn wait_until_applied(&mut self, room: &Room) -> Result<u64, Mistake> {
+    pub(super) async fn wait_until_applied(&mut self, room: &Room) -> Result<u64, ConformanceError> {
         let mut stall_detector = StallDetector::new(TIMEOUT);
         loop {
             let mut statuses = Statuses::new();
@@ -165,7 +165,7 @@ impl<'a> Cluster<'a> {
                 let index = room.index;
                 let defect =
                     Defect::Stalled(format!("\n  the last send got the index {index}{states}"));
-                return Err(Mistake { replica, defect });
+                return Err(ConformanceError { replica, defect });
             }
             if let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
                 let leader = usize::try_from(id - 1).expect("replicas are few");
@@ -179,7 +179,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    async fn find_leader(&mut self, deadline: Instant) -> Result<(), Mistake> {
+    async fn find_leader(&mut self, deadline: Instant) -> Result<(), ConformanceError> {
         let mut first_term = None;
         loop {
             let mut exchanges = Vec::new();
@@ -214,7 +214,7 @@ impl<'a> Cluster<'a> {
             let keeps_losing = term.saturating_sub(first_term) >= MAX_LOST_ELECTIONS;
             if statuses.len() == 1 && (keeps_losing || Instant::now() >= deadline) {
                 let defect = Defect::NoLeaderAlone;
-                return Err(Mistake { replica: 1, defect });
+                return Err(ConformanceError { replica: 1, defect });
             }
             if Instant::now() >= deadline {
                 let limit = START_LIMIT.as_secs();
@@ -250,7 +250,7 @@ impl<'a> Cluster<'a> {
         &mut self,
         replica: ReplicaIndex,
         deadline: Instant,
-    ) -> Result<(Exchange, Status), Mistake> {
+    ) -> Result<(Exchange, Status), ConformanceError> {
         let mut unanswered = 0;
         loop {
             if let Some(exit) = first_exit(self.launcher) {
@@ -274,7 +274,7 @@ impl<'a> Cluster<'a> {
                     continue;
                 }
                 return Err(match self.term_rise() {
-                    Some(range) => Mistake {
+                    Some(range) => ConformanceError {
                         replica: replica as u64 + 1,
                         defect: Defect::RisingTerms {
                             first: range.first,
@@ -289,7 +289,7 @@ impl<'a> Cluster<'a> {
             if is_starting && Instant::now() < deadline {
                 sleep(POLL).await;
             } else if exchange.was_refused() {
-                return Err(Mistake {
+                return Err(ConformanceError {
                     replica: replica as u64 + 1,
                     defect: Defect::NotListening(self.routes.address(replica).to_owned()),
                 });

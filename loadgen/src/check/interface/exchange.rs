@@ -17,7 +17,7 @@ use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
 use telegraft_generator::driver::{ATTEMPT_LIMIT, Trouble};
 use tokio::time::timeout;
 
-use super::{Defect, Mistake};
+use super::{Defect, ConformanceError};
 
 /// A request of the check.
 #[derive(Clone, Debug)]
@@ -105,7 +105,7 @@ impl Exchange {
         Some(excerpt(leader_url.as_bytes()))
     }
 
-    pub(super) fn mismatch(&self, expected: impl Display) -> Mistake {
+    pub(super) fn mismatch(&self, expected: impl Display) -> ConformanceError {
         let response = match &self.response {
             Ok((head, body)) => format!("{} {}", head.status.as_u16(), excerpt(body)),
             Err(Trouble::Refused) => "none: the connection was refused".to_owned(),
@@ -116,7 +116,7 @@ impl Exchange {
             ),
             Err(_) => "none: the connection was closed, or the response was not HTTP".to_owned(),
         };
-        Mistake {
+        ConformanceError {
             replica: self.replica,
             defect: Defect::WrongResponse {
                 request: self.request.clone(),
@@ -126,7 +126,7 @@ impl Exchange {
         }
     }
 
-    pub(super) fn expect(&self, is_met: bool, expected: impl Display) -> Result<(), Mistake> {
+    pub(super) fn expect(&self, is_met: bool, expected: impl Display) -> Result<(), ConformanceError> {
         if is_met {
             Ok(())
         } else {
@@ -139,7 +139,7 @@ impl Exchange {
         &'a self,
         status: u16,
         shape: &str,
-    ) -> Result<T, Mistake> {
+    ) -> Result<T, ConformanceError> {
         let body = match &self.response {
             Ok((head, body)) if head.status == status => body,
             _ => return Err(self.mismatch(format_args!("{status} {shape}"))),

@@ -89,7 +89,7 @@ pub enum InterfaceError {
     )]
     Replica {
         /// The replica, and what it did wrong.
-        mistake: Box<Mistake>,
+        mistake: Box<ConformanceError>,
         /// The end of its log.
         output: String,
         /// The directory of the cluster.
@@ -113,7 +113,7 @@ impl InterfaceError {
 
 /// The first thing that a replica has done wrong.
 #[derive(Debug)]
-pub struct Mistake {
+pub struct ConformanceError {
     replica: NodeId,
     defect: Defect,
 }
@@ -239,7 +239,7 @@ async fn check_once(
         let accounts = optional::create_accounts(&mut cluster, file.promises()).await?;
         let mut room = routes::check(&mut cluster, accounts).await?;
         optional::check(&mut cluster, &mut room, file.promises()).await?;
-        Ok::<_, Mistake>(StatusTime::measure(&cluster.urls[cluster.leader]).await)
+        Ok::<_, ConformanceError>(StatusTime::measure(&cluster.urls[cluster.leader]).await)
     };
     let mistake = match checked.await {
         Ok(timing) => {

@@ -8,7 +8,7 @@ use telegraft_cluster::http::api::{
 use telegraft_formats::systems::{Promise, Promises};
 use telegraft_generator::driver::telegraft::builder::Opened;
 
-use super::Mistake;
+use super::ConformanceError;
 use super::cluster::Cluster;
 use super::exchange::Request;
 use super::routes::{Accounts, Room};
@@ -19,7 +19,7 @@ const INBOX_EXAMPLE: &str = r#"{"messages": [{"room_id": …, "seq": …, "autho
 pub(super) async fn create_accounts(
     cluster: &mut Cluster<'_>,
     promises: Promises,
-) -> Result<Accounts, Mistake> {
+) -> Result<Accounts, ConformanceError> {
     let mut users = [1, 2];
     let mut rooms = [1, 2];
     if promises.has(Promise::Accounts) {
@@ -56,7 +56,7 @@ pub(super) async fn check(
     cluster: &mut Cluster<'_>,
     room: &mut Room,
     promises: Promises,
-) -> Result<(), Mistake> {
+) -> Result<(), ConformanceError> {
     if promises.has(Promise::Once) {
         check_sessions(cluster, room).await?;
     }
@@ -84,7 +84,7 @@ pub(super) async fn check(
 }
 
 /// Sends a message twice with one idempotency key.
-async fn check_sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mistake> {
+async fn check_sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), ConformanceError> {
     let request = Request::new(Method::POST, "/v1/sessions", None);
     let opened = cluster.ask_leader(&request).await?;
     let Opened { session_id, .. } = opened.body(201, r#"{"session_id": …}"#)?;
@@ -109,7 +109,7 @@ async fn check_sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<()
 
 /// Reads the inbox in two pages. The first page must have the check's first message, which is the
 /// only one that was not sent to `room`.
-async fn check_inbox(cluster: &mut Cluster<'_>, room: &Room) -> Result<(), Mistake> {
+async fn check_inbox(cluster: &mut Cluster<'_>, room: &Room) -> Result<(), ConformanceError> {
     let path = format!("/v1/users/{}/inbox", room.author);
     let request = Request::get(format!("{path}?limit=1"));
     let first = cluster.ask_leader(&request).await?;
@@ -132,7 +132,7 @@ async fn check_inbox(cluster: &mut Cluster<'_>, room: &Room) -> Result<(), Mista
 }
 
 /// Compares the replicas' digests.
-async fn check_digests(cluster: &Cluster<'_>, index: u64) -> Result<(), Mistake> {
+async fn check_digests(cluster: &Cluster<'_>, index: u64) -> Result<(), ConformanceError> {
     let request = Request::get(format!("/v1/digest?index={index}"));
     let mut first = None;
     for replica in 0..cluster.urls.len() {

@@ -4,7 +4,7 @@ use hyper::Method;
 use serde_json::json;
 use telegraft_cluster::http::api::{MessagePage, MessageSent};
 
-use super::Mistake;
+use super::ConformanceError;
 use super::cluster::Cluster;
 use super::exchange::{Exchange, Request};
 
@@ -43,7 +43,7 @@ impl Room {
     }
 
     /// Checks the response to [`send_request`](Self::send_request), and counts the message.
-    pub(super) fn check_sent(&mut self, exchange: &Exchange) -> Result<MessageSent, Mistake> {
+    pub(super) fn check_sent(&mut self, exchange: &Exchange) -> Result<MessageSent, ConformanceError> {
         let sent: MessageSent = exchange.body(201, SENT_EXAMPLE)?;
         let id = self.id;
         let seq = self.count + 1;
@@ -70,7 +70,7 @@ impl Room {
         exchange: &Exchange,
         seqs: impl Iterator<Item = u64>,
         why: &str,
-    ) -> Result<(), Mistake> {
+    ) -> Result<(), ConformanceError> {
         let page: MessagePage<'_> = exchange.body(200, PAGE_EXAMPLE)?;
         let seqs: Vec<u64> = seqs.collect();
         let actual_seqs = page.messages.iter().map(|message| message.seq);
@@ -90,13 +90,13 @@ impl Room {
     }
 
     /// Checks that a page has all messages.
-    pub(super) fn check_all_messages(&self, exchange: &Exchange) -> Result<(), Mistake> {
+    pub(super) fn check_all_messages(&self, exchange: &Exchange) -> Result<(), ConformanceError> {
         self.check_page(exchange, 1..=self.count, "all of them are acknowledged")
     }
 }
 
 /// Checks sends and reads. Returns the second room, which then has all messages but one.
-pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Result<Room, Mistake> {
+pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Result<Room, ConformanceError> {
     let [mut first_room, mut room] = accounts.rooms.map(|id| Room {
         id,
         author: accounts.user,
@@ -143,7 +143,7 @@ pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Resu
 }
 
 /// Checks that each follower catches up, and that it serves a request or refuses it with 503.
-async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mistake> {
+async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), ConformanceError> {
     let leader = cluster.leader;
     for follower in (0..cluster.urls.len()).filter(|replica| *replica != leader) {
         let sent = cluster.ask(follower, &room.send_request()).await?;
@@ -162,7 +162,7 @@ async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(
 }
 
 /// Whether a follower has refused a request, as it may.
-fn is_refusal(cluster: &Cluster<'_>, exchange: &Exchange) -> Result<bool, Mistake> {
+fn is_refusal(cluster: &Cluster<'_>, exchange: &Exchange) -> Result<bool, ConformanceError> {
     if let Some(leader_url) = exchange.leader_header() {
         let url = &cluster.urls[cluster.leader];
         let expected =

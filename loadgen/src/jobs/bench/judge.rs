@@ -59,7 +59,7 @@ pub(super) fn whole_suite(
     }
     let configurations: Vec<_> = configurations.into_values().collect();
     let is_suite = true;
-    totals.goals = goals::judge(results, &configurations, is_suite, &mut totals.notes)?;
+    totals.slos = goals::judge(results, &configurations, is_suite, &mut totals.notes)?;
     Ok(())
 }
 

@@ -52,7 +52,7 @@ use telegraft_generator::engine::Stop;
 
 use crate::hosts::programs::Upload;
 use crate::jobs::JobError;
-use crate::jobs::goals::GoalOutcome;
+use crate::jobs::goals::SloOutcome;
 
 /// The file in a result directory that has the resolved suite.
 const SUITE_FILE: &str = "suite.toml";
@@ -127,7 +127,8 @@ pub struct SuiteTotals {
     /// Whether the situations, or a stress run from before a resume, did not pass: exit code 1.
     pub has_failed_check: bool,
     /// Whether the runs meet their SLOs, including the runs from before a resume.
-    pub goals: GoalOutcome,
+    #[serde(rename = "goals")]
+    pub slos: SloOutcome,
     /// The number of runs that were finished before the resume.
     pub resumed: usize,
     /// The systems whose programs this machine lacks. Their runs are missing.

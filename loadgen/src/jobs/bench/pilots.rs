@@ -128,7 +128,7 @@ impl PilotList {
                 if is_unthrottled(&run.settings) && !settling.was_cold() {
                     warm_systems.push(system);
                 }
-                if self.may_preheat && settling.rises_slowly() {
+                if self.may_preheat && settling.ramps_up_slowly() {
                     preheated_systems.push(system);
                 }
                 pilot_results.push(PilotResult {
@@ -205,8 +205,8 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
     let ramp_up_time = if plan.is_user_program_exam {
         pilot_results
             .iter()
-            .filter(|result| result.settling.rises_slowly())
-            .map(|result| result.settling.rise)
+            .filter(|result| result.settling.ramps_up_slowly())
+            .map(|result| result.settling.ramp_up_time)
             .max()
     } else {
         None
@@ -228,7 +228,7 @@ fn apply(plan: &mut Plan, mut pilot_results: PilotResults) -> Result<bool, JobEr
             at_least(MIN_PREHEAT, ramp_up_time),
         );
         for result in &mut pilot_results {
-            result.settling.rise = Duration::ZERO;
+            result.settling.ramp_up_time = Duration::ZERO;
         }
     }
     let was_lengthened = lengthen(&mut plan.suite, &pilot_results, plan.explicit)?;
@@ -311,7 +311,7 @@ mod tests {
     fn with_slow_writers(explicit: ExplicitOptions) -> Vec<String> {
         let mut suite = load("default", &Overrides::default()).unwrap();
         let slow = Settling {
-            rise: Duration::ZERO,
+            ramp_up_time: Duration::ZERO,
             response: Duration::from_millis(1280),
         };
         assert!(

@@ -181,7 +181,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
                 other.workload.name == settings.workload.name
                     && other.conditions.cluster.network == settings.conditions.cluster.network
             }),
-            turn: None,
+            shared_cluster: None,
         });
     }
     check_forwarding(&runs)?;

@@ -23,7 +23,7 @@ use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{sleep, timeout};
 
 use super::runner::{Runner, link_delay, passed_or_skipped};
-use crate::jobs::run::{Audited, PlannedRun, Run, RunError, RunResult, Turn, as_closed_loop};
+use crate::jobs::run::{Audited, PlannedRun, Run, RunError, RunResult, SharedClusterRun, as_closed_loop};
 use crate::jobs::{JobError, Progress, new_nonce};
 use crate::launch::Launcher;
 
@@ -148,7 +148,7 @@ struct SharedCluster {
     launcher: Box<dyn Launcher>,
     data_dir: PathBuf,
     /// The position of the next load among those that share the cluster.
-    next: Turn,
+    next: SharedClusterRun,
 }
 
 impl Reuse {
@@ -232,12 +232,12 @@ impl Reuse {
         first: &PlannedRun,
         progress: &Progress,
     ) -> Result<Option<SharedCluster>, JobError> {
-        let next = Turn {
+        let next = SharedClusterRun {
             preheat: self.preheat,
-            ..Turn::default()
+            ..SharedClusterRun::default()
         };
         let first = PlannedRun {
-            turn: Some(next),
+            shared_cluster: Some(next),
             ..first.clone()
         };
         let data_dir = runner.data_dir(&first);
@@ -281,7 +281,7 @@ fn with_preheat_verdict(
 impl SharedCluster {
     /// Builds the next run on this cluster, with rooms and a nonce of its own.
     fn next_run(&mut self, runner: &Runner, mut planned: PlannedRun) -> Result<Run, JobError> {
-        planned.turn = Some(self.next);
+        planned.shared_cluster = Some(self.next);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         self.next.nth += 1;
         // The fsync check uses one more room.

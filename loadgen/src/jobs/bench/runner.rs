@@ -262,7 +262,7 @@ impl Runner {
             elects_early: true,
             is_overloaded: settings.workload.overload,
             byte_proxies: planned.uses_proxies,
-            added: settings.extra_settings.clone(),
+            extra_settings: settings.extra_settings.clone(),
             loss_seed: planned.seed,
             ..Spec::default()
         };
@@ -271,7 +271,7 @@ impl Runner {
             spec.conditions.network = Network::default();
         }
         // A shared cluster gets its delay before each run.
-        if planned.turn.is_none() {
+        if planned.shared_cluster.is_none() {
             spec.delay = delay.unwrap_or_default();
         }
         if planned.needs_proxies() {

@@ -48,7 +48,7 @@ pub(super) fn jobs(suite: &Suite, bench: &Job) -> Vec<stress::Job> {
         clients: CLIENTS,
         rooms: ROOMS,
         mailbox: suite.mailbox,
-        added: suite.sweep.for_stress(),
+        extra_settings: suite.sweep.for_stress(),
         retain_messages: None,
         namespaces: false,
         out: None,

@@ -159,7 +159,7 @@ impl Prober {
         };
         if let Some(mut settling) = settling {
             // The closed loop before each probe already covers the ramp-up.
-            settling.rise = Duration::ZERO;
+            settling.ramp_up_time = Duration::ZERO;
             explicit.lengthen_single(&mut self.suite, settling, self.context.quiet);
         }
         self.log.durations = Some(RunDurations {
@@ -400,7 +400,7 @@ mod tests {
             backlog: Backlog::for_load(window.from, window, None),
             totals: GeneratorTotals::default(),
             machine: None,
-            processors: None,
+            cpus: None,
         };
         let audited = Audited {
             measured,

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
-use crate::jobs::goals::{self, Configuration, GoalOutcome};
+use crate::jobs::goals::{self, Configuration, SloOutcome};
 use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::recordings::check_record;
 use crate::jobs::run::{Cluster, Judgement, PlannedRun, Run, RunError, RunOptions};
@@ -123,7 +123,7 @@ pub(crate) fn check_delivery_support(
     if let Some(why) = workload.why_too_short_for_delivery(duration) {
         return Err(suite::SuiteError::Override(why));
     }
-    if !workload.measures_seen() {
+    if !workload.measures_delivery() {
         return Ok(());
     }
     let why = if !system.promises().has(Promise::Subscriptions) {
@@ -148,7 +148,7 @@ pub async fn run(
     job: Job,
     options: JobOptions,
     interrupt: impl Future<Output = ()> + Send,
-) -> Result<(Outcome, GoalOutcome), JobError> {
+) -> Result<(Outcome, SloOutcome), JobError> {
     let stop = Stop::default();
     stop.on(interrupt, boxed_load(job, options, stop.clone()))
         .await
@@ -159,7 +159,7 @@ fn boxed_load(
     job: Job,
     options: JobOptions,
     stop: Stop,
-) -> BoxFuture<'static, Result<(Outcome, GoalOutcome), JobError>> {
+) -> BoxFuture<'static, Result<(Outcome, SloOutcome), JobError>> {
     Box::pin(load(job, options, stop))
 }
 
@@ -167,7 +167,7 @@ async fn load(
     job: Job,
     options: JobOptions,
     stop: Stop,
-) -> Result<(Outcome, GoalOutcome), JobError> {
+) -> Result<(Outcome, SloOutcome), JobError> {
     let mut suite = single_run_suite(&job.workload, &job.overrides)?;
     let workload = suite.workloads[0].clone();
     if !workload.faults.is_empty() {
@@ -265,7 +265,7 @@ async fn load(
         interrupted: stop.is_stopped(),
         notes: Vec::new(),
     };
-    let mut slo_outcome = GoalOutcome::Passed;
+    let mut slo_outcome = SloOutcome::Passed;
     if let Some(result) = result.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(result.notes);
         if run.count().is_some() {

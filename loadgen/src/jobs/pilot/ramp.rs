@@ -62,7 +62,8 @@ pub(crate) struct Ramp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Settling {
     /// The time until the system reached its steady state.
-    pub(crate) rise: Duration,
+    #[serde(rename = "rise")]
+    pub(crate) ramp_up_time: Duration,
     /// The typical response time in the steady state.
     pub(crate) response: Duration,
 }
@@ -70,17 +71,17 @@ pub(crate) struct Settling {
 impl Settling {
     /// Whether the system was not yet warm in the first second.
     pub(crate) fn was_cold(self) -> bool {
-        self.rise > RISE_MARGIN
+        self.ramp_up_time > RISE_MARGIN
     }
 
     /// Whether the system needed several seconds to reach its steady state.
-    pub(crate) fn rises_slowly(self) -> bool {
-        self.rise >= LONG_RISE
+    pub(crate) fn ramps_up_slowly(self) -> bool {
+        self.ramp_up_time >= LONG_RISE
     }
 
     /// The shortest warm-up after which the system is warm, and every client has had a response.
     pub(crate) fn warmup(self) -> Duration {
-        (self.rise + self.response).mul_f64(WARMUP_FACTOR)
+        (self.ramp_up_time + self.response).mul_f64(WARMUP_FACTOR)
     }
 
     /// The [`warmup`](Self::warmup), rounded up to a round time of at most half a minute.
@@ -91,7 +92,7 @@ impl Settling {
     /// The shortest measured time. It grows with the rise, so that a trial is not nearly all
     /// warm-up.
     pub(crate) fn duration(self) -> Duration {
-        (self.response * MIN_RESPONSE_TIMES).max(self.rise / 2)
+        (self.response * MIN_RESPONSE_TIMES).max(self.ramp_up_time / 2)
     }
 }
 
@@ -145,12 +146,12 @@ impl Ramp {
             // enough for its later seconds.
             response = *self.responses.iter().flatten().min()?;
         }
-        let rise = if self.may_be_cold {
+        let ramp_up_time = if self.may_be_cold {
             self.rise_time(response)
         } else {
             Duration::ZERO
         };
-        Some(Settling { rise, response })
+        Some(Settling { ramp_up_time, response })
     }
 
     /// Returns the time until both the throughput and the response time are warm.

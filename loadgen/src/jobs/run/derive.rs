@@ -40,7 +40,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     let delivered = deliveries(run, measured);
     let judgement = judge(run, audited, &delivered, is_interrupted);
     let mut extra_operations = Vec::new();
-    if run.workload().measures_seen() {
+    if run.workload().measures_delivery() {
         extra_operations.push((SEEN, delivered));
     }
     extra_operations.extend(elections::operations(&audited.facts.elections));
@@ -219,7 +219,7 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
             None
         }
     };
-    let turn = run.planned.turn;
+    let shared_cluster = run.planned.shared_cluster;
     let completed = sum_of_kinds(&measured.collected.total).completed;
     // Without a result of the sync check, other programs may have caused the flushes.
     let flushes = if facts.flushes_per_write.is_some() && completed > 0.0 {
@@ -263,9 +263,9 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         (Measurement::CpusExceeded, facts.cpus_exceeded),
         (
             Measurement::PreheatS,
-            turn.map(|turn| turn.preheat.as_secs_f64()),
+            shared_cluster.map(|shared_cluster| shared_cluster.preheat.as_secs_f64()),
         ),
-        (Measurement::ClusterTurn, turn.map(|turn| turn.nth.into())),
+        (Measurement::ClusterTurn, shared_cluster.map(|shared_cluster| shared_cluster.nth.into())),
         (
             Measurement::StatusUs,
             facts.status.map(|status| status.median.as_micros() as f64),
@@ -295,7 +295,7 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
 /// Returns the delivery counts. Their rate is derived from the send rate, and excludes the end of
 /// the run, when clients no longer poll.
 fn deliveries(run: &Run, measured: &Measured) -> Counts {
-    let mut delivered = measured.totals.seen.clone();
+    let mut delivered = measured.totals.deliveries.clone();
     let sends = &measured.collected.total[Kind::Send.index()];
     let length = measured.window.length();
     let polled = length.saturating_sub(run.workload().unpolled_tail());
@@ -346,7 +346,7 @@ fn background_load(run: &Run, audited: &Audited) -> Option<f64> {
     }
     let measured = &audited.measured;
     let injected = audited.facts.injected.as_ref()?;
-    let capacity_cpu_s = measured.window.length().as_secs_f64() * measured.processors? as f64;
+    let capacity_cpu_s = measured.window.length().as_secs_f64() * measured.cpus? as f64;
     let benchmark_share = (measured.totals.cpu_s + injected.usage.cpu_s) / capacity_cpu_s;
     Some((measured.machine?.busy - benchmark_share).max(0.0))
 }

@@ -136,7 +136,7 @@ impl Run {
         let id = &self.planned.id;
         let workload = self.workload();
         let window = self.window(start);
-        if workload.measures_seen() {
+        if workload.measures_delivery() {
             let deliveries = || Deliveries::new(workload, self.scenario.people(), window);
             clients.world.deliveries.get_or_init(deliveries);
         }
@@ -191,7 +191,7 @@ impl Run {
         totals.cpu_s = cpu_s;
         let mut remote_clients = Vec::new();
         for outcome in remote_outcomes {
-            backlog.add_part(&outcome.backlog);
+            backlog.add_shard(&outcome.backlog);
             totals.add(outcome.totals);
             remote_clients.extend(outcome.clients);
         }
@@ -214,7 +214,7 @@ impl Run {
                 backlog,
                 totals,
                 machine,
-                processors: available_parallelism().ok().map(usize::from),
+                cpus: available_parallelism().ok().map(usize::from),
             },
             facts: ClusterFacts {
                 scraped,
@@ -235,11 +235,11 @@ impl Run {
         };
         let id = &self.planned.id;
         let driver = driver::of(self.settings().system);
-        let slowness = self.settings().extra_settings.slowness();
+        let timeout_factor = self.settings().extra_settings.slowness();
         let timing = FaultTiming {
             window: self.window(start),
             has_fixed_end: self.quota().is_none(),
-            slowness,
+            timeout_factor,
         };
         let faults = &self.workload().faults;
         let injecting = inject(driver, launcher, id, faults, timing, &self.stop);
@@ -295,7 +295,7 @@ impl Run {
             first_client.findings.merge(listeners.finish(limit).await);
         }
         if let Some(deliveries) = first_client.world().deliveries.get() {
-            loaded.measured.totals.seen = deliveries.counts();
+            loaded.measured.totals.deliveries = deliveries.counts();
         }
     }
 

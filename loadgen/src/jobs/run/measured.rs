@@ -69,7 +69,7 @@ pub struct Audited {
 }
 
 /// The measurements of a load. For several generators, the collector sums the per-second data,
-/// and [`Backlog::add_part`] and [`GeneratorTotals::add`] sum the rest.
+/// and [`Backlog::add_shard`] and [`GeneratorTotals::add`] sum the rest.
 #[derive(Debug)]
 pub struct Measured {
     /// The window that was measured. A stop ends it early.
@@ -85,7 +85,7 @@ pub struct Measured {
     /// How busy this machine was within the window; none if the kernel does not report it.
     pub machine: Option<MachineUse>,
     /// The number of this machine's CPUs.
-    pub processors: Option<usize>,
+    pub cpus: Option<usize>,
 }
 
 impl Measured {
@@ -104,7 +104,8 @@ pub struct GeneratorTotals {
     /// How punctual the generator was.
     pub timing: Timing,
     /// The deliveries to online members; empty if the workload does not measure them.
-    pub seen: Counts,
+    #[serde(rename = "seen")]
+    pub deliveries: Counts,
     /// The number of clients at the end.
     pub clients: usize,
     /// The most clients that the load could have had.
@@ -145,7 +146,7 @@ impl GeneratorTotals {
     pub fn add(&mut self, other: GeneratorTotals) {
         self.writes.add(&other.writes);
         self.timing.add(&other.timing);
-        self.seen.add(&other.seen);
+        self.deliveries.add(&other.deliveries);
         self.clients += other.clients;
         self.clients_allowed += other.clients_allowed;
         self.warmup_messages += other.warmup_messages;

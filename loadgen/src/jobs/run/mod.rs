@@ -46,7 +46,7 @@ pub(crate) use hash::config_hash;
 use measured::ClientRecord;
 pub(crate) use measured::acknowledged;
 pub use measured::{Audited, ClusterFacts, GeneratorTotals, Loaded, Measured};
-pub use planned::{PlannedRun, Turn};
+pub use planned::{PlannedRun, SharedClusterRun};
 pub use summary::latency_text;
 pub(crate) use summary::summary;
 use telegraft_formats::results::{ResultDir, ResultsError, RunLine};

@@ -28,12 +28,12 @@ pub struct PlannedRun {
     /// same workload and network cannot delay its links by itself.
     pub uses_proxies: bool,
     /// Its position among the runs that share its cluster; `None` if the cluster is not shared.
-    pub turn: Option<Turn>,
+    pub shared_cluster: Option<SharedClusterRun>,
 }
 
 /// A run's position in the sequence of runs that share a cluster.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Turn {
+pub struct SharedClusterRun {
     /// How long the cluster was loaded before its first run.
     pub(crate) preheat: Duration,
     /// The run's number on its cluster, from 1. The preheat has number 0.
@@ -55,7 +55,7 @@ impl PlannedRun {
             seed: suite.seed,
             replay: None,
             uses_proxies: !system.promises().has(Promise::Conditions),
-            turn: None,
+            shared_cluster: None,
         }
     }
 

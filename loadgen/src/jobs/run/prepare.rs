@@ -39,9 +39,9 @@ impl Run {
         let mut clients = self.set_up().await?;
         let prefilled = acknowledged(&clients);
         let disk = self.disk().await;
-        let flushes_per_write = match (self.planned.turn, &disk) {
+        let flushes_per_write = match (self.planned.shared_cluster, &disk) {
             // The check takes seconds, so a cluster gets only one.
-            (Some(turn), _) if turn.nth > 1 => turn.flushes_per_write,
+            (Some(shared_cluster), _) if shared_cluster.nth > 1 => shared_cluster.flushes_per_write,
             (_, Some(disk)) => {
                 let user = self.scenario.people().creator(0);
                 disk.flushes_per_write(&mut clients[0], user).await
@@ -79,7 +79,7 @@ impl Run {
         let params = self.set_up_params();
         let driver = driver::of(system);
         let endpoints = self.known_endpoints();
-        let used_rooms = self.planned.turn.map_or(0, |turn| turn.used_rooms);
+        let used_rooms = self.planned.shared_cluster.map_or(0, |shared_cluster| shared_cluster.used_rooms);
         if self.remote_generators().is_empty() {
             let checks = Checks::of(system.promises(), params.consistency);
             return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);

@@ -32,7 +32,7 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
         line.push_str(": ");
         line.push_str(&judgement.reason);
     }
-    let deliveries = &measured.totals.seen;
+    let deliveries = &measured.totals.deliveries;
     if deliveries.ok + deliveries.unfinished > 0 {
         let percentile =
             |per_mille| LatencyUs::at(&deliveries.response, per_mille, deliveries.missed());

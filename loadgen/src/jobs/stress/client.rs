@@ -470,7 +470,7 @@ impl StressClient {
         };
         let live = &self.world.live;
         live.successes()
-            .note_send(finished.replica, acknowledgement);
+            .record_send(finished.replica, acknowledgement);
         if let Op::Send { id, .. } = &finished.send.op {
             // If two acknowledgements share a seq, the history checker reports it.
             room.record_message_id(seq, id);

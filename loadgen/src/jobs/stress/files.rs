@@ -44,7 +44,7 @@ pub(super) fn spec(plan: &Plan) -> Spec {
             messages: plan.job.retain_messages,
             bytes: None,
         },
-        added: plan.job.added.clone(),
+        extra_settings: plan.job.extra_settings.clone(),
         ..Spec::default()
     }
 }

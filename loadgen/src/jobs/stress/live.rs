@@ -139,7 +139,7 @@ impl LiveState {
 
     /// Compares the timestamps on a page with those on earlier pages.
     pub(super) fn compare_timestamps(&self, room: u64, replica: u64, page: &[Message<'_>]) {
-        if let Some(difference) = lock(&self.stamps).compare(room, replica, page) {
+        if let Some(difference) = lock(&self.stamps).record_page(room, replica, page) {
             self.add_violation(|| difference);
         }
     }

@@ -197,7 +197,7 @@ impl ActiveRun<'_> {
             stop: Stop::clone(stop),
             load_start: window.from,
             load_end: window.to,
-            slowness: plan.job.added.slowness(),
+            slowness: plan.job.extra_settings.slowness(),
             state: NemesisState::default(),
         };
         let slowness = nemesis.slowness;
@@ -308,7 +308,7 @@ impl ActiveRun<'_> {
             count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
         }
         let cluster = nemesis.injector.cluster;
-        let died = cluster.ended().into_iter().map(|(_, message)| message);
+        let died = cluster.exited_replicas().into_iter().map(|(_, message)| message);
         failures.extend(died);
         let links = cluster.link_counts().unwrap_or_else(|error| {
             failures.push(error.to_string());
@@ -344,7 +344,7 @@ impl ActiveRun<'_> {
         loop {
             match timeout(CRASH_POLL, &mut work).await {
                 Ok(done) => return done.transpose(),
-                Err(_) if cluster.ended().is_empty() => {}
+                Err(_) if cluster.exited_replicas().is_empty() => {}
                 Err(_) => return Ok(None),
             }
         }

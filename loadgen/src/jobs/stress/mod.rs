@@ -90,7 +90,8 @@ pub struct Job {
     /// The order in which the replicas' consensus actors take their messages.
     pub mailbox: Mailbox,
     /// Further options of the replicas.
-    pub added: Added,
+    #[serde(rename = "added")]
+    pub extra_settings: Added,
     /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
     pub retain_messages: Option<u64>,
     /// Whether each replica runs in its own network namespace, instead of behind proxies.
@@ -128,7 +129,7 @@ impl Job {
         if self.mailbox != Mailbox::default() {
             options.push(format!("--mailbox {}", self.mailbox));
         }
-        options.extend(self.added.node_arguments());
+        options.extend(self.extra_settings.node_arguments());
         options.iter().map(|option| format!(" {option}")).collect()
     }
 }
@@ -173,7 +174,7 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let cluster = PlannedCluster {
         system: job.system,
         replicas: job.replicas,
-        settings: &job.added,
+        settings: &job.extra_settings,
     };
     warn_of_timeouts(machines.testbed(), &[cluster]);
     let context = JobContext::create(

@@ -303,7 +303,7 @@ impl Nemesis<'_> {
         if let Some(removed) = &mut self.state.removed {
             removed.reap_task();
         }
-        for (id, message) in self.injector.cluster.ended() {
+        for (id, message) in self.injector.cluster.exited_replicas() {
             self.injector.record(EventKind::Died, id, "by itself");
             self.state.crashes.push(message);
             if self.state.crashes.len() >= MAX_CRASHES {

@@ -106,7 +106,7 @@ impl Plan {
             }
         }
         // With a long election timeout, draw the schedule for a shorter run, and then stretch it.
-        let slowness = job.added.slowness();
+        let slowness = job.extra_settings.slowness();
         let duration = job.duration / slowness;
         let mut sequence = FixedSequence::new(job.replicas, &kinds, duration);
         let options = ScheduleOptions {

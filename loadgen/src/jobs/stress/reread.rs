@@ -33,7 +33,7 @@ pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Reader
             let began = Instant::now();
             let reading = read_rooms(&world, &readers, leader);
             if world.stop.unless_stopped(reading).await == Some(true) {
-                live.successes().note_reread(leader, began);
+                live.successes().record_reread(leader, began);
                 last_read = process;
             }
         }

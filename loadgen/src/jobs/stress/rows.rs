@@ -115,7 +115,7 @@ pub(super) fn write(
     let mut measures = Measures::default();
     measures.record(Measurement::PausedMs, Some(paused.as_millis() as f64));
     let lines: Vec<_> = rows
-        .map(|row| RunLine::new(row, facts.plan.job.added.clone()).with(measures.clone()))
+        .map(|row| RunLine::new(row, facts.plan.job.extra_settings.clone()).with(measures.clone()))
         .collect();
     results.append_lines(&lines)
 }
@@ -131,7 +131,7 @@ impl RunFacts<'_> {
             duration: job.duration,
             durability: self.durability.name(),
             mailbox: job.mailbox,
-            added: self.plan.job.added.unusual(),
+            added: self.plan.job.extra_settings.unusual(),
             links: config::links(self.plan),
             kinds: &self.plan.kinds,
             system_file: self.plan.job.system.file().map(|file| file.text.as_str()),

@@ -36,7 +36,7 @@ struct Timestamp {
 impl Timestamps {
     /// Records a page's timestamps, and describes a mismatch with earlier ones. Only the first
     /// mismatch of a run is reported, because later ones would have the same cause.
-    pub(super) fn compare(
+    pub(super) fn record_page(
         &mut self,
         room: u64,
         replica: NodeId,

@@ -38,7 +38,7 @@ pub(super) struct Successes {
 }
 
 impl Successes {
-    pub(super) fn note_send(&mut self, replica: NodeId, send: Acknowledgement) {
+    pub(super) fn record_send(&mut self, replica: NodeId, send: Acknowledgement) {
         self.sends += 1;
         let newest = self.newest_sends.entry(replica).or_insert(send);
         if send.began > newest.began {
@@ -46,11 +46,11 @@ impl Successes {
         }
     }
 
-    pub(super) fn note_read(&mut self, began: Instant) {
+    pub(super) fn record_read(&mut self, began: Instant) {
         self.last_read = self.last_read.max(Some(began));
     }
 
-    pub(super) fn note_reread(&mut self, replica: NodeId, began: Instant) {
+    pub(super) fn record_reread(&mut self, replica: NodeId, began: Instant) {
         self.last_rereads.insert(replica, began);
     }
 

@@ -168,7 +168,7 @@ fn block(block: &Block) -> String {
             list(items.iter().map(warning))
         ),
         Block::Table(table) => table::table(&table.brief()),
-        Block::Filed(table) => {
+        Block::FileOnlyTable(table) => {
             let text = marked_up(&table.reference());
             let files = table::files(table);
             format!("<p>{text} {files}</p>\n")

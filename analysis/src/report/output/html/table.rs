@@ -112,7 +112,7 @@ fn header_cell(column: &Column) -> String {
     let class = text_if(column.kind != ColumnKind::Text, " class=\"number\"");
     format!(
         "<th scope=\"col\"{class}>{}{unit}</th>\n",
-        escaped_line(&column.head)
+        escaped_line(&column.header)
     )
 }
 

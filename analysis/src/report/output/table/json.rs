@@ -51,7 +51,7 @@ impl Table {
     pub(crate) fn json(&self) -> TableJson<'_> {
         let column = |column: &Column| ColumnJson {
             key: column.key.to_string(),
-            head: column.head.to_string(),
+            head: column.header.to_string(),
             unit: if column.unit.is_empty() {
                 None
             } else {

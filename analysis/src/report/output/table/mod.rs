@@ -16,7 +16,7 @@ mod markdown;
 mod samples;
 mod terminal;
 
-use crate::lists::{join_filled, text_if};
+use crate::lists::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};
 
@@ -48,7 +48,7 @@ impl Table {
         let mut parts = vec![caption.trim_end().to_owned()];
         parts.push(self.markdown().trim_end().to_owned());
         parts.extend(self.notes.iter().map(|note| note.markdown()));
-        join_filled(parts, "\n\n") + "\n"
+        join_non_empty(parts, "\n\n") + "\n"
     }
 
     /// Like [`Table::markdown_with_caption`], followed by the conditions of the measurements.

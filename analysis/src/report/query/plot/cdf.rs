@@ -85,11 +85,11 @@ pub(crate) fn draw(
 /// Returns some of the latencies, each with the exact percentage of all operations that took at
 /// most so long. The shortest and the longest latency are among them.
 fn curve_points(distribution: &Distribution) -> Vec<(f64, f64)> {
-    let succeeded = sum(distribution.steps.iter().map(|(_, count)| *count));
+    let succeeded = sum(distribution.buckets.iter().map(|(_, count)| *count));
     let total = succeeded.saturating_add(distribution.failed) as f64;
     let mut points: Vec<(f64, f64)> = Vec::new();
     let mut completed = 0_u64;
-    for &(ms, count) in &distribution.steps {
+    for &(ms, count) in &distribution.buckets {
         completed = completed.saturating_add(count);
         let percent = 100.0 * completed as f64 / total;
         let has_risen = points

@@ -174,6 +174,6 @@ fn rename(option: &str, given: &[String], names: Vec<&mut String>) -> Result<(),
     Ok(())
 }
 
-pub(super) fn with_unit(head: &str, unit: &str) -> String {
-    head.to_owned() + &text_if(!unit.is_empty(), format!(" ({unit})"))
+pub(super) fn with_unit(header: &str, unit: &str) -> String {
+    header.to_owned() + &text_if(!unit.is_empty(), format!(" ({unit})"))
 }

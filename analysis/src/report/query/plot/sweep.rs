@@ -3,7 +3,7 @@
 use super::PlotLayout;
 use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
 use super::picture::{JsonPoint, Picture, with_unit};
-use crate::lists::{distinct, join_filled, text_if};
+use crate::lists::{distinct, join_non_empty, text_if};
 use crate::number::sig3;
 use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
 use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH};
@@ -70,7 +70,7 @@ fn json_points(input: &Sweep) -> Vec<JsonPoint<'_>> {
             all.extend(points.iter().map(|point| JsonPoint {
                 panel: &panel.axis,
                 series,
-                x: match input.numbers.get(point.x_index) {
+                x: match input.x_values.get(point.x_index) {
                     Some(number) => (*number).into(),
                     None => input.x_labels[point.x_index].as_str().into(),
                 },
@@ -277,8 +277,8 @@ impl<'a> Plotter<'a> {
 
     fn input(&self, arranged: &Arrangement<'_>) -> Sweep {
         let axis = match &self.x {
-            XAxis::Setting(dimension) => dimension.head.clone(),
-            XAxis::Metric(metric) => with_unit(&metric.head, metric.unit),
+            XAxis::Setting(dimension) => dimension.header.clone(),
+            XAxis::Metric(metric) => with_unit(&metric.header, metric.unit),
         };
         let what = format!("{} by {axis}", table::title(&self.metrics, &[]));
         let numbers: Option<Vec<f64>> = arranged
@@ -291,7 +291,7 @@ impl<'a> Plotter<'a> {
             what,
             axis: self.layout.x_name(&axis),
             x_labels: arranged.position_names(),
-            numbers: numbers.unwrap_or_default(),
+            x_values: numbers.unwrap_or_default(),
             bars: arranged.has_bars(),
             ..Sweep::default()
         };
@@ -328,7 +328,7 @@ impl<'a> Plotter<'a> {
         }
         colours::tell_apart(input.series.iter_mut().map(|(_, colour)| colour), false);
         for metric in &self.metrics {
-            let mut panel = self.empty_panel(&metric.head, metric.unit);
+            let mut panel = self.empty_panel(&metric.header, metric.unit);
             for line in &arranged.lines.rows {
                 panel
                     .points
@@ -361,7 +361,7 @@ impl<'a> Plotter<'a> {
             .other_varying_dimensions(lines.along.as_slice());
         let ceiling = |row: &Row| {
             Some(Ceiling {
-                label: join_filled(["ceiling".to_owned(), label(*row, &label_dimensions)], ", "),
+                label: join_non_empty(["ceiling".to_owned(), label(*row, &label_dimensions)], ", "),
                 value: self.selection.read(*row, metric)?.estimate?.into(),
             })
         };
@@ -388,7 +388,7 @@ impl<'a> Plotter<'a> {
                 } else {
                     nth
                 };
-                let name = join_filled([names[nth].clone(), metric.name.clone()], ", ");
+                let name = join_non_empty([names[nth].clone(), metric.name.clone()], ", ");
                 input.series.push((name, Colour::Hue(hue)));
                 panel
                     .points
@@ -398,13 +398,13 @@ impl<'a> Plotter<'a> {
         input.quantities.push(panel);
     }
 
-    fn empty_panel(&self, head: &str, unit: &str) -> Quantity {
+    fn empty_panel(&self, header: &str, unit: &str) -> Quantity {
         Quantity {
             axis: match self.selection.reference_label() {
-                Some(reference) => format!("{head} relative to {reference}"),
-                None => with_unit(head, unit),
+                Some(reference) => format!("{header} relative to {reference}"),
+                None => with_unit(header, unit),
             },
-            name: head.to_owned(),
+            name: header.to_owned(),
             ..Quantity::default()
         }
     }
@@ -503,7 +503,7 @@ fn check_log_axes(input: &Sweep, [log_x, log_y]: [bool; 2]) -> Result<(), QueryE
         .quantities
         .iter()
         .flat_map(|panel| panel.points.iter().flatten());
-    let axis = if log_x && (input.bars || input.numbers.iter().any(|x| *x <= 0.0)) {
+    let axis = if log_x && (input.bars || input.x_values.iter().any(|x| *x <= 0.0)) {
         "x"
     } else if log_y && points.filter_map(Point::estimate).any(|y| y.value <= 0.0) {
         "y"

@@ -9,7 +9,7 @@ use super::{PlotLayout, seconds};
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, grouped_by_fit, join_filled, text_if};
+use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty, text_if};
 use crate::plots::timeline::{self, Axes, Quantity, SECONDS, Series, TimelinePlot};
 use crate::plots::{Colour, Mark, MarkKind};
 use crate::report::query::dataset::{Dataset, MetricInfo, Row};
@@ -136,8 +136,8 @@ fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
 /// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.
 fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
     let is_latency = metric.run_metric != Some(Metric::AchievedPerS);
-    let head = metric.head.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
-    with_unit(&head, metric.unit)
+    let header = metric.header.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
+    with_unit(&header, metric.unit)
 }
 
 /// A fault in the run of the line with the index `line`.
@@ -167,10 +167,10 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     for same_fault in shared {
         let event = same_fault[0].event;
         let role = target(event).map(|role| role.to_string());
-        let mut label = join_filled([event.event.to_string(), role.unwrap_or_default()], " ");
+        let mut label = join_non_empty([event.event.to_string(), role.unwrap_or_default()], " ");
         if same_fault.len() < runs.len() {
             let lines = same_fault.iter().map(|fault| names[fault.line].clone());
-            label += &format!(": {}", join_filled(lines, "; "));
+            label += &format!(": {}", join_non_empty(lines, "; "));
         }
         marks.push(Mark {
             at_s: event.at_s,
@@ -209,7 +209,7 @@ fn json_points<'a>(input: &'a TimelinePlot, axes: &'a Axes) -> Vec<JsonPoint<'a>
                 .iter()
                 .flatten()
                 .map(|(at_s, y)| (*at_s, Some(*y)));
-            let timed_out = curves.beyond_s[nth].iter().map(|at_s| (*at_s, None));
+            let timed_out = curves.timeouts_s[nth].iter().map(|at_s| (*at_s, None));
             let mut points: Vec<_> = known.chain(timed_out).collect();
             points.sort_by(|(one_s, _), (other_s, _)| one_s.total_cmp(other_s));
             for (at_s, y) in points {

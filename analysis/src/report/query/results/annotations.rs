@@ -10,7 +10,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::invalid_reason_in_words;
@@ -121,7 +121,7 @@ fn common_subject(groups: &[&Group<'_>]) -> String {
         let phrases = distinct(with_value.map(|group| key.phrase(group)));
         text_if(phrases.len() == 1, phrases.concat())
     });
-    let common = join_filled(common, ", ");
+    let common = join_non_empty(common, ", ");
     text_if(!common.is_empty(), format!("All with {common}."))
 }
 

@@ -21,7 +21,7 @@ impl Results<'_> {
         match (value, setting.definition().kind) {
             (SettingValue::Number(ms), Kind::Delay(_) | Kind::Interval) => format!("{ms}ms"),
             (SettingValue::Number(rate), Kind::Bandwidth) => format!("{rate}MB"),
-            (SettingValue::Number(share), _) if setting.is_share() => format!("{share}%"),
+            (SettingValue::Number(share), _) if setting.is_percentage() => format!("{share}%"),
             // A recorded rate can have a rounding error, as in 24.999999999999996.
             (SettingValue::Number(rate), Kind::Rate) => ((rate * 1e9).round() / 1e9).to_string(),
             (SettingValue::Number(number), _) => number.to_string(),
@@ -60,7 +60,7 @@ impl Results<'_> {
         Dimension {
             name: key.name().to_owned(),
             key: key.column_key().to_owned(),
-            head: key.head().to_owned(),
+            header: key.header().to_owned(),
             kind: match key {
                 Key::Workload | Key::Of(Setting::System) => DimensionKind::Subject,
                 Key::Of(Setting::Clients | Setting::Rate) => DimensionKind::Load,
@@ -81,7 +81,7 @@ impl Results<'_> {
         Dimension {
             name: name.to_owned(),
             key: name.to_owned(),
-            head: name.to_owned(),
+            header: name.to_owned(),
             kind,
             setting: None,
             levels: self.entries.iter().map(level).collect(),

@@ -42,7 +42,7 @@ impl Results<'_> {
         let max_rate = MetricInfo {
             name: MAX_RATE.to_owned(),
             key: "max_rate_per_s".to_owned(),
-            head: "highest rate".to_owned(),
+            header: "highest rate".to_owned(),
             unit: "ops/s",
             is_default: true,
             kind: MetricKind::Other,
@@ -60,7 +60,7 @@ impl Results<'_> {
     pub(super) fn find_metric(&self, name: &str) -> Option<MetricInfo> {
         let is_among = |names: &[&str]| names.iter().any(|candidate| same_name(candidate, name));
         let mut listed = self.listed_metrics().into_iter();
-        let found = listed.find(|metric| is_among(&[&metric.name, &metric.key, &metric.head]));
+        let found = listed.find(|metric| is_among(&[&metric.name, &metric.key, &metric.header]));
         if found.is_some() || self.split.by_role {
             return found;
         }
@@ -76,7 +76,7 @@ impl Results<'_> {
         MetricInfo {
             name: metric.name(),
             key: metric.key(),
-            head: metric.head(),
+            header: metric.header(),
             unit: metric.unit(),
             is_default: self.split.by_role || is_main && !has_only_searches,
             kind: match metric {

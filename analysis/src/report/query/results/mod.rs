@@ -159,7 +159,7 @@ impl Dataset for Results<'_> {
         let pooled = entry.runs_for(Metric::P50).latencies(entry.op, "")?;
         let buckets = pooled.latencies.buckets();
         Some(Distribution {
-            steps: buckets.map(|(us, count)| (ms(us), count)).collect(),
+            buckets: buckets.map(|(us, count)| (ms(us), count)).collect(),
             failed: pooled.missed,
         })
     }

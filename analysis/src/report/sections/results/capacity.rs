@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, capacities};
-use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
@@ -55,7 +55,7 @@ impl<'a> Capacities<'a> {
                 }
                 _ => Some(key.phrase(&first_probe(capacity)?)),
             });
-            join_filled(
+            join_non_empty(
                 settings.chain([text_if(slos.len() > 1, capacity.slo())]),
                 ", ",
             )
@@ -64,7 +64,7 @@ impl<'a> Capacities<'a> {
         let are_unique = distinct(&names).len() == names.len();
         if !are_unique {
             for (name, capacity) in names.iter_mut().zip(&all) {
-                *name = join_filled(
+                *name = join_non_empty(
                     [name.clone(), format!("directory {}", capacity.source.name)],
                     ", ",
                 );
@@ -137,7 +137,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if configurations.is_empty() {
         return None;
     }
-    Some(join_filled(sentences, " ") + &slo)
+    Some(join_non_empty(sentences, " ") + &slo)
 }
 
 /// The highest rates, if there are several.

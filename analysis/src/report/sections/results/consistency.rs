@@ -28,7 +28,7 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
     let situations = data
         .situations
         .iter()
-        .filter(|situation| situation.standing == SituationOutcome::Passed);
+        .filter(|situation| situation.outcome == SituationOutcome::Passed);
     let counts = [
         (audits.count(), "audited run"),
         (stress.count(), "stress run"),

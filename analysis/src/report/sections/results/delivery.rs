@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
-use crate::input::op::{SEND, seen};
+use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
 use crate::number::{count, mean, sig3};
@@ -30,7 +30,7 @@ const COLUMNS: [Column; 7] = [
 ];
 
 fn has_deliveries(group: &Group<'_>) -> bool {
-    group.runs.iter().any(|run| run.row(&seen()).is_some())
+    group.runs.iter().any(|run| run.row(&delivery()).is_some())
 }
 
 /// Whether deliveries were measured in every workload.
@@ -44,7 +44,7 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
     let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
     let mut medians = Vec::new();
     for group in &groups {
-        let (us, time) = match cells::response(group, &seen(), P50) {
+        let (us, time) = match cells::response(group, &delivery(), P50) {
             LatencyUs::Known(us) => (us, format!("{} ms", sig3(ms(us)))),
             LatencyUs::BeyondTimeout => (u64::MAX, "longer than the run".to_owned()),
             LatencyUs::None => continue,
@@ -66,7 +66,7 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
 
 /// Warns if online members never got some messages.
 pub(crate) fn undelivered_warning(context: &Context<'_>) -> Option<String> {
-    let op = seen();
+    let op = delivery();
     let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
     let undelivered = sum(rows().map(|row| row.unfinished));
     if undelivered == 0 {
@@ -84,13 +84,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     // Programs read the default percentiles, so they stay beside the chosen ones.
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentile_columns = percentiles.iter().map(|percentile| Column {
-        head: Column::percentile("", *percentile).head,
+        header: Column::percentile("", *percentile).header,
         ..Column::percentile("seen ", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
     columns.splice(2..2, percentile_columns);
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
-    let op = seen();
+    let op = delivery();
     for group in groups {
         let times = group.latencies(&op, "");
         let sends = group.latencies(SEND, "");

@@ -4,7 +4,7 @@ use telegraft_formats::results::{ElectionRow, RunLine};
 use telegraft_formats::settings::Setting;
 
 use super::failover;
-use crate::groups::differences::same_but;
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::input::run::Run;
@@ -251,8 +251,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             ),
         ),
     };
-    let conditions = Setting::further()
-        .filter(|setting| setting.is_condition() && setting.is_unusual(reference.config()))
+    let conditions = Setting::except_system_and_replicas()
+        .filter(|setting| setting.is_condition() && setting.differs_from_default(reference.config()))
         .map(|setting| phrases::setting(setting, reference.config()));
     let mut setup = vec![replicas(context, reference)];
     setup.extend(conditions);
@@ -273,7 +273,7 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     let reference = all.last()?.group;
     all.retain(|elections| {
         elections.without_winner() == 0
-            && same_but(elections.group, reference, &[Setting::ElectionTimeout])
+            && differ_only_in_settings(elections.group, reference, &[Setting::ElectionTimeout])
     });
     let width = |elections: &&Elections<'_, '_>| match timeout(elections.group) {
         [Some(min_ms), Some(max_ms)] => max_ms.saturating_sub(min_ms),

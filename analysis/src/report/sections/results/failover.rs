@@ -11,7 +11,7 @@ use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, estimate, rounded};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
+use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
 use crate::stats::{self, Estimate};
@@ -256,7 +256,7 @@ pub(crate) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Gr
     sets.min_by_key(|set| {
         let lacks_outage = !is_outage(set[0]);
         let is_single_system = set.len() == 1;
-        let has_other_size = set[0].config().replicas != USUAL_REPLICAS;
+        let has_other_size = set[0].config().replicas != MAIN_CLUSTER_SIZE;
         (lacks_outage, is_single_system, has_other_size)
     })
 }

@@ -130,7 +130,7 @@ fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
     let probes = search::Probes {
         measure: format!("{} of {operations}", percentile.name()),
         limit_ms: slo.as_ref().map(|slo| slo.limit.as_micros() as f64 / 1e3),
-        answer_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
+        highest_passing_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
         points: capacity.source.probes.iter().map(point).collect(),
     };
     let suffix = text_if(!name.is_empty(), format!(": {name}"));

@@ -5,18 +5,18 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::AS_NEEDED;
 
-use crate::groups::differences::same_but;
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::input::op::{Op, SEND};
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
-use crate::lists::{evenly, join_filled, span};
+use crate::lists::{even_chunks, join_non_empty, span};
 use crate::number::sig3;
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, keep_first_directory};
+use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::varied::label_among;
 use crate::report::wording::{english, phrases, trials};
 
@@ -193,7 +193,7 @@ pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'
     curves.retain(|curve| has_system_file(curve[0].config()) && context.is_subject(curve[0]));
     let rank = |group: &Group<'_>| {
         (
-            group.config().replicas != USUAL_REPLICAS,
+            group.config().replicas != MAIN_CLUSTER_SIZE,
             group.config().clients != 1,
         )
     };
@@ -250,7 +250,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = Vec::new();
     for (base, _) in &measured {
         for (resource, settings) in VARIED {
-            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, settings);
+            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| differ_only_in_settings(group, base, settings);
             let row = base.config();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
             let similar: Vec<_> = measured.iter().filter(is_on_curve).collect();
@@ -268,7 +268,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
     let series = curves.into_iter().enumerate();
     let series = series.map(|(nth, (base, resource, points))| plots::floor::Series {
-        label: join_filled(
+        label: join_non_empty(
             [
                 label_among(base, &bases, None),
                 format!("slower {resource}"),
@@ -292,5 +292,5 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         let plot = plots::floor::draw(&heading, series);
         Figure::from_plot(plot, &caption).with_note(trials::in_caption(&bases))
     };
-    evenly(&series, MAX_LINES).enumerate().map(figure).collect()
+    even_chunks(&series, MAX_LINES).enumerate().map(figure).collect()
 }

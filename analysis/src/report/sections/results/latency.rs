@@ -323,7 +323,7 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     let op = main_op(group);
     let load = if group.is_open() {
         let scheduled = |run: &Run| {
-            let operations = run.operations().map(RunRow::due).sum();
+            let operations = run.operations().map(RunRow::scheduled).sum();
             Some((operations, run.config().duration_s))
         };
         let rate = group.ok_per_s(op)?;

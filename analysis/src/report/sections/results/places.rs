@@ -8,7 +8,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Kind, Targets};
 
 use super::floor::{UNRELIABLE, beats_bound};
-use crate::groups::differences::same_but;
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -146,7 +146,7 @@ fn comparable_sets<'r, 'c, 'a>(
 ) -> Vec<Vec<&'r Row<'c, 'a>>> {
     let of_kind = rows.iter().filter(|row| row.kind == kind);
     let mut sets = grouped_by_fit(of_kind, |set, row| {
-        are_comparable(set[0], row) && same_but(set[0].group, row.group, settings)
+        are_comparable(set[0], row) && differ_only_in_settings(set[0].group, row.group, settings)
     });
     sets.retain(|set| set.len() > 1);
     sets

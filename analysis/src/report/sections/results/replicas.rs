@@ -6,7 +6,7 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::sharing;
-use crate::groups::differences::{same_but, same_but_replicas};
+use crate::groups::differences::{differ_only_in_settings, differ_only_in_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
@@ -16,7 +16,7 @@ use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, USUAL_REPLICAS, kind_of_trials};
+use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, kind_of_trials};
 use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
 
 const UNDERSTATED: &str = "CPU limits may understate the drop";
@@ -73,7 +73,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Returns the ratios of throughput, p50 and p99 with their CIs, and then the values behind them.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let comparisons = Metric::EACH.map(|metric| difference(group, base, op, metric));
+    let comparisons = Metric::COMPARED.map(|metric| difference(group, base, op, metric));
     let ratios = comparisons
         .into_iter()
         .flat_map(|difference| cells::ratio(difference, Number::sig3));
@@ -87,7 +87,7 @@ pub(crate) fn sizes_of<'c, 'a>(
     main: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
     let mut groups =
-        context.select(|group| same_but_replicas(group, main) && !group.valid_runs.is_empty());
+        context.select(|group| differ_only_in_replicas(group, main) && !group.valid_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
     if groups.len() < 2 {
         return None;
@@ -120,7 +120,7 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
     let is_twin = |group: &&Group<'_>| {
         has_cpu_limit(group)
             && (sizes.iter())
-                .any(|other| !has_cpu_limit(other) && same_but(group, other, &[Setting::Cpus]))
+                .any(|other| !has_cpu_limit(other) && differ_only_in_settings(group, other, &[Setting::Cpus]))
     };
     let mut twins = context.groups.iter().filter(is_twin);
     let limited = twins.find_map(|group| sizes_of(context, group));
@@ -171,7 +171,7 @@ pub(crate) struct SizeComparison<'c, 'a> {
 
 /// Whether two groups ran on the same cluster under the same conditions, whatever their load.
 fn is_same_cluster(one: &Group<'_>, other: &Group<'_>) -> bool {
-    let mut conditions = Setting::further().filter(|setting| !setting.is_load());
+    let mut conditions = Setting::except_system_and_replicas().filter(|setting| !setting.is_load());
     one.config().replicas == other.config().replicas
         && one.runs[0].pool() == other.runs[0].pool()
         && one.config().system == other.config().system
@@ -414,7 +414,7 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
     }
     let mut parts = Vec::new();
     let mut ratios = Vec::new();
-    let reported_sizes = [USUAL_REPLICAS, largest.config().replicas];
+    let reported_sizes = [MAIN_CLUSTER_SIZE, largest.config().replicas];
     for larger in sizes[1..]
         .iter()
         .filter(|cluster| reported_sizes.contains(&cluster.config().replicas))
@@ -439,10 +439,10 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
     let with_base = |group: &'c Group<'a>| {
         let groups = context.groups.iter();
-        let similar = groups.filter(|other| same_but_replicas(group, other));
+        let similar = groups.filter(|other| differ_only_in_replicas(group, other));
         let size = |cluster: &Group<'_>| cluster.config().replicas;
         let base =
-            similar.min_by_key(|cluster| (size(cluster) != USUAL_REPLICAS, size(cluster)))?;
+            similar.min_by_key(|cluster| (size(cluster) != MAIN_CLUSTER_SIZE, size(cluster)))?;
         if size(base) == size(group) {
             return None;
         }

@@ -6,7 +6,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Kind;
 
 use super::replicas::{RATIO_COLUMNS, ratio_cells};
-use crate::groups::differences::{changed, same_but};
+use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -39,7 +39,7 @@ pub(crate) struct SettingChange<'c, 'a> {
 /// The suite's own configurations come first.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut pairs = Vec::new();
-    let mut may_differ: Vec<Setting> = Setting::further().collect();
+    let mut may_differ: Vec<Setting> = Setting::except_system_and_replicas().collect();
     may_differ.retain(|setting| *setting != Setting::Rate);
     for (at, group) in context.groups.iter().enumerate() {
         if group.is_null_system() {
@@ -47,7 +47,7 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
         }
         let nearest = context.groups[..at]
             .iter()
-            .filter(|base| same_but(group, base, &may_differ))
+            .filter(|base| differ_only_in_settings(group, base, &may_differ))
             .map(|base| (base, changes(group, base)))
             .filter(|(_, changes)| (1..=MAX_CHANGES).contains(&changes.len()))
             .min_by_key(|(_, changes)| changes.len());
@@ -105,8 +105,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// The groups from which others differ only in the consistency and targets of reads.
 fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let differs_in_reads = |one: &Group<'_>, other: &Group<'_>| {
-        same_but(one, other, &[Setting::Consistency, Setting::Targets])
-            && !same_but(one, other, &[Setting::Targets])
+        differ_only_in_settings(one, other, &[Setting::Consistency, Setting::Targets])
+            && !differ_only_in_settings(one, other, &[Setting::Targets])
     };
     let has_twin = |one: &Group<'_>| {
         context
@@ -175,7 +175,7 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
     context
         .groups
         .iter()
-        .find(|group| !has_fsync(group) && same_but(group, synced, &[Setting::Durability]))
+        .find(|group| !has_fsync(group) && differ_only_in_settings(group, synced, &[Setting::Durability]))
 }
 
 /// Compares throughput with and without fsync.

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::replicas;
 use super::sweep::command_paths;
 use crate::groups::group::Group;
-use crate::groups::limit::{Limit, Resource, has_busy_processors, limit};
+use crate::groups::limit::{Limit, Resource, has_saturated_cpus, limit};
 use crate::groups::metric::Metric;
 use crate::input::system::has_system_file;
 use crate::report::document::{Figure, Text};
@@ -33,7 +33,7 @@ pub(crate) fn leader_cpu_us_per_op(group: &Group<'_>) -> Option<f64> {
 }
 
 /// Whether the replicas competed for the CPUs of one machine.
-pub(crate) fn competed(context: &Context<'_>, group: &Group<'_>) -> bool {
+pub(crate) fn has_cpu_contention(context: &Context<'_>, group: &Group<'_>) -> bool {
     // Busy CPUs prove nothing if the replicas waited for something else.
     let other_limits = group.per_trial(|run| match limit(run)? {
         Limit::By(Resource::Processor | Resource::CpuLimit, _) => None,
@@ -41,7 +41,7 @@ pub(crate) fn competed(context: &Context<'_>, group: &Group<'_>) -> bool {
     });
     Claim::CpuCost.is_allowed(context, group)
         && site::is_local(group.runs[0])
-        && has_busy_processors(&group.valid_runs)
+        && has_saturated_cpus(&group.valid_runs)
         && other_limits.len() * 2 <= group.valid_runs.len()
 }
 
@@ -59,7 +59,7 @@ pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<
         }
         None => "the replicas competed for CPU",
     };
-    if !competed(context, largest) {
+    if !has_cpu_contention(context, largest) {
         return None;
     }
     Some(text)

@@ -59,7 +59,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         Some(format!(
             "{} ({}): {}",
             situation.name,
-            situation.standing,
+            situation.outcome,
             finding(situation)?
         ))
     };
@@ -73,14 +73,14 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
     let situations = &context.data.situations;
     let mut outcomes: Vec<_> = situations
         .iter()
-        .map(|situation| situation.standing)
+        .map(|situation| situation.outcome)
         .collect();
     outcomes.sort();
     let mut results = grouped_by(situations, |situation| situation.result());
-    results.sort_by_key(|same_result| (same_result[0].standing, same_result[0].result()));
+    results.sort_by_key(|same_result| (same_result[0].outcome, same_result[0].result()));
     let counts = results
         .iter()
-        .map(|same_result| match same_result[0].standing {
+        .map(|same_result| match same_result[0].outcome {
             SituationOutcome::Unknown => "others unknown".to_owned(),
             _ => format!("{} {}", same_result.len(), same_result[0].result()),
         });
@@ -91,7 +91,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
     Some(if *outcomes.first()? == SituationOutcome::Violated {
         let violated = situations
             .iter()
-            .filter(|situation| situation.standing == SituationOutcome::Violated);
+            .filter(|situation| situation.outcome == SituationOutcome::Violated);
         let names = distinct(violated.map(|situation| match &context.data.sources[..] {
             [_] => format!("{} ({})", situation.name, situation.system),
             several => format!(
@@ -128,6 +128,6 @@ pub(super) fn gaps(data: &Data) -> Vec<String> {
 }
 
 fn needs_attention(situation: &Situation) -> bool {
-    situation.standing <= SituationOutcome::Failed
-        || situation.standing == SituationOutcome::Unknown
+    situation.outcome <= SituationOutcome::Failed
+        || situation.outcome == SituationOutcome::Unknown
 }

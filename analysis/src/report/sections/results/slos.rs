@@ -18,7 +18,7 @@ pub(crate) struct SloVerdict<'c, 'a> {
 
 /// Judges each configuration as `telegraft bench` does: on its valid trials together, or else on
 /// each trial alone.
-pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
+pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
     context
         .groups
         .iter()
@@ -51,7 +51,7 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
 
 /// Returns a sentence for each configuration that missed an SLO, and one for all others.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let (met, missed): (Vec<_>, Vec<_>) = judged(context)
+    let (met, missed): (Vec<_>, Vec<_>) = verdicts(context)
         .into_iter()
         .partition(|verdict| verdict.misses.is_empty());
     let sentences = missed.iter().map(|verdict| {

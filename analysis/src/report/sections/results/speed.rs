@@ -41,8 +41,8 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
     for group in &context.groups {
         for op in group.operations() {
             let [rate, interval] = estimate(group.throughput(op));
-            let comparison = share_of_ceiling(group, op, context);
-            let [share, share_interval] = cells::ratio(comparison, cells::share);
+            let comparison = ratio_to_ceiling(group, op, context);
+            let [share, share_interval] = cells::ratio(comparison, cells::rounded_fraction);
             if group.is_open() {
                 table.fixed_rate_rows.push(table.rows.len());
             }
@@ -66,7 +66,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
 
 /// Returns a group's throughput as a fraction of that of `null` under the same load. `None`
 /// for open loops.
-pub(crate) fn share_of_ceiling(
+pub(crate) fn ratio_to_ceiling(
     group: &Group<'_>,
     op: &Op,
     context: &Context<'_>,
@@ -77,7 +77,7 @@ pub(crate) fn share_of_ceiling(
 /// Returns the two values behind a share of the ceiling, if the tables do not show them:
 /// ` (9,600 vs 20,000 in 5 paired trials)`.
 pub(crate) fn ratio_basis(share: Difference) -> String {
-    let figures = format!(" ({})", cells::figures(share));
+    let figures = format!(" ({})", cells::describe_ratio_operands(share));
     text_if(share.differs_from_rows, figures)
 }
 

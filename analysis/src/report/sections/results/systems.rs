@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
 
-use crate::groups::differences::are_rivals;
+use crate::groups::differences::are_compared_systems;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, in_same_trials};
@@ -41,13 +41,13 @@ pub(crate) fn other_systems<'c, 'a>(
     one: &'c Group<'a>,
 ) -> impl Iterator<Item = &'c Group<'a>> {
     let groups = context.groups.iter();
-    groups.filter(move |other| are_rivals(one, other, &context.groups))
+    groups.filter(move |other| are_compared_systems(one, other, &context.groups))
 }
 
 /// Returns a sort key that puts configurations with fewer non-default settings first. A choice by
 /// this key does not depend on the order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
-    let non_default = Setting::further().filter(|setting| setting.is_unusual(group.config()));
+    let non_default = Setting::except_system_and_replicas().filter(|setting| setting.differs_from_default(group.config()));
     (non_default.count(), &group.config().config_hash)
 }
 
@@ -78,13 +78,13 @@ pub(crate) fn side_by_side<'c, 'a>(
     }
     grouped_by_fit(groups, |set, group| {
         set.iter()
-            .all(|other| are_rivals(other, group, &context.groups))
+            .all(|other| are_compared_systems(other, group, &context.groups))
     })
 }
 
 /// Returns whether a system syncs a write before it acknowledges it. This uses the median of the
 /// trials, because other programs' flushes can distort a single count.
-pub(crate) fn synced(group: &Group<'_>) -> &'static str {
+pub(crate) fn durability_label(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
     match spread(runs.filter_map(|run| run.config().flushes_per_write)) {
         Some(counts) if counts.median >= MIN_DURABLE_FLUSHES => "yes",
@@ -164,7 +164,7 @@ fn throughput_sentence(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
         Setting::Replicas.phrase(groups[0].config()),
         load.join(", "),
         listed(rates.iter().enumerate().map(clause), "and"),
-        trials::extent(groups)?
+        trials::count_and_length(groups)?
     ))
 }
 
@@ -219,7 +219,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             interval,
             percentile(P50),
             percentile(P99),
-            Cell::text(synced(group)),
+            Cell::text(durability_label(group)),
             Cell::text(unused_guarantees(group)),
             ratio,
             ratio_interval,

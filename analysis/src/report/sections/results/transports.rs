@@ -2,8 +2,8 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::speed::{ratio_basis, share_of_ceiling};
-use crate::groups::differences::same_but;
+use super::speed::{ratio_basis, ratio_to_ceiling};
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::{Group, ceiling};
 use crate::input::run::{P50, P99};
 use crate::lists::{listed, text_if};
@@ -35,7 +35,7 @@ pub(crate) fn websocket_twin<'c, 'a>(
     main: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
     context.groups.iter().find(|group| {
-        same_but(group, main, &[Setting::Transport])
+        differ_only_in_settings(group, main, &[Setting::Transport])
             && is_websocket(group)
             && !is_websocket(main)
             && ceiling(group, &context.groups).is_some()
@@ -69,7 +69,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let [rate, interval] = estimate(group.throughput(op));
         let [ceiling_rate, _] =
             estimate(ceiling(group, &context.groups).and_then(|null| null.throughput(op)));
-        let share = share_of_ceiling(group, op, context);
+        let share = ratio_to_ceiling(group, op, context);
         let pooled = group.latencies(op, "");
         table.row(vec![
             Cell::text(&row.workload),
@@ -104,7 +104,7 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
                 "{rate}{unit} ({}, {clients})",
                 group.config().workload
             ));
-            let share = share_of_ceiling(group, op, context)?;
+            let share = ratio_to_ceiling(group, op, context)?;
             shares.push(format!(
                 "{} %{}",
                 percent_of_ceiling(share.ratio),

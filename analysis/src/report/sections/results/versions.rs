@@ -17,7 +17,7 @@ use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
-use crate::report::wording::context::{Context, USUAL_REPLICAS, invalid_run_notes};
+use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, invalid_run_notes};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
@@ -186,7 +186,7 @@ fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 
     let [first, .., last] = names[..] else {
         return Vec::new();
     };
-    groups.sort_by_key(|group| (group.is_open(), group.config().replicas != USUAL_REPLICAS));
+    groups.sort_by_key(|group| (group.is_open(), group.config().replicas != MAIN_CLUSTER_SIZE));
     let pair = |before: &&'c Group<'a>| {
         let after = other_systems(context, before).find(|group| group.config().system == *last)?;
         let all_trials = [*before, after];
@@ -363,7 +363,7 @@ impl<'c, 'a> Versions<'c, 'a> {
             .filter(|measure| pair.measures(measure.metric));
         let plot = sweep::draw(&sweep::Sweep {
             heading: heading("versions", "Before and after"),
-            what: "Throughput and latency of two versions".to_owned(),
+            description: "Throughput and latency of two versions".to_owned(),
             bars: true,
             series: vec![(String::new(), Colour::Hue(0))],
             quantities: panels.map(panel).collect(),

@@ -13,8 +13,8 @@ use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
-use crate::report::sections::results::speed::share_of_ceiling;
-use crate::report::sections::results::systems::synced;
+use crate::report::sections::results::speed::ratio_to_ceiling;
+use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
@@ -82,7 +82,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         // The table of elections has a row for each timeout.
         columns.push(Setting::ElectionTimeout);
     }
-    let has_delivery = rows.iter().any(|row| row.seen_p50 != LatencyUs::None);
+    let has_delivery = rows.iter().any(|row| row.delivery_p50 != LatencyUs::None);
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
@@ -170,7 +170,7 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
     let parts = settings.into_iter().map(|setting| {
         let phrases = groups
             .iter()
-            .filter(|group| !context.named(group).contains(&setting))
+            .filter(|group| !context.settings_to_name(group).contains(&setting))
             .filter_map(|group| default_phrase(setting, group));
         listed(distinct(phrases), "or")
     });
@@ -250,7 +250,7 @@ fn observed_fsync(groups: &[&Group<'_>]) -> Option<String> {
     let mut parts = Vec::new();
     for same_system in systems {
         let system = &same_system[0].config().system;
-        let observed = distinct(same_system.iter().map(|group| synced(group)));
+        let observed = distinct(same_system.iter().map(|group| durability_label(group)));
         let remark = text_if(observed.len() > 1, " (by configuration)");
         parts.push(format!("{system}: {}{remark}", observed.join(" or ")));
     }
@@ -283,7 +283,7 @@ fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
     let mut qualifier = "";
     for run in groups.iter().flat_map(|group| &group.valid_runs) {
         match Setting::Operations.of(run.config()).zip(run.row(ALL)) {
-            Some((SettingValue::Number(count), all)) if all.due() < count => by_time += 1,
+            Some((SettingValue::Number(count), all)) if all.scheduled() < count => by_time += 1,
             Some(_) => by_count += 1,
             None => qualifier = " that had one",
         }
@@ -303,7 +303,7 @@ fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let shares: Vec<_> = groups
         .iter()
-        .filter_map(|group| share_of_ceiling(group, phrases::main_op(group), context))
+        .filter_map(|group| ratio_to_ceiling(group, phrases::main_op(group), context))
         .collect();
     let uses_paired_values = shares.iter().any(|share| share.differs_from_rows);
     let paired = text_if(uses_paired_values, "; percentages use paired trials only");

@@ -91,7 +91,7 @@ pub(crate) struct Layout {
     /// The tables on the main question, if the main table does not answer it.
     pub(crate) secondary_tables: Vec<Table>,
     /// The warnings of the tables that are not printed.
-    pub(crate) marked_notes: Vec<Text>,
+    pub(crate) omitted_table_warnings: Vec<Text>,
     pub(crate) headlines: Vec<Headline>,
     pub(crate) facts: Vec<Fact>,
 }
@@ -101,7 +101,7 @@ impl Layout {
         let headlines = topics::headlines(context);
         let mut results = None;
         let mut tables = Vec::new();
-        let mut marked_notes = Vec::new();
+        let mut omitted_table_warnings = Vec::new();
         if context.is_sweep() {
             results = document.table(TableId::Results).map(with_leading_interval);
             tables.extend(document.table(TableId::Saturation).cloned());
@@ -114,15 +114,15 @@ impl Layout {
             if topics::are_replicas_a_setting(context) {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
             }
-            marked_notes = distinct(tables.iter().flat_map(|table| table.notes.clone()));
-            marked_notes.retain(|note| note.is_marked() && !tables[0].notes.contains(note));
+            omitted_table_warnings = distinct(tables.iter().flat_map(|table| table.notes.clone()));
+            omitted_table_warnings.retain(|note| note.is_marked() && !tables[0].notes.contains(note));
             tables.truncate(1);
         }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
             results,
             secondary_tables: tables,
-            marked_notes,
+            omitted_table_warnings,
             facts: facts(context, &summary.rows),
             headlines,
         }

@@ -5,15 +5,15 @@ use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, SettingValue
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::{Group, pooled};
 use crate::groups::id;
-use crate::input::op::seen;
+use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
-use crate::lists::{distinct, join_filled, text_if};
+use crate::lists::{distinct, join_non_empty, text_if};
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
-use crate::report::sections::results::speed::share_of_ceiling;
+use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, ms, percent_of_ceiling};
@@ -55,7 +55,8 @@ pub struct Row {
         serialize_with = "milliseconds",
         skip_serializing_if = "is_unknown"
     )]
-    pub(crate) seen_p50: LatencyUs,
+    #[serde(rename = "seen_p50")]
+    pub(crate) delivery_p50: LatencyUs,
     /// The number of valid trials.
     pub trials: usize,
     /// The result of the audits.
@@ -67,7 +68,8 @@ pub struct Row {
     pub(crate) directory: Option<String>,
     /// Whether the row has the settings of the workload's main configuration.
     #[serde(skip)]
-    pub(crate) is_usual: bool,
+    #[serde(rename = "is_usual")]
+    pub(crate) is_main: bool,
     /// The results of the only run, if it was interrupted. They are not valid, so only the tables
     /// for readers have them.
     #[serde(skip)]
@@ -198,7 +200,7 @@ fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     }
     let curve = |main: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        let similar = groups.filter(|group| same_but_replicas(group, main));
+        let similar = groups.filter(|group| differ_only_in_replicas(group, main));
         similar
             .chain(systems::other_systems(context, main))
             .collect()
@@ -240,14 +242,14 @@ fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> Ro
         value: setting.of(group.config()),
         phrase: setting.phrase(group.config()),
         id: id::in_macro(setting, group.config()),
-        is_named: context.named(group).contains(&setting),
+        is_named: context.settings_to_name(group).contains(&setting),
     }
 }
 
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let groups = groups(context);
     let main: Vec<&Group<'_>> = main_curves(context).concat();
-    let columns: Vec<Setting> = Setting::further()
+    let columns: Vec<Setting> = Setting::except_system_and_replicas()
         .filter(|setting| varies_within_workload(*setting, &groups))
         .collect();
     let needs_directory = groups
@@ -270,14 +272,14 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             replicas: group.config().replicas,
             open_loop: group.is_open(),
             ops_per_s: group.throughput(op),
-            of_ceiling: share_of_ceiling(group, op, context).map(|share| share.ratio),
+            of_ceiling: ratio_to_ceiling(group, op, context).map(|share| share.ratio),
             p50: cells::response(group, op, P50),
             p99: cells::response(group, op, P99),
             percentiles: shown
                 .iter()
                 .map(|percentile| (*percentile, cells::response(group, op, *percentile)))
                 .collect(),
-            seen_p50: cells::response(group, &seen(), P50),
+            delivery_p50: cells::response(group, &delivery(), P50),
             trials: group.valid_runs.len(),
             audit: Audit::from_group(group),
             settings: columns
@@ -285,7 +287,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
                 .map(|setting| row_setting(context, group, *setting))
                 .collect(),
             directory: needs_directory.then(|| context.source(group).name.clone()),
-            is_usual: main.contains(&group),
+            is_main: main.contains(&group),
             interrupted: Interrupted::from_group(group, &shown),
             remark: remark(group),
         }
@@ -301,7 +303,7 @@ fn remark(group: &Group<'_>) -> Cell {
         text_if(group.is_overloaded(), "overloaded"),
         text_if(is_partial, valid),
     ];
-    let text = join_filled(parts, ", ");
+    let text = join_non_empty(parts, ", ");
     Cell::text(&text).marked().only_if(!text.is_empty())
 }
 
@@ -346,7 +348,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
             cells.push(value.map_or(Cell::Unknown, |value| Cell::text(value.to_string())));
         }
         cells.extend([
-            cells::latency(row.seen_p50),
+            cells::latency(row.delivery_p50),
             marked(rate),
             interval,
             row.of_ceiling.map_or(Cell::Unknown, |share| {
@@ -356,7 +358,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         cells.extend((0..row.percentiles.len()).map(|nth| marked(row.percentile(nth))));
         cells.extend([row.audit.cell(), row.interruption(), row.remark]);
         let at = table.rows.len();
-        if row.is_usual {
+        if row.is_main {
             table.preferred_rows.push(at);
         }
         if row.open_loop {

@@ -220,7 +220,7 @@ impl RunRow {
     }
 
     /// Returns the number of scheduled operations.
-    pub fn due(&self) -> f64 {
+    pub fn scheduled(&self) -> f64 {
         let counts = [self.ok, self.failed, self.unknown, self.unfinished];
         counts.map(|count| count as f64).iter().sum()
     }
@@ -277,7 +277,7 @@ impl Row for RunRow {
         } else if self.ok_per_s > 0.0 {
             // In an overloaded run, rate times duration may be far above or below `ok`, so the
             // bounds use other counts.
-            checks.push(Certain("ok_per_s", SLACK * rate_of(self.due() + 1.0)));
+            checks.push(Certain("ok_per_s", SLACK * rate_of(self.scheduled() + 1.0)));
             let max_ok = (self.completed() + 1.0).max(self.attempts as f64);
             checks.push(Certain("ok", SLACK * max_ok));
         }
@@ -298,7 +298,7 @@ impl Row for RunRow {
         }
         if self.op == Operation::All && self.counts() {
             let shards = self.shard.share().map_or(1.0, |shard| shard.of.into());
-            let scheduled = (self.due() + 1.0) * shards;
+            let scheduled = (self.scheduled() + 1.0) * shards;
             checks.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(scheduled)));
         }
         checks

@@ -102,7 +102,7 @@ pub(super) fn workload(
         slo: BTreeMap::new(),
         faults,
     };
-    if workload.measures_seen() && workload.operations.send.is_none() {
+    if workload.measures_delivery() && workload.operations.send.is_none() {
         let why = "there are no messages to deliver: add [operations.send]";
         let item = table.get("listening").or_else(|| table.get("polling"));
         return Err(item.expect("one of them asks for it").invalid(why));

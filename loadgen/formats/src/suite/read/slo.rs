@@ -24,12 +24,12 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
         Arrival::Trace { .. } => known,
         _ => workload.kinds().into_iter().map(Kind::name).collect(),
     };
-    if workload.measures_seen() {
+    if workload.measures_delivery() {
         operations.push(SEEN);
     }
     let mut slos = BTreeMap::new();
     for (name, item) in table.items() {
-        if name == SEEN && !workload.measures_seen() {
+        if name == SEEN && !workload.measures_delivery() {
             return Err(item.invalid("[slo.seen] needs [listening], or seen = true in [polling]"));
         }
         if name != ALL && !operations.contains(&name) {

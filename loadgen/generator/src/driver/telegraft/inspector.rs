@@ -15,8 +15,8 @@ use crate::driver::ReadBackError;
 /// leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// Asks replicas at the same time, and leaves out those that time out. Replicas are numbered
-/// from 1, in the order of their addresses.
+/// Asks replicas at the same time, and leaves out those that fail or time out. Replicas are
+/// numbered from 1, in the order of their addresses.
 #[derive(Clone, Debug)]
 pub struct Inspector {
     client: ReplicaClient,

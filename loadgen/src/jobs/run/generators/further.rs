@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use super::orders::{Assignment, Order, Outcome};
 use crate::hosts::protocol::json;
-use crate::hosts::survey::note_distances;
+use crate::hosts::survey::register_round_trips;
 use crate::hosts::{Hosts, lock};
 use crate::jobs::run::send::{CpuUse, cpu_use_in};
 use crate::jobs::run::{ClientRecord, Cluster, Connected, PlannedRun, Run, RunError, RunOptions};
@@ -81,7 +81,7 @@ impl GeneratorWorker {
         order: Value,
     ) -> Result<Value, String> {
         match Order::deserialize(order).map_err(|error| error.to_string())? {
-            Order::NoteDistances(testbed) => note_distances(&testbed),
+            Order::NoteDistances(testbed) => register_round_trips(&testbed),
             Order::ReadClock => return Ok(json(self.created.elapsed())),
             Order::Stop => lock(&self.stop).stop(),
             order => {
@@ -183,7 +183,7 @@ fn build_run(assignment: &Assignment, hosts: &Hosts, directory: &Path) -> Result
         trial: 1,
         seed: assignment.seed,
         uses_proxies: false,
-        turn: None,
+        shared_cluster: None,
     };
     let endpoints = assignment.urls.iter().cloned().map(Endpoint::from);
     Ok(Run {
@@ -235,7 +235,7 @@ async fn send(
     generator.late_start = late_start;
     let outcome = Outcome {
         clients: sent.clients.iter().map(ClientRecord::new).collect(),
-        backlog: sent.backlog.into_part(),
+        backlog: sent.backlog.into_shard(),
         totals: sent.totals,
     };
     Ok((sent.clients, outcome))

@@ -7,7 +7,7 @@ use telegraft_formats::results::Testbed;
 use telegraft_formats::suite::RunSettings;
 use telegraft_formats::workload::{Share, Workload};
 use telegraft_generator::engine::Ids;
-use telegraft_generator::engine::backlog::BacklogPart;
+use telegraft_generator::engine::backlog::ShardBacklog;
 
 use crate::jobs::RunDurations;
 use crate::jobs::run::{ClientRecord, GeneratorTotals};
@@ -66,6 +66,6 @@ pub(super) struct Start {
 pub(in crate::jobs::run) struct Outcome {
     /// The records cover all loads since the set-up.
     pub(in crate::jobs::run) clients: Vec<ClientRecord>,
-    pub(in crate::jobs::run) backlog: BacklogPart,
+    pub(in crate::jobs::run) backlog: ShardBacklog,
     pub(in crate::jobs::run) totals: GeneratorTotals,
 }

@@ -34,7 +34,7 @@ fn obstacle(settings: &RunSettings) -> Option<String> {
         Some(format!(
             "they would end at different times with --operations in the closed loop {name}"
         ))
-    } else if workload.measures_seen() {
+    } else if workload.measures_delivery() {
         Some(format!(
             "workload {name} measures delivery latency, which needs a single clock"
         ))

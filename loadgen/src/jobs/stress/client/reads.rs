@@ -150,7 +150,7 @@ impl StressClient {
             Some(Ok(bytes)) => {
                 world.live.note_served(replica, source, incarnation);
                 if kind == Kind::Read && consistency.is_fresh() {
-                    world.live.successes().note_read(began);
+                    world.live.successes().record_read(began);
                 }
                 pages::parse(&op, &bytes, &world.nonce, &world.live).unwrap_or_else(|why| {
                     world.live.add_violation(|| format!("{op:?}: {why}"));

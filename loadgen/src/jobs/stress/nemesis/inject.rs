@@ -50,7 +50,7 @@ impl Nemesis<'_> {
         // Wait only for other programs to boot: Telegraft's own replicas must stop cleanly even
         // while they replay their logs.
         if action.kind() == FaultKind::Restart && !self.readers.promises.has(Promise::Metrics) {
-            let booting = self.injector.wait_until_listening(&target.hit);
+            let booting = self.injector.wait_until_listening(&target.replicas);
             if self.stop.unless_stopped(booting).await.is_none() {
                 return Ok(());
             }
@@ -95,7 +95,7 @@ impl Nemesis<'_> {
             Some("the load ended before it could start")
         } else if target.action.kind() == FaultKind::Members && has_removed_replica {
             Some("another replica has not rejoined yet")
-        } else if target.hit.is_empty() && target.links.is_empty() {
+        } else if target.replicas.is_empty() && target.links.is_empty() {
             Some("no target replica is running")
         } else {
             None
@@ -110,7 +110,7 @@ impl Nemesis<'_> {
         lasts: Duration,
     ) -> Result<(), RunFailure> {
         let action = target.action;
-        let hit = target.hit.clone();
+        let hit = target.replicas.clone();
         let kind = action.kind();
         let targets = if kind.is_of_links() {
             links_text(target.links.keys())
@@ -218,7 +218,7 @@ impl Nemesis<'_> {
             self.state.tallies.entry(kind).or_default().happened += 1;
         }
         let end = kind.end();
-        for id in &active.target.hit {
+        for id in &active.target.replicas {
             // Undo only what is still in effect: a paused replica may have crashed and been
             // restarted since.
             match kind {

@@ -198,7 +198,7 @@ impl Harness {
 
     /// Polls the running replicas, and updates `observed`.
     pub(super) async fn poll(&mut self) -> ScriptResult {
-        if let Some((_, output)) = self.cluster.ended().into_iter().next() {
+        if let Some((_, output)) = self.cluster.exited_replicas().into_iter().next() {
             return Err(ScriptError::Crash(output));
         }
         let live = &self.clients.readers.live;
@@ -435,7 +435,7 @@ impl Actions for Harness {
         );
         let mut stall_detector = StallDetector::new(self.stall_timeout);
         // A leader that was deposed meanwhile may never answer.
-        let limit = self.pace.elections(2) + Duration::from_secs(1);
+        let limit = self.pace.election_times(2) + Duration::from_secs(1);
         loop {
             self.poll().await?;
             self.check_progress(&mut stall_detector, &awaited)?;
@@ -454,7 +454,7 @@ impl Actions for Harness {
 
     async fn read_from_old_leader(&mut self, old: NodeId) -> ScriptResult {
         self.note(format!("read from {old}"));
-        let limit = self.pace.elections(1) + self.pace.round_trips(1) / 2;
+        let limit = self.pace.election_times(1) + self.pace.round_trips(1) / 2;
         let read = self.clients.read(old, limit);
         let waking = async {
             sleep(self.pace.round_trips(1) / 2).await;
@@ -523,7 +523,7 @@ impl Harness {
             .collect();
         let inspector = Inspector::new(&urls);
         let readers = self.clients.readers.clone();
-        let slowness = self.pace.slowness();
+        let slowness = self.pace.recovery_timeout_factor();
         let stall_timeout = self.stall_timeout;
         let reading = async {
             let index = readers

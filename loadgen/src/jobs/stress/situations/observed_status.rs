@@ -94,7 +94,7 @@ impl Pace {
     }
 
     /// The duration of `count` elections.
-    pub(super) fn elections(self, count: u32) -> Duration {
+    pub(super) fn election_times(self, count: u32) -> Duration {
         self.election * count
     }
 
@@ -105,7 +105,7 @@ impl Pace {
     }
 
     /// The factor by which slow elections extend the recovery timeout.
-    pub(super) fn slowness(self) -> u32 {
+    pub(super) fn recovery_timeout_factor(self) -> u32 {
         self.election
             .div_duration_f64(Pace::ASSUMED_ELECTION_TIME)
             .ceil() as u32
@@ -114,13 +114,13 @@ impl Pace {
     /// How long a cluster may make no progress while a script waits for it. Some programs reconnect
     /// only after ten seconds.
     pub(super) fn stall_timeout(self) -> Duration {
-        Duration::from_secs(15) + self.elections(10)
+        Duration::from_secs(15) + self.election_times(10)
     }
 
     /// The timeout where a stall is likely. For example, a program that has failed by a stall may
     /// stall in most situations.
     pub(super) fn short_stall_timeout(self) -> Duration {
-        Duration::from_secs(2) + self.elections(6)
+        Duration::from_secs(2) + self.election_times(6)
     }
 }
 

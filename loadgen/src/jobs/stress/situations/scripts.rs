@@ -292,7 +292,7 @@ async fn outdated_candidate(h: &mut Harness) -> ScriptResult {
     h.send(leader, 3).await?;
     h.link_star(voter, &[leader, outdated])?;
     // With pre-vote, the voter's term stays.
-    h.wait_up_to(h.pace.elections(3), |observed| observed.term(voter) > term)
+    h.wait_up_to(h.pace.election_times(3), |observed| observed.term(voter) > term)
         .await?;
     h.link_only(&[voter, outdated])?;
     h.serve(&[voter, outdated]).await.map(drop)
@@ -431,7 +431,7 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
     // a candidate before the restarted voter does.
     h.stall(rival, voter)?;
     h.start(&[rival]).await?;
-    h.wait_up_to(h.pace.elections(10), |observed| {
+    h.wait_up_to(h.pace.election_times(10), |observed| {
         observed.term(rival) + 1 >= term
     })
     .await?;
@@ -440,7 +440,7 @@ async fn voter_restarts(h: &mut Harness) -> ScriptResult {
         "the second candidate started an election too soon",
     )?;
     h.pause(rival).await?;
-    h.poll_for(h.pace.elections(3) / 2).await?;
+    h.poll_for(h.pace.election_times(3) / 2).await?;
     h.start(&[voter]).await?;
     h.link_only(&[rival, voter])?;
     h.resume(rival).await?;
@@ -601,7 +601,7 @@ async fn entries_across_snapshot(h: &mut Harness) -> ScriptResult {
     h.wait_for_catch_up(old, &[follower, third]).await?;
     let term = h.observed.term(old);
     let end = h.observed.last_index(old) + 1;
-    let election_time = h.pace.elections(1);
+    let election_time = h.pace.election_times(1);
     // The leader learns nothing, so it repeats the snapshot's last entry.
     h.mute(follower, old)?;
     h.mute(third, old)?;
@@ -686,7 +686,7 @@ async fn voter_with_only_a_snapshot(h: &mut Harness) -> ScriptResult {
     // A wrongly elected leader may crash at the voter's first rejection. The delay lets a poll see
     // that leader first.
     h.slow_link(voter, outdated)?;
-    h.wait_up_to(h.pace.elections(3), |observed| observed.term(voter) > term)
+    h.wait_up_to(h.pace.election_times(3), |observed| observed.term(voter) > term)
         .await?;
     h.wait_up_to(h.pace.round_trips(2), |observed| observed.leads(outdated))
         .await?;
@@ -749,7 +749,7 @@ async fn wait_for_higher_term(
     term: u64,
     elections: u32,
 ) -> ScriptResult {
-    let limit = h.pace.elections(elections);
+    let limit = h.pace.election_times(elections);
     if h.wait_up_to(limit, |observed| observed.term(id) > term)
         .await?
     {
@@ -845,7 +845,7 @@ async fn leads_twice(h: &mut Harness, reply: Reply) -> ScriptResult {
     }
     h.open_writes(reelected, 1).await?;
     let written = h.observed.last_index(reelected);
-    h.wait_up_to(h.pace.elections(1), |observed| {
+    h.wait_up_to(h.pace.election_times(1), |observed| {
         observed.applied_index(reelected) >= written
     })
     .await?;

@@ -89,7 +89,7 @@ impl<'a> SituationRunner<'a> {
             mailbox: job.mailbox,
             links: LINKS,
             byte_proxies: true,
-            added: job.added.clone(),
+            extra_settings: job.extra_settings.clone(),
             ..Spec::default()
         };
         let options = spec.options(&job.binary, None, data);

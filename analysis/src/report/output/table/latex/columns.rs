@@ -19,7 +19,7 @@ const MAX_ASYMMETRY: f64 = 1.5;
 pub(super) struct LatexColumn {
     pub(super) align: Align,
     /// The lines of the header, not escaped.
-    pub(super) head: Vec<String>,
+    pub(super) header: Vec<String>,
     /// The unit, if there is one.
     pub(super) unit: Option<String>,
     /// The LaTeX source of the cells.
@@ -123,16 +123,16 @@ impl LatexColumn {
             .iter()
             .map(|text| width(text))
             .fold(min_width, f64::max);
-        let head = header_lines(&column.head, content_width);
+        let header = header_lines(&column.header, content_width);
         LatexColumn {
-            widest_piece: LatexColumn::widest_piece_of(&head, &shown).max(width(column.unit)),
+            widest_piece: LatexColumn::widest_piece_of(&header, &shown).max(width(column.unit)),
             unit_width: width(column.unit),
             wraps: column.kind == ColumnKind::Text
                 && align == Align::Left
                 && content_width > WRAP_WIDTH,
             unit: unit(column),
             align,
-            head,
+            header,
             cells,
             shown,
             content_width,
@@ -157,18 +157,18 @@ fn margin(value: Number, low: Number, high: Number) -> Option<Number> {
 }
 
 /// Splits a header into two lines if it is wider than the cells.
-fn header_lines(head: &str, content_width: f64) -> Vec<String> {
-    if width(head) <= content_width {
-        return vec![head.to_owned()];
+fn header_lines(header: &str, content_width: f64) -> Vec<String> {
+    if width(header) <= content_width {
+        return vec![header.to_owned()];
     }
-    let breaks = head
+    let breaks = header
         .match_indices(' ')
-        .filter(|(at, _)| !head[at + 1..].starts_with('%'));
-    let halves = breaks.map(|(at, _)| (&head[..at], &head[at + 1..]));
+        .filter(|(at, _)| !header[at + 1..].starts_with('%'));
+    let halves = breaks.map(|(at, _)| (&header[..at], &header[at + 1..]));
     let wider = |(a, b): &(&str, &str)| width(a).max(width(b));
     match halves.min_by(|a, b| wider(a).total_cmp(&wider(b))) {
         Some((first, second)) => vec![first.to_owned(), second.to_owned()],
-        None => vec![head.to_owned()],
+        None => vec![header.to_owned()],
     }
 }
 
@@ -356,12 +356,12 @@ mod tests {
         ];
         let converted = column(counts, Column::text("c", "valid trials"));
         assert_eq!(converted.align, Align::Right);
-        assert_eq!(converted.head, ["valid", "trials"]);
+        assert_eq!(converted.header, ["valid", "trials"]);
         let converted = column(
             vec![Cell::text("3 of 4")],
             Column::text("c", "95 % interval"),
         );
         assert_eq!(converted.align, Align::Left);
-        assert_eq!(converted.head, ["95 %", "interval"]);
+        assert_eq!(converted.header, ["95 %", "interval"]);
     }
 }

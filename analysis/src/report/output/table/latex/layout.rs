@@ -353,14 +353,14 @@ fn lines(columns: &[LatexColumn], size: &FontSize, widths: &[Option<f64>]) -> Ve
 impl LatexColumn {
     /// The width of the widest cell, head or unit at 10 pt.
     fn width(&self) -> f64 {
-        let head = self.head.iter().map(|line| width(line));
-        head.fold(self.content_width.max(self.unit_width), f64::max)
+        let header = self.header.iter().map(|line| width(line));
+        header.fold(self.content_width.max(self.unit_width), f64::max)
     }
 
     /// The width of the widest part of cells and head that cannot be broken, at 10 pt.
-    pub(super) fn widest_piece_of(head: &[String], shown: &[String]) -> f64 {
+    pub(super) fn widest_piece_of(header: &[String], shown: &[String]) -> f64 {
         let pieces = shown.iter().map(|text| widest_piece(text));
-        let head = head.iter().map(|line| width(line));
-        pieces.chain(head).fold(0.0, f64::max)
+        let header = header.iter().map(|line| width(line));
+        pieces.chain(header).fold(0.0, f64::max)
     }
 }

@@ -305,7 +305,7 @@ impl TableWriter<'_> {
             .table
             .columns
             .iter()
-            .any(|column| !column.head.is_empty())
+            .any(|column| !column.header.is_empty())
         {
             let _ = writeln!(text, "{}\\midrule", self.header_rows());
         }
@@ -352,15 +352,15 @@ impl TableWriter<'_> {
 
     /// Returns the headers, aligned at their last lines, with the units below them.
     fn header_rows(&self) -> String {
-        let heights = self.columns.iter().map(|column| column.head.len());
+        let heights = self.columns.iter().map(|column| column.header.len());
         let height = heights.max().unwrap_or(0);
         let mut text = String::new();
         for line in 0..height {
             let header_cell = |column: &LatexColumn| {
-                let at = (line + column.head.len()).checked_sub(height);
-                let head = at.and_then(|at| column.head.get(at));
-                head.map_or(String::new(), |head| {
-                    format!("{{{}}}", escape::escape(head))
+                let at = (line + column.header.len()).checked_sub(height);
+                let header = at.and_then(|at| column.header.get(at));
+                header.map_or(String::new(), |header| {
+                    format!("{{{}}}", escape::escape(header))
                 })
             };
             text += &row(self.columns.iter().map(header_cell));

@@ -8,7 +8,7 @@ use super::{
     BATCH, DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes, load,
     overloaded, rounded_value, value_over_trials,
 };
-use crate::groups::differences::same_but;
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
@@ -131,7 +131,7 @@ fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Optio
                 with,
                 without,
             };
-            if control.setting_distance() > 0.0 && same_but(with, without, &[choice.setting()]) {
+            if control.setting_distance() > 0.0 && differ_only_in_settings(with, without, &[choice.setting()]) {
                 candidates.push(control);
             }
         }
@@ -175,7 +175,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let means = |group: &Group<'_>| {
             group.per_trial(|run| {
                 let mean = TrialValue::Rate(measure.value(run, group)? * 1e3, 1.0);
-                Some((run.turn(), mean))
+                Some((run.round(), mean))
             })
         };
         match measure {
@@ -437,7 +437,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     }
     let plot = sweep::draw(&sweep::Sweep {
         heading: heading("actors", "The consensus actor under overload"),
-        what: "Throughput and p99 response time, with a pair of bars for each hypothesis"
+        description: "Throughput and p99 response time, with a pair of bars for each hypothesis"
             .to_owned(),
         bars: true,
         series: vec![

@@ -9,7 +9,7 @@ use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::AS_NEEDED;
 
-use crate::groups::differences::same_but;
+use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::cluster::{ActorMetrics, Rate};
@@ -89,7 +89,7 @@ enum RunMetric {
 const DEPTH: RunMetric = RunMetric::OfActor(|actor| actor.depth);
 const BATCH: RunMetric = RunMetric::OfActor(|actor| actor.batch.map(Rate::per_s));
 const REJECTIONS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
-const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.syncs.map(Rate::per_s));
+const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.fsyncs.map(Rate::per_s));
 const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 
 impl RunMetric {
@@ -169,7 +169,7 @@ fn load(group: &Group<'_>) -> String {
 fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
     let mut named = vec![load(group)];
     for &setting in &VARIED[1..] {
-        if Some(setting) != compared && setting.is_unusual(group.config()) {
+        if Some(setting) != compared && setting.differs_from_default(group.config()) {
             named.push(phrases::setting(setting, group.config()));
         }
     }
@@ -180,7 +180,7 @@ fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
 fn is_one_experiment(groups: &[&Group<'_>]) -> bool {
     groups
         .iter()
-        .all(|group| same_but(group, groups[0], &VARIED))
+        .all(|group| differ_only_in_settings(group, groups[0], &VARIED))
 }
 
 fn has_lanes(group: &Group<'_>) -> bool {
@@ -194,7 +194,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let settings = |group: &Group<'_>| -> Vec<String> {
         let non_default = VARIED[2..]
             .iter()
-            .filter(|setting| setting.is_unusual(group.config()));
+            .filter(|setting| setting.differs_from_default(group.config()));
         non_default
             .map(|setting| setting.phrase(group.config()))
             .collect()

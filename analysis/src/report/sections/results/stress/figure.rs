@@ -98,7 +98,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
             bands_s: bands(run.events.iter(), begin, end, end_s),
         });
     // Replica lanes already show the leader.
-    let leaders_s = if replicas.is_empty() {
+    let leader_changes_s = if replicas.is_empty() {
         run.events
             .iter()
             .filter(|event| event.event == EventKind::Leader)
@@ -119,7 +119,7 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
         heading: heading(format!("stress-{}", run.name), title),
         series: series.collect(),
         lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
-        leaders_s,
+        leader_changes_s,
         end_s,
         replicas,
     }

@@ -5,13 +5,13 @@ use telegraft_formats::settings::Setting;
 
 use super::saturation::unmeasured_rates;
 use super::{command_paths, label};
-use crate::groups::findings::{Saturation, judged_by};
+use crate::groups::findings::{Saturation, effect_metrics};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, share_directory};
 use crate::input::op::ALL;
-use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{Number, sig3};
 use crate::report::document::{Table, TableId};
 use crate::report::query::{Results, TableLayout, View};
@@ -29,7 +29,7 @@ struct Effect<'c> {
 
 fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
     let curves = context.curves_of(setting);
-    let judged = curves.iter().flat_map(|curve| judged_by(curve, setting));
+    let judged = curves.iter().flat_map(|curve| effect_metrics(curve, setting));
     judged
         .flat_map(|(metric, points)| curve_effects(context, setting, metric, &points))
         .collect()
@@ -57,8 +57,8 @@ fn curve_effects<'c>(
         |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
     let curve = Curve {
         setting: setting.name().replace('-', " "),
-        metric: metric.head(),
-        label: join_filled([label(context, first, Some(setting)), unpaired], ", "),
+        metric: metric.header(),
+        label: join_non_empty([label(context, first, Some(setting)), unpaired], ", "),
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         marked_points: Vec::new(),
         points: (0..points.len())
@@ -108,7 +108,7 @@ pub(crate) fn short_table(context: &Context<'_>) -> Table {
         && let Some(at) = table.position("setting")
     {
         table.remove_column(at);
-        table.columns[at].head = comparisons[0].curve.setting.clone().into();
+        table.columns[at].header = comparisons[0].curve.setting.clone().into();
     }
     table
 }
@@ -166,7 +166,7 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
         _ if row.is_quotient_of_rows() => format!("difference: {verdict}"),
         _ => format!("per-trial difference: {verdict}"),
     };
-    let remarks = join_filled([label.clone(), verdict], "; ");
+    let remarks = join_non_empty([label.clone(), verdict], "; ");
     effects::if_short(format!(
         "The {metric} is {before} {unit} with {from} and {after} {unit} with {to} ({remarks})."
     ))
@@ -211,5 +211,5 @@ pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
     } else {
         TableId::Summary
     };
-    finding(context, setting).unwrap_or_else(|| effects::pointer(table))
+    finding(context, setting).unwrap_or_else(|| effects::table_reference(table))
 }

@@ -40,7 +40,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     keys.retain(|key| *key != Key::Of(setting));
     let mut columns: Vec<_> = keys
         .iter()
-        .map(|key| Column::text(key.column_key(), key.head()))
+        .map(|key| Column::text(key.column_key(), key.header()))
         .collect();
     for same_value in &column_groups {
         let id = value(same_value[0])?
@@ -48,8 +48,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
             .replace(',', "")
             .replace([' ', '/', '–'], "_");
         let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
-        let head = phrase(Key::Of(setting), same_value[0]);
-        columns.push(Column::owned_number(key, head, ""));
+        let header = phrase(Key::Of(setting), same_value[0]);
+        columns.push(Column::owned_number(key, header, ""));
     }
     let mut table = context.table(
         TableId::Sweep,
@@ -57,7 +57,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         &groups,
         &columns,
     );
-    let title = format!("Grid of {} ({})", metric.head(), metric.unit());
+    let title = format!("Grid of {} ({})", metric.header(), metric.unit());
     table.own_title = Some(title);
     let rows = grouped_by_fit(groups, |row, group| {
         share_curve(row[0], group, setting, &context.groups)

@@ -20,7 +20,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P99, missed};
-use crate::lists::{distinct, grouped_by, join_filled, present, span, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, present, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
@@ -155,7 +155,7 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
         }
         if kinds.len() > 1 {
             let rows = same_fault.iter().map(|group| label(context, group, None));
-            note += &format!(" ({})", join_filled(rows, "; "));
+            note += &format!(" ({})", join_non_empty(rows, "; "));
         }
         notes.push(Text::plain(note + "."));
     }
@@ -178,7 +178,7 @@ fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> St
         has_several_pools,
         format!("in {}", context.source(group).name),
     );
-    join_filled([label_among(group, &groups, along), directory], ", ")
+    join_non_empty([label_among(group, &groups, along), directory], ", ")
 }
 
 /// Names the figure of the leading metric by the main swept setting.

@@ -150,7 +150,7 @@ impl Harness {
         to: NodeId,
     ) -> ScriptResult {
         let hold = self.hold_control(from, to);
-        let timeout = self.pace.elections(4);
+        let timeout = self.pace.election_times(4);
         let is_held = self
             .wait_up_to(timeout, |_| *hold.borrow() == Hold::Holding)
             .await?;

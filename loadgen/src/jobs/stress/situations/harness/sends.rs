@@ -33,7 +33,7 @@ impl Harness {
                 .map(|_| self.clients.send(leader, SEND_TIMEOUT))
                 .collect();
             while !burst.is_empty() {
-                match timeout(self.pace.elections(1), burst.join_next()).await {
+                match timeout(self.pace.election_times(1), burst.join_next()).await {
                     Ok(Some(Ok(true))) => {
                         left -= 1;
                         stall_detector = StallDetector::new(self.stall_timeout);
@@ -147,7 +147,7 @@ impl Harness {
             let is_done = |observed: &ObservedStatus| {
                 observed.last_index(leader) >= start + opened as u64 || !observed.leads(leader)
             };
-            let is_done_in_time = self.wait_up_to(self.pace.elections(1), is_done).await?;
+            let is_done_in_time = self.wait_up_to(self.pace.election_times(1), is_done).await?;
             if !is_done_in_time || !self.observed.leads(leader) {
                 break;
             }
