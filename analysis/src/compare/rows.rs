@@ -188,7 +188,10 @@ pub(super) fn in_ratio_order(
 fn unpaired_in_ratio_order(sides: [&[(Round, TrialValue)]; 2]) -> [Vec<(Round, TrialValue)>; 2] {
     [1, 0].map(|side: usize| {
         // Trials from different directories are never paired, so give each side its own directory.
-        let round = Round { source: side, trial: 0 };
+        let round = Round {
+            source: side,
+            trial: 0,
+        };
         sides[side]
             .iter()
             .map(|(_, value)| (round, value.clone()))

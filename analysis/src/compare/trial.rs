@@ -52,7 +52,10 @@ pub(super) struct Trial {
 impl Trial {
     /// The key by which interleaved trials are paired.
     pub(super) fn round(&self) -> Round {
-        Round { source: self.directory, trial: self.number }
+        Round {
+            source: self.directory,
+            trial: self.number,
+        }
     }
 }
 
@@ -131,7 +134,11 @@ impl Statistic {
             (Statistic::OkPerS, _) if is_pseudo_operation(op.as_str()) => None,
             // If the read ratio is varied, it determines each operation's rate, so more reads
             // would look like slower sends.
-            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.differs_from_default(run.config()) => None,
+            (Statistic::OkPerS, _)
+                if op != ALL && Setting::Reads.differs_from_default(run.config()) =>
+            {
+                None
+            }
             _ => self.metric().trial_value(run, op),
         }
     }
@@ -164,7 +171,8 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let round = run.round();
     Trial {
         readings,
-        directory: round.source, number: round.trial,
+        directory: round.source,
+        number: round.trial,
         is_invalid: !run.valid(),
         waits: Waits::from_run(run, data),
     }

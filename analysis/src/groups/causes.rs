@@ -41,7 +41,9 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Disturba
 
 /// Warns if some runs count operations by start time, as earlier versions did, and others by
 /// completion time.
-pub(crate) fn mixed_throughput_rules_warning<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+pub(crate) fn mixed_throughput_rules_warning<'a>(
+    runs: impl Iterator<Item = &'a Run>,
+) -> Option<String> {
     let lines = runs.filter(|run| !run.is_stress()).map(Run::line);
     let (current, earlier): (Vec<_>, Vec<_>) =
         lines.partition(|line| line.measures.value(Measurement::Overloaded).is_some());

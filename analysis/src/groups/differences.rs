@@ -54,8 +54,8 @@ pub(crate) fn differ_only_in(
     match policy {
         Policy::Report => {
             // A system without the setting `ids` deduplicates sends, if it can.
-            let same_ids =
-                !systems_differ || Setting::Ids.differs_from_default(a) == Setting::Ids.differs_from_default(b);
+            let same_ids = !systems_differ
+                || Setting::Ids.differs_from_default(a) == Setting::Ids.differs_from_default(b);
             !only_one_is_null && !delays_differ(a, b) && same_ids
         }
         Policy::Compare => planned_duration(a) == planned_duration(b),
@@ -94,7 +94,11 @@ fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -
 }
 
 /// Like [`differ_only_in_aspects`], for settings.
-pub(crate) fn differ_only_in_settings(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
+pub(crate) fn differ_only_in_settings(
+    one: &Group<'_>,
+    other: &Group<'_>,
+    free: &[Setting],
+) -> bool {
     let free: Vec<Aspect> = free.iter().copied().map(Aspect::Of).collect();
     differ_only_in_aspects(one, other, &free)
 }

@@ -283,7 +283,11 @@ impl PooledLatencies {
         if self.rows.is_empty() {
             return self.latencies.percentile(percentile, self.missed);
         }
-        let mut by_trial = ascending(self.rows.iter().map(|row| recorded_percentile(row, percentile)));
+        let mut by_trial = ascending(
+            self.rows
+                .iter()
+                .map(|row| recorded_percentile(row, percentile)),
+        );
         if percentile < Percentile::per_mille(1000) {
             by_trial.truncate(by_trial.len() / 2 + 1);
         }

@@ -161,7 +161,10 @@ impl Metric {
             }
             Metric::ErrorRate => {
                 let errors = sum(rows().into_iter().map(missed)) as f64;
-                quotient(100.0 * errors, rows().iter().map(|row| row.scheduled()).sum())
+                quotient(
+                    100.0 * errors,
+                    rows().iter().map(|row| row.scheduled()).sum(),
+                )
             }
             Metric::MessageBytesPerS if op != ALL && op != SEND => None,
             Metric::MessageBytesPerS => {

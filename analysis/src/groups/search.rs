@@ -79,7 +79,8 @@ impl<'a> Capacity<'a> {
     /// Returns the highest rate. It is 0 if no rate meets the SLO, and `None` if that is unknown.
     pub(crate) fn rate_per_s(&self) -> Option<f64> {
         let median = self.median()?;
-        let is_judged = median.rate_per_s > 0.0 || median.lowest_failing.is_some_and(|probe| probe.valid);
+        let is_judged =
+            median.rate_per_s > 0.0 || median.lowest_failing.is_some_and(|probe| probe.valid);
         if is_judged {
             Some(median.rate_per_s)
         } else {

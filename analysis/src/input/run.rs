@@ -131,7 +131,10 @@ pub(crate) struct ConfigurationKey<'a> {
 /// A run's directory and trial number. Runs that agree in both belong to the same round of
 /// interleaved trials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Round { pub(crate) source: usize, pub(crate) trial: u32 }
+pub(crate) struct Round {
+    pub(crate) source: usize,
+    pub(crate) trial: u32,
+}
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
@@ -325,7 +328,10 @@ impl Run {
     }
 
     pub(crate) fn round(&self) -> Round {
-        Round { source: self.source, trial: self.config().trial }
+        Round {
+            source: self.source,
+            trial: self.config().trial,
+        }
     }
 
     /// Returns the line for all operations, or any other if it is missing.
@@ -555,7 +561,10 @@ pub(crate) fn sum(counts: impl Iterator<Item = u64>) -> u64 {
 }
 
 /// Lists the different values except `default`, or returns `default` if there are no others.
-pub(crate) fn non_default_values<'a>(values: impl Iterator<Item = &'a str>, default: &str) -> String {
+pub(crate) fn non_default_values<'a>(
+    values: impl Iterator<Item = &'a str>,
+    default: &str,
+) -> String {
     let found = distinct(values.filter(|value| *value != default));
     if found.is_empty() {
         return default.to_owned();

@@ -199,7 +199,11 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
             all_digits(bucket_s)
         ));
     }
-    if input.leader_changes_s.iter().any(|at_s| finite(*at_s).is_some()) {
+    if input
+        .leader_changes_s
+        .iter()
+        .any(|at_s| finite(*at_s).is_some())
+    {
         caption.push("◆: observed leader change.".to_owned());
     }
     let omitted_faults: usize = input
@@ -215,7 +219,13 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
 }
 
 /// Draws a lane for each kind of fault, and one for leader changes if there are any.
-fn draw_lanes(panel: &Panel, top: f64, lanes: &[Lane], leader_changes_s: &[f64], labels: &[String]) {
+fn draw_lanes(
+    panel: &Panel,
+    top: f64,
+    lanes: &[Lane],
+    leader_changes_s: &[f64],
+    labels: &[String],
+) {
     let band = Paint::from(Role::Ink);
     let mut y = top + LANE_HEIGHT / 2.0;
     let mut labels = labels.iter();

@@ -149,7 +149,12 @@ impl<'a> Injector<'a> {
     /// Waits until these replicas listen for clients, or have ended. A runtime may drop SIGTERM
     /// while it boots, as Erlang's does.
     pub(crate) async fn wait_until_listening(&self, ids: &[NodeId]) {
-        let has_ended = |id| self.cluster.exited_replicas().iter().any(|(ended, _)| *ended == id);
+        let has_ended = |id| {
+            self.cluster
+                .exited_replicas()
+                .iter()
+                .any(|(ended, _)| *ended == id)
+        };
         let mut replicas = self.running();
         replicas.retain(|replica| ids.contains(&replica.id));
         let waiting = async {

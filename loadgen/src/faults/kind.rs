@@ -179,7 +179,9 @@ impl fmt::Display for Action {
             Action::Throttle { on, bytes_per_s } => {
                 write!(f, "throttle of {on}: {} KiB/s", bytes_per_s >> 10)
             }
-            Action::Loss { on, probability } => write!(f, "loss on {on}: {:.0} %", per_cent(*probability)),
+            Action::Loss { on, probability } => {
+                write!(f, "loss on {on}: {:.0} %", per_cent(*probability))
+            }
             Action::Duplicate { on, probability } => {
                 write!(f, "duplicates on {on}: {:.0} %", per_cent(*probability))
             }

@@ -96,7 +96,8 @@ impl Spec {
             self.tls == Tls::Off || certs.is_some(),
             "a job with TLS makes certificates"
         );
-        let placement = Places::of(&self.extra_settings, self.replicas).expect("the suite has checked them");
+        let placement =
+            Places::of(&self.extra_settings, self.replicas).expect("the suite has checked them");
         let mut arguments = self.extra_settings.node_arguments();
         if self.extra_settings.loss().is_some() {
             arguments.push(format!("--loss-seed={}", self.loss_seed));

@@ -140,7 +140,11 @@ impl Column {
         )
     }
 
-    pub(crate) const fn number(key: &'static str, header: &'static str, unit: &'static str) -> Self {
+    pub(crate) const fn number(
+        key: &'static str,
+        header: &'static str,
+        unit: &'static str,
+    ) -> Self {
         Column::new(
             Cow::Borrowed(key),
             Cow::Borrowed(header),

@@ -168,7 +168,7 @@ fn summary_macros(summary: &Summary) -> String {
     text
 }
 
-/// Returns the rows that get macros. A sweep's `is_usual` rows appear twice: with their settings,
+/// Returns the rows that get macros. A sweep's `is_main` rows appear twice: with their settings,
 /// and as an alias without them.
 fn named_rows(rows: &[Row]) -> Vec<Row> {
     let is_alias = |row: &&Row| row.is_main && row.settings.iter().any(|setting| setting.is_named);
@@ -177,7 +177,7 @@ fn named_rows(rows: &[Row]) -> Vec<Row> {
         ..row.clone()
     });
     let mut rows: Vec<Row> = aliases.chain(rows.iter().cloned()).collect();
-    // If names collide, the `is_usual` rows keep the name without a suffix.
+    // If names collide, the `is_main` rows keep the name without a suffix.
     rows.sort_by_key(|row| !row.is_main);
     rows
 }

@@ -211,8 +211,12 @@ pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
 
 /// Names the parts of the `loss` against the ceiling that consensus does not cause.
 fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> Option<String> {
-    let has_cpu_contention = group.config().replicas > 1 && sharing::has_cpu_contention(context, group);
-    let cpus = text_if(has_cpu_contention, ", and the replicas' competition for CPUs");
+    let has_cpu_contention =
+        group.config().replicas > 1 && sharing::has_cpu_contention(context, group);
+    let cpus = text_if(
+        has_cpu_contention,
+        ", and the replicas' competition for CPUs",
+    );
     if loss.is_significant() && loss.ratio.value < 1.0 {
         Some(format!(
             "Consensus is only a part of that cost, which includes storing the messages{cpus}."

@@ -16,7 +16,7 @@ use crate::number::{rounded_seconds, sig3};
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::conditions::values_by_directory;
 use crate::report::wording::context::Context;
-use crate::report::wording::hosts::{memory, describe_cpu};
+use crate::report::wording::hosts::{describe_cpu, memory};
 use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.

@@ -46,19 +46,19 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
 }
 
 pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
-let runs = plotted_runs(context).into_iter();
-timelines(runs.filter(|run| run.has_faults()))
+    let runs = plotted_runs(context).into_iter();
+    timelines(runs.filter(|run| run.has_faults()))
 }
 
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {
-let runs = plotted_runs(context).into_iter();
-timelines(runs.filter(|run| !run.has_faults()))
+    let runs = plotted_runs(context).into_iter();
+    timelines(runs.filter(|run| !run.has_faults()))
 }
 
 /// Plots throughput and p99 over time.
 fn timelines<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Figure> {
-let mut figures = Vec::new();
-for run in runs {
+    let mut figures = Vec::new();
+    for run in runs {
         let Some(timeline) = &run.timeline else {
             continue;
         };

@@ -54,7 +54,8 @@ impl Claim {
     /// its question is unknown.
     pub(crate) fn is_allowed(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         let allowed = self.allowed_settings();
-        let mut changed = Setting::except_system_and_replicas().filter(|setting| setting.differs_from_default(group.config()));
+        let mut changed = Setting::except_system_and_replicas()
+            .filter(|setting| setting.differs_from_default(group.config()));
         !context.is_users_experiment()
             && !group.is_stress()
             && self.allows_load(context, group)

@@ -256,9 +256,11 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
     curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS);
     let first = curves.first().cloned().unwrap_or_default();
     curves.retain(|curve| {
-        curve
-            .iter()
-            .any(|group| first.iter().any(|other| differ_only_in_replicas(group, other)))
+        curve.iter().any(|group| {
+            first
+                .iter()
+                .any(|other| differ_only_in_replicas(group, other))
+        })
     });
     curves.sort_by_key(|curve| curve[0].config().replicas);
     curves

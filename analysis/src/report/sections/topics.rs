@@ -255,7 +255,11 @@ const TOPICS: [Topic; 11] = [
 
 fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
-        ranked(Rank::Peak, Question::Speed, [table_reference(TableId::Results)])
+        ranked(
+            Rank::Peak,
+            Question::Speed,
+            [table_reference(TableId::Results)],
+        )
     } else {
         ranked(Rank::Normal, Question::Speed, speed::answer(context))
     };

@@ -157,7 +157,9 @@ fn add_effects(
         terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {
-        lead.list(vec![Text::plain(effects::table_reference(TableId::Effects))]);
+        lead.list(vec![Text::plain(effects::table_reference(
+            TableId::Effects,
+        ))]);
     }
     lead.table(whole);
 }

@@ -392,7 +392,9 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
         }
         return warnings;
     }
-    let mut needed = columns(table, |meaning| meaning.is_rate_or_latency() || meaning.is_setting());
+    let mut needed = columns(table, |meaning| {
+        meaning.is_rate_or_latency() || meaning.is_setting()
+    });
     needed.retain(|column| !lines_without_value(column).is_empty());
     for same_gaps in grouped_by(needed, |column| lines_without_value(column)) {
         let verb = if same_gaps.len() == 1 { "has" } else { "have" };

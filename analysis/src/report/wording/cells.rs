@@ -214,7 +214,9 @@ pub(crate) fn describe_ratio_operands(difference: Difference) -> String {
 /// Returns the two values of a ratio, if they differ from the pooled values in the tables.
 pub(crate) fn ratio_basis(difference: Option<Difference>) -> Cell {
     match difference {
-        Some(difference) if difference.differs_from_rows => Cell::Text(describe_ratio_operands(difference)),
+        Some(difference) if difference.differs_from_rows => {
+            Cell::Text(describe_ratio_operands(difference))
+        }
         _ => Cell::Unknown,
     }
 }

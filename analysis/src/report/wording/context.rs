@@ -101,7 +101,9 @@ impl<'a> Context<'a> {
         let is_named = |setting: &Setting| {
             setting.differs_from_default(group.config()) || self.load_varies(group, *setting)
         };
-        Setting::except_system_and_replicas().filter(is_named).collect()
+        Setting::except_system_and_replicas()
+            .filter(is_named)
+            .collect()
     }
 
     /// Returns the settings that a label must name. A label appears beside the workload's name,
@@ -294,8 +296,8 @@ impl<'a> Context<'a> {
             let row = group.config();
             let is_other_system = !self.is_subject(group);
             let has_other_size = row.replicas != MAIN_CLUSTER_SIZE;
-            let has_changed_setting =
-                Setting::except_system_and_replicas().any(|setting| setting.is_added() && setting.differs_from_default(row));
+            let has_changed_setting = Setting::except_system_and_replicas()
+                .any(|setting| setting.is_added() && setting.differs_from_default(row));
             (
                 is_other_system,
                 group.directory(),

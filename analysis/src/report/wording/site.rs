@@ -14,7 +14,8 @@ pub(crate) fn is_local(run: &Run) -> bool {
 
 /// Whether delays stood in for a slower network or disk.
 pub(crate) fn is_simulated(run: &Run) -> bool {
-    let is_slower = |setting: Setting| setting.is_condition() && setting.differs_from_default(run.config());
+    let is_slower =
+        |setting: Setting| setting.is_condition() && setting.differs_from_default(run.config());
     run.config().places().is_some() || Setting::except_system_and_replicas().any(is_slower)
 }
 

@@ -86,7 +86,12 @@ impl Units {
 
     /// Returns the columns of a value and its interval, whose confidence is 95 % unless
     /// `other_level` gives another percentage. The keys begin with `stem`.
-    pub(crate) fn columns(self, stem: &str, header: &str, other_level: Option<&str>) -> Vec<Column> {
+    pub(crate) fn columns(
+        self,
+        stem: &str,
+        header: &str,
+        other_level: Option<&str>,
+    ) -> Vec<Column> {
         let pair = |unit: Unit| {
             let Unit {
                 symbol, key_suffix, ..
@@ -100,7 +105,10 @@ impl Units {
                     "",
                 ),
             };
-            [Column::owned_number(key, header.to_owned(), symbol), interval]
+            [
+                Column::owned_number(key, header.to_owned(), symbol),
+                interval,
+            ]
         };
         let mut columns = pair(self.shown).to_vec();
         if self.shown != self.stored {

@@ -90,7 +90,8 @@ enum Bottleneck {
 /// Returns the overload of a run, if it had one. `line` must be the run's line for all operations
 /// together.
 pub fn overload(line: &RunLine) -> Option<Cause> {
-    let is_overloaded = line.measures.value(Measurement::Overloaded)? > 0.0 && line.scheduled() > 0.0;
+    let is_overloaded =
+        line.measures.value(Measurement::Overloaded)? > 0.0 && line.scheduled() > 0.0;
     if !is_overloaded {
         return None;
     }

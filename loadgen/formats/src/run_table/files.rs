@@ -206,7 +206,9 @@ fn is_data(cells: &[String], choices: &Choices) -> bool {
 }
 
 fn names_metric(cell: &str, choices: &Choices) -> bool {
-    choices.meaning(cell).is_some_and(Meaning::is_rate_or_latency)
+    choices
+        .meaning(cell)
+        .is_some_and(Meaning::is_rate_or_latency)
 }
 
 /// Scores a line as a header: by its known names, and then by its width. A title may have a known

@@ -52,7 +52,9 @@ pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usi
             .filter(|cell| !is_too_long(cell))
             .filter_map(|cell| choices.meaning(cell));
         let is_named = METRICS.contains(&&*normal_name(&columns[*at].name));
-        let metric_cells = meanings.filter(|meaning| meaning.is_rate_or_latency()).count();
+        let metric_cells = meanings
+            .filter(|meaning| meaning.is_rate_or_latency())
+            .count();
         // The column's name outweighs any number of cells.
         (is_named, metric_cells)
     };

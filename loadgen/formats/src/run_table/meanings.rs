@@ -42,7 +42,10 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     }
     name_series(columns);
     check_units(columns)?;
-    if columns.iter().any(|column| column.meaning.is_rate_or_latency()) {
+    if columns
+        .iter()
+        .any(|column| column.meaning.is_rate_or_latency())
+    {
         Ok(())
     } else {
         Err(explain_missing_metrics(columns, choices, listed_names))

@@ -106,7 +106,9 @@ impl RunTable {
             return Err(Refusal::TooWide(MAX_METRICS, "metrics"));
         }
         let configurations = groups_by(&columns, Meaning::is_setting);
-        let rates_and_latencies = columns.iter().filter(|column| column.meaning.is_rate_or_latency());
+        let rates_and_latencies = columns
+            .iter()
+            .filter(|column| column.meaning.is_rate_or_latency());
         let labels = columns.iter().filter(|column| column.meaning.is_setting());
         let mut labels = labels.flat_map(|column| zip(&column.texts, &column.lines));
         if rates_and_latencies
@@ -227,7 +229,9 @@ fn read_trials(
 fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool {
     let columns = &table.columns;
     let configurations = &table.configurations;
-    let mut metrics = columns.iter().filter(|column| column.meaning.is_rate_or_latency());
+    let mut metrics = columns
+        .iter()
+        .filter(|column| column.meaning.is_rate_or_latency());
     let has_only_raw_latencies = metrics.all(|column| column.meaning == Meaning::Latency);
     if has_only_raw_latencies && table.runs() > configurations.len().min(MAX_TRIALS) {
         return true;
@@ -240,7 +244,9 @@ fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool {
 
 /// Refuses a likely request log. The geometric mean of its rows would hide the tail.
 fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
-    let metrics = columns.iter().filter(|column| column.meaning.is_rate_or_latency());
+    let metrics = columns
+        .iter()
+        .filter(|column| column.meaning.is_rate_or_latency());
     let (raw_latencies, aggregates): (Vec<_>, Vec<_>) =
         metrics.partition(|column| column.meaning == Meaning::Latency);
     let Some(latency) = raw_latencies.first() else {

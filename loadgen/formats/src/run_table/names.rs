@@ -232,7 +232,8 @@ impl Words {
         // A second rate may be the offered one, and a bare latency a delay that the experiment has
         // added.
         let may_be_setting = matches!(self.meaning(), Some(Meaning::Rate | Meaning::Latency));
-        let is_measured = self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_rate_or_latency);
+        let is_measured =
+            self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_rate_or_latency);
         let is_incidental = self.has(REMARKS) || is_measured && !has_words && !may_be_setting;
         let may_name_runs = self.meaning() == Some(Meaning::Trial);
         self.is_clock() || is_incidental && !self.suggests_setting() && !may_name_runs

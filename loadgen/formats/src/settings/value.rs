@@ -11,8 +11,8 @@ use crate::settings::sites::{BadText, Form};
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 use crate::workload::text::with_decimals;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_fraction, parse_size,
-    size_text,
+    ValueError, duration_text, parse_count, parse_duration, parse_fraction, parse_number,
+    parse_size, size_text,
 };
 
 /// The value of a setting that each system or workload chooses itself.

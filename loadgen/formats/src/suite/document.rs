@@ -16,7 +16,8 @@ use toml::de::{DeTable, DeValue};
 
 use crate::workload::names::did_you_mean;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_fraction, parse_size,
+    ValueError, duration_text, parse_count, parse_duration, parse_fraction, parse_number,
+    parse_size,
 };
 
 /// An error at a position in the text.

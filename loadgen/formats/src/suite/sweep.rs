@@ -109,7 +109,11 @@ impl Sweep {
             let kind = setting.definition().kind;
             let values: Vec<String> = list.iter().map(|value| kind.short(*value)).collect();
             let name = setting.key().replace('_', " ");
-            let unit = if setting.is_percentage() { " (in %)" } else { "" };
+            let unit = if setting.is_percentage() {
+                " (in %)"
+            } else {
+                ""
+            };
             format!("{name}{unit} over {}", values.join(", "))
         })
     }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::exchange::{Exchange, Request};
 use super::routes::Room;
 use super::stall::{self, StallDetector};
-use super::{Defect, ConformanceError};
+use super::{ConformanceError, Defect};
 use crate::launch::Launcher as _;
 use crate::launch::local::Local;
 
@@ -119,7 +119,10 @@ impl<'a> Cluster<'a> {
 
     /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer
     /// leads.
-    pub(super) async fn ask_leader(&mut self, request: &Request) -> Result<Exchange, ConformanceError> {
+    pub(super) async fn ask_leader(
+        &mut self,
+        request: &Request,
+    ) -> Result<Exchange, ConformanceError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let exchange = self.ask(self.leader, request).await?;
@@ -141,7 +144,10 @@ impl<'a> Cluster<'a> {
 
     /// Waits until each replica has applied its whole log, with the room's last message. Returns
     /// the lowest applied index.
-    pub(super) async fn wait_until_applied(&mut self, room: &Room) -> Result<u64, ConformanceError> {
+    pub(super) async fn wait_until_applied(
+        &mut self,
+        room: &Room,
+    ) -> Result<u64, ConformanceError> {
         let mut stall_detector = StallDetector::new(TIMEOUT);
         loop {
             let mut statuses = Statuses::new();

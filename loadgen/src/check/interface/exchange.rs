@@ -17,7 +17,7 @@ use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
 use telegraft_generator::driver::{ATTEMPT_LIMIT, Trouble};
 use tokio::time::timeout;
 
-use super::{Defect, ConformanceError};
+use super::{ConformanceError, Defect};
 
 /// A request of the check.
 #[derive(Clone, Debug)]
@@ -126,7 +126,11 @@ impl Exchange {
         }
     }
 
-    pub(super) fn expect(&self, is_met: bool, expected: impl Display) -> Result<(), ConformanceError> {
+    pub(super) fn expect(
+        &self,
+        is_met: bool,
+        expected: impl Display,
+    ) -> Result<(), ConformanceError> {
         if is_met {
             Ok(())
         } else {

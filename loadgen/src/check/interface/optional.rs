@@ -84,7 +84,10 @@ pub(super) async fn check(
 }
 
 /// Sends a message twice with one idempotency key.
-async fn check_sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), ConformanceError> {
+async fn check_sessions(
+    cluster: &mut Cluster<'_>,
+    room: &mut Room,
+) -> Result<(), ConformanceError> {
     let request = Request::new(Method::POST, "/v1/sessions", None);
     let opened = cluster.ask_leader(&request).await?;
     let Opened { session_id, .. } = opened.body(201, r#"{"session_id": …}"#)?;

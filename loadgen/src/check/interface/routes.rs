@@ -43,7 +43,10 @@ impl Room {
     }
 
     /// Checks the response to [`send_request`](Self::send_request), and counts the message.
-    pub(super) fn check_sent(&mut self, exchange: &Exchange) -> Result<MessageSent, ConformanceError> {
+    pub(super) fn check_sent(
+        &mut self,
+        exchange: &Exchange,
+    ) -> Result<MessageSent, ConformanceError> {
         let sent: MessageSent = exchange.body(201, SENT_EXAMPLE)?;
         let id = self.id;
         let seq = self.count + 1;
@@ -96,7 +99,10 @@ impl Room {
 }
 
 /// Checks sends and reads. Returns the second room, which then has all messages but one.
-pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Result<Room, ConformanceError> {
+pub(super) async fn check(
+    cluster: &mut Cluster<'_>,
+    accounts: Accounts,
+) -> Result<Room, ConformanceError> {
     let [mut first_room, mut room] = accounts.rooms.map(|id| Room {
         id,
         author: accounts.user,
@@ -143,7 +149,10 @@ pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Resu
 }
 
 /// Checks that each follower catches up, and that it serves a request or refuses it with 503.
-async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), ConformanceError> {
+async fn check_followers(
+    cluster: &mut Cluster<'_>,
+    room: &mut Room,
+) -> Result<(), ConformanceError> {
     let leader = cluster.leader;
     for follower in (0..cluster.urls.len()).filter(|replica| *replica != leader) {
         let sent = cluster.ask(follower, &room.send_request()).await?;

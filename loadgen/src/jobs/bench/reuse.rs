@@ -23,7 +23,9 @@ use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{sleep, timeout};
 
 use super::runner::{Runner, link_delay, passed_or_skipped};
-use crate::jobs::run::{Audited, PlannedRun, Run, RunError, RunResult, SharedClusterRun, as_closed_loop};
+use crate::jobs::run::{
+    Audited, PlannedRun, Run, RunError, RunResult, SharedClusterRun, as_closed_loop,
+};
 use crate::jobs::{JobError, Progress, new_nonce};
 use crate::launch::Launcher;
 

@@ -151,7 +151,10 @@ impl Ramp {
         } else {
             Duration::ZERO
         };
-        Some(Settling { ramp_up_time, response })
+        Some(Settling {
+            ramp_up_time,
+            response,
+        })
     }
 
     /// Returns the time until both the throughput and the response time are warm.

@@ -183,7 +183,11 @@ impl Run {
 /// Returns the verdict if a host is lost or a replica has ended by itself, so that no audit is
 /// possible.
 fn verdict_if_replicas_lost(launcher: &dyn Launcher) -> Option<Verdict> {
-    let ended: Vec<_> = launcher.exited_replicas().into_iter().map(|(_, text)| text).collect();
+    let ended: Vec<_> = launcher
+        .exited_replicas()
+        .into_iter()
+        .map(|(_, text)| text)
+        .collect();
     if launcher.has_lost_host() {
         return Some(Verdict::Skipped);
     }

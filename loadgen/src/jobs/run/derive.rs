@@ -265,7 +265,10 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
             Measurement::PreheatS,
             shared_cluster.map(|shared_cluster| shared_cluster.preheat.as_secs_f64()),
         ),
-        (Measurement::ClusterTurn, shared_cluster.map(|shared_cluster| shared_cluster.nth.into())),
+        (
+            Measurement::ClusterTurn,
+            shared_cluster.map(|shared_cluster| shared_cluster.nth.into()),
+        ),
         (
             Measurement::StatusUs,
             facts.status.map(|status| status.median.as_micros() as f64),

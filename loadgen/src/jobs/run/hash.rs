@@ -83,7 +83,10 @@ pub(crate) fn config_hash(run: &Run) -> String {
         tls: run.tls() == Tls::On,
         hosts: NonZeroUsize::new(distinct_hosts.len()),
         added: settings.extra_settings.unusual(),
-        preheat: run.planned.shared_cluster.map(|shared_cluster| shared_cluster.preheat),
+        preheat: run
+            .planned
+            .shared_cluster
+            .map(|shared_cluster| shared_cluster.preheat),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))

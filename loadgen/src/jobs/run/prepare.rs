@@ -79,7 +79,10 @@ impl Run {
         let params = self.set_up_params();
         let driver = driver::of(system);
         let endpoints = self.known_endpoints();
-        let used_rooms = self.planned.shared_cluster.map_or(0, |shared_cluster| shared_cluster.used_rooms);
+        let used_rooms = self
+            .planned
+            .shared_cluster
+            .map_or(0, |shared_cluster| shared_cluster.used_rooms);
         if self.remote_generators().is_empty() {
             let checks = Checks::of(system.promises(), params.consistency);
             return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);

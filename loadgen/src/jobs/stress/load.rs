@@ -308,7 +308,10 @@ impl ActiveRun<'_> {
             count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
         }
         let cluster = nemesis.injector.cluster;
-        let died = cluster.exited_replicas().into_iter().map(|(_, message)| message);
+        let died = cluster
+            .exited_replicas()
+            .into_iter()
+            .map(|(_, message)| message);
         failures.extend(died);
         let links = cluster.link_counts().unwrap_or_else(|error| {
             failures.push(error.to_string());

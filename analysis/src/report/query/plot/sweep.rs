@@ -280,15 +280,15 @@ impl<'a> Plotter<'a> {
             XAxis::Setting(dimension) => dimension.header.clone(),
             XAxis::Metric(metric) => with_unit(&metric.header, metric.unit),
         };
-        let what = format!("{} by {axis}", table::title(&self.metrics, &[]));
+        let description = format!("{} by {axis}", table::title(&self.metrics, &[]));
         let numbers: Option<Vec<f64>> = arranged
             .positions
             .iter()
             .map(|position| position.number)
             .collect();
         let mut input = Sweep {
-            heading: self.layout.heading(&what),
-            what,
+            heading: self.layout.heading(&description),
+            description,
             axis: self.layout.x_name(&axis),
             x_labels: arranged.position_names(),
             x_values: numbers.unwrap_or_default(),

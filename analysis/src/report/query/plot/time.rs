@@ -136,7 +136,8 @@ fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
 /// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.
 fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
     let is_latency = metric.run_metric != Some(Metric::AchievedPerS);
-    let header = metric.header.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
+    let header =
+        metric.header.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
     with_unit(&header, metric.unit)
 }
 

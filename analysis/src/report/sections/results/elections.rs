@@ -252,7 +252,9 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         ),
     };
     let conditions = Setting::except_system_and_replicas()
-        .filter(|setting| setting.is_condition() && setting.differs_from_default(reference.config()))
+        .filter(|setting| {
+            setting.is_condition() && setting.differs_from_default(reference.config())
+        })
         .map(|setting| phrases::setting(setting, reference.config()));
     let mut setup = vec![replicas(context, reference)];
     setup.extend(conditions);

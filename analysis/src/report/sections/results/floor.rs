@@ -250,7 +250,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = Vec::new();
     for (base, _) in &measured {
         for (resource, settings) in VARIED {
-            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| differ_only_in_settings(group, base, settings);
+            let is_on_curve =
+                |(group, _): &&(&Group<'_>, f64)| differ_only_in_settings(group, base, settings);
             let row = base.config();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
             let similar: Vec<_> = measured.iter().filter(is_on_curve).collect();
@@ -292,5 +293,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         let plot = plots::floor::draw(&heading, series);
         Figure::from_plot(plot, &caption).with_note(trials::in_caption(&bases))
     };
-    even_chunks(&series, MAX_LINES).enumerate().map(figure).collect()
+    even_chunks(&series, MAX_LINES)
+        .enumerate()
+        .map(figure)
+        .collect()
 }

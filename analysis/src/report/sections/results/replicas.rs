@@ -6,7 +6,7 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::sharing;
-use crate::groups::differences::{differ_only_in_settings, differ_only_in_replicas};
+use crate::groups::differences::{differ_only_in_replicas, differ_only_in_settings};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
@@ -86,8 +86,8 @@ pub(crate) fn sizes_of<'c, 'a>(
     context: &'c Context<'a>,
     main: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
-    let mut groups =
-        context.select(|group| differ_only_in_replicas(group, main) && !group.valid_runs.is_empty());
+    let mut groups = context
+        .select(|group| differ_only_in_replicas(group, main) && !group.valid_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
     if groups.len() < 2 {
         return None;
@@ -119,8 +119,9 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
     let has_cpu_limit = |group: &Group<'_>| group.config().cpus().is_some();
     let is_twin = |group: &&Group<'_>| {
         has_cpu_limit(group)
-            && (sizes.iter())
-                .any(|other| !has_cpu_limit(other) && differ_only_in_settings(group, other, &[Setting::Cpus]))
+            && (sizes.iter()).any(|other| {
+                !has_cpu_limit(other) && differ_only_in_settings(group, other, &[Setting::Cpus])
+            })
     };
     let mut twins = context.groups.iter().filter(is_twin);
     let limited = twins.find_map(|group| sizes_of(context, group));

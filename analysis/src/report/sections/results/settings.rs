@@ -172,10 +172,9 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
     if !has_fsync(synced) {
         return None;
     }
-    context
-        .groups
-        .iter()
-        .find(|group| !has_fsync(group) && differ_only_in_settings(group, synced, &[Setting::Durability]))
+    context.groups.iter().find(|group| {
+        !has_fsync(group) && differ_only_in_settings(group, synced, &[Setting::Durability])
+    })
 }
 
 /// Compares throughput with and without fsync.

@@ -128,6 +128,5 @@ pub(super) fn gaps(data: &Data) -> Vec<String> {
 }
 
 fn needs_attention(situation: &Situation) -> bool {
-    situation.outcome <= SituationOutcome::Failed
-        || situation.outcome == SituationOutcome::Unknown
+    situation.outcome <= SituationOutcome::Failed || situation.outcome == SituationOutcome::Unknown
 }

@@ -47,7 +47,8 @@ pub(crate) fn other_systems<'c, 'a>(
 /// Returns a sort key that puts configurations with fewer non-default settings first. A choice by
 /// this key does not depend on the order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
-    let non_default = Setting::except_system_and_replicas().filter(|setting| setting.differs_from_default(group.config()));
+    let non_default = Setting::except_system_and_replicas()
+        .filter(|setting| setting.differs_from_default(group.config()));
     (non_default.count(), &group.config().config_hash)
 }
 

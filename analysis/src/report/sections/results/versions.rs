@@ -186,7 +186,12 @@ fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 
     let [first, .., last] = names[..] else {
         return Vec::new();
     };
-    groups.sort_by_key(|group| (group.is_open(), group.config().replicas != MAIN_CLUSTER_SIZE));
+    groups.sort_by_key(|group| {
+        (
+            group.is_open(),
+            group.config().replicas != MAIN_CLUSTER_SIZE,
+        )
+    });
     let pair = |before: &&'c Group<'a>| {
         let after = other_systems(context, before).find(|group| group.config().system == *last)?;
         let all_trials = [*before, after];

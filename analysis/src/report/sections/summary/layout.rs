@@ -115,7 +115,8 @@ impl Layout {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
             }
             omitted_table_warnings = distinct(tables.iter().flat_map(|table| table.notes.clone()));
-            omitted_table_warnings.retain(|note| note.is_marked() && !tables[0].notes.contains(note));
+            omitted_table_warnings
+                .retain(|note| note.is_marked() && !tables[0].notes.contains(note));
             tables.truncate(1);
         }
         Layout {

@@ -55,7 +55,6 @@ pub struct Row {
         serialize_with = "milliseconds",
         skip_serializing_if = "is_unknown"
     )]
-    #[serde(rename = "seen_p50")]
     pub(crate) delivery_p50: LatencyUs,
     /// The number of valid trials.
     pub trials: usize,
@@ -68,7 +67,6 @@ pub struct Row {
     pub(crate) directory: Option<String>,
     /// Whether the row has the settings of the workload's main configuration.
     #[serde(skip)]
-    #[serde(rename = "is_usual")]
     pub(crate) is_main: bool,
     /// The results of the only run, if it was interrupted. They are not valid, so only the tables
     /// for readers have them.

@@ -292,8 +292,10 @@ async fn outdated_candidate(h: &mut Harness) -> ScriptResult {
     h.send(leader, 3).await?;
     h.link_star(voter, &[leader, outdated])?;
     // With pre-vote, the voter's term stays.
-    h.wait_up_to(h.pace.election_times(3), |observed| observed.term(voter) > term)
-        .await?;
+    h.wait_up_to(h.pace.election_times(3), |observed| {
+        observed.term(voter) > term
+    })
+    .await?;
     h.link_only(&[voter, outdated])?;
     h.serve(&[voter, outdated]).await.map(drop)
 }
@@ -686,8 +688,10 @@ async fn voter_with_only_a_snapshot(h: &mut Harness) -> ScriptResult {
     // A wrongly elected leader may crash at the voter's first rejection. The delay lets a poll see
     // that leader first.
     h.slow_link(voter, outdated)?;
-    h.wait_up_to(h.pace.election_times(3), |observed| observed.term(voter) > term)
-        .await?;
+    h.wait_up_to(h.pace.election_times(3), |observed| {
+        observed.term(voter) > term
+    })
+    .await?;
     h.wait_up_to(h.pace.round_trips(2), |observed| observed.leads(outdated))
         .await?;
     h.check_outdated(outdated, term, committed);

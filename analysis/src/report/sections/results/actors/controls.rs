@@ -131,7 +131,9 @@ fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Optio
                 with,
                 without,
             };
-            if control.setting_distance() > 0.0 && differ_only_in_settings(with, without, &[choice.setting()]) {
+            if control.setting_distance() > 0.0
+                && differ_only_in_settings(with, without, &[choice.setting()])
+            {
                 candidates.push(control);
             }
         }

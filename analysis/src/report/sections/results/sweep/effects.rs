@@ -29,7 +29,9 @@ struct Effect<'c> {
 
 fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
     let curves = context.curves_of(setting);
-    let judged = curves.iter().flat_map(|curve| effect_metrics(curve, setting));
+    let judged = curves
+        .iter()
+        .flat_map(|curve| effect_metrics(curve, setting));
     judged
         .flat_map(|(metric, points)| curve_effects(context, setting, metric, &points))
         .collect()

@@ -147,7 +147,9 @@ impl Harness {
             let is_done = |observed: &ObservedStatus| {
                 observed.last_index(leader) >= start + opened as u64 || !observed.leads(leader)
             };
-            let is_done_in_time = self.wait_up_to(self.pace.election_times(1), is_done).await?;
+            let is_done_in_time = self
+                .wait_up_to(self.pace.election_times(1), is_done)
+                .await?;
             if !is_done_in_time || !self.observed.leads(leader) {
                 break;
             }
