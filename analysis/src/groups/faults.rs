@@ -18,6 +18,18 @@ pub(crate) fn hits_leader(fault: &EventRow) -> bool {
     fault.detail.parse() == Ok(FaultTarget::Leader)
 }
 
+/// Returns how long a pause or a partition lasted, if it ended during the run.
+pub(crate) fn duration_s(run: &Run, fault: &EventRow) -> Option<f64> {
+    let end_kind = match fault.event.known()? {
+        EventKind::Pause => EventKind::Resume,
+        EventKind::Partition => EventKind::Mend,
+        _ => return None,
+    };
+    let mut later = run.events.iter().filter(|row| row.at_s > fault.at_s);
+    let end = later.find(|row| row.event == end_kind && row.replica == fault.replica)?;
+    Some(end.at_s - fault.at_s)
+}
+
 /// Whether the only fault hit the leader, and left a majority.
 pub(crate) fn is_one_failover(run: &Run) -> bool {
     injected(run).count() == 1 && injected(run).all(hits_leader) && !lost_quorum(run)

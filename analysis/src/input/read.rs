@@ -105,6 +105,7 @@ impl Directory {
         self.add_to_runs(dir, |row: &StageRow| &row.run_id, |run| &mut run.stages);
         self.add_to_runs(dir, |row: &RefusalRow| &row.run_id, |run| &mut run.refusals);
         self.add_to_runs(dir, |row: &EventRow| &row.run_id, |run| &mut run.events);
+        self.runs.iter_mut().for_each(Run::refine_new_leader_time);
         self.add_to_runs(
             dir,
             |row: &ElectionRow| &row.run_id,

@@ -316,3 +316,65 @@ fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
         assert_eq!(text.contains("are unavailable"), has_quorum, "{text}");
     }
 }
+
+fn append_event(dir: &Path, cells: &str) {
+    let path = dir.join("events.csv");
+    let events = fs::read_to_string(&path).unwrap();
+    fs::write(path, format!("{events}1,{FIRST_RUN},{cells}\n")).unwrap();
+}
+
+#[test]
+fn a_faults_duration_stands_beside_its_outage() {
+    for (fault, end) in [("pause", "resume"), ("partition", "mend")] {
+        let dir = with_fault(fault, "leader", &[run(3, 1, 1_510)]);
+        append_event(dir.path(), &format!("3.503,{end},1,"));
+        let summary = json(dir.path())["summary"].to_string();
+        for text in [summary, paper(dir.path())("abstract").replace('~', " ")] {
+            assert!(
+                text.contains(&format!("a leader {fault} of 1.5 s,")),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_ordinary_gap_is_not_compared_with_the_gap_before_the_fault() {
+    let dir = with_fault("pause", "follower", &[run(3, 1, 14)]);
+    set_run_column(dir.path(), FIRST_RUN, "gap_before_fault_ms", "3");
+    let text = json(dir.path())["summary"]["answers"].to_string();
+    assert!(
+        text.contains("in a cluster of 3 replicas, writes continued"),
+        "{text}"
+    );
+    assert!(!text.contains("before the fault"), "{text}");
+}
+
+#[test]
+fn a_new_leader_is_marked_when_it_was_first_detected() {
+    let timeline = |polled_s: &str, new_leader_ms: &str| {
+        let dir = crate::copy("well");
+        let run = "telegraft-3-kill-leader-t1";
+        set_run_column(dir.path(), run, "new_leader_ms", new_leader_ms);
+        let path = dir.path().join("events.csv");
+        let events = fs::read_to_string(&path).unwrap();
+        fs::write(path, events.replace("2.0", polled_s)).unwrap();
+        report::write_all(&[dir.path().to_owned()], dir.path()).unwrap();
+        fs::read_to_string(dir.path().join(format!("plots/timeline-{run}.svg"))).unwrap()
+    };
+    // The leader is killed at 1.002 s.
+    let refined = timeline("2.0", "498");
+    assert_eq!(refined, timeline("1.5", ""));
+    assert_ne!(refined, timeline("2.0", ""));
+}
+
+#[test]
+fn a_stall_under_message_loss_is_no_disturbance() {
+    for (loss, is_disturbance) in [("", true), ("0.1", false)] {
+        let dir = without_faults(1);
+        set_run_column(dir.path(), FIRST_RUN, "response_max_us", "390000");
+        set_run_column(dir.path(), FIRST_RUN, "loss", loss);
+        let summary = json(dir.path())["summary"].to_string();
+        assert_eq!(summary.contains("stalled"), is_disturbance, "{summary}");
+    }
+}

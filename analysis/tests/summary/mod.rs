@@ -293,3 +293,28 @@ fn a_rate_comes_with_the_think_time_that_limits_it() {
     let parts = ["Throughput", pause, "Load", pause];
     assert_order(&printed(&draft(dir.path())), &parts);
 }
+
+#[test]
+fn delivery_latencies_that_may_differ_by_chance_have_a_ci() {
+    let dir = tempfile::tempdir().unwrap();
+    let runs = fs::read_to_string(committed("delivery").join("runs.csv")).unwrap();
+    let listeners: String = runs
+        .split_inclusive('\n')
+        .filter(|line| !line.contains("poll"))
+        .collect();
+    fs::write(dir.path().join("runs.csv"), listeners).unwrap();
+    crate::set_run_column(
+        dir.path(),
+        "telegraft-3-listen-followers-t1",
+        "response_p50_us",
+        "1000",
+    );
+    for (path, is_uncertain) in [(dir.path(), true), (&committed("delivery"), false)] {
+        let text = format!("{:?}", draft(path).summary().answers);
+        assert_eq!(
+            text.contains("; trials show an inconclusive change"),
+            is_uncertain,
+            "{text}"
+        );
+    }
+}

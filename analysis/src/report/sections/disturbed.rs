@@ -5,6 +5,7 @@
 
 use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::settings::Setting;
 
 use super::warnings::advice;
 use crate::groups::causes::{Disturbance, summarise};
@@ -256,6 +257,10 @@ fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
 }
 
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
+    // Under message loss, long waits are a result of the experiment.
+    if Setting::Loss.differs_from_default(group.config()) {
+        return Vec::new();
+    }
     let trials: Vec<(&'a Run, Waits)> = group
         .valid_runs
         .iter()

@@ -22,7 +22,7 @@ use crate::stats::MIN_TRIALS;
 const MIN_REPORTED_SPREAD: f64 = 1.1;
 
 const SIMULATED: &str = "\
-Telegraft emulates any slow network, WAN link or slow disk in these runs by adding delay, without the congestion and stalls of a real one.";
+Any slow or lossy network, WAN link or slow disk in these runs is emulated. A real one may behave differently, such as under congestion.";
 
 const CPU_LIMITS: &str = "\
 A CPU-limited replica is throttled at its quota, and its measured times include that throttling. \

@@ -104,7 +104,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 const CAPTION: &str = "\
 Replication lag, sampled once a second. The samples miss shorter peaks, such as the backlog of a restarted replica. \
-*Lag*: entries that are missing in the follower's log. *Stale*: \
+*Lag*: entries behind the longest log in a poll. If a paused replica responds late, the others appear to lag. *Stale*: \
 committed entries that the follower has not applied, which its `local` reads do not see. Each value is that \
 of the worst follower in any trial: *p50* is its median sample, *max* its highest. Milliseconds are computed \
 from the send rate. *Leader changes* are those under load, without timed elections, summed over the trials.";

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
 use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
@@ -12,6 +14,7 @@ use crate::number::{count, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::insignificant_change;
 use crate::report::wording::varied::label_among;
 
 const CAPTION: &str = "\
@@ -39,7 +42,14 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     main_groups.peek().is_some() && main_groups.all(|group| has_deliveries(group))
 }
 
-/// Gives the lowest and the highest median of a directory.
+/// The median delivery latency of a configuration.
+struct Median<'c, 'a> {
+    group: &'c Group<'a>,
+    us: u64,
+    text: String,
+}
+
+/// Gives the lowest and the highest median of a directory, and says if they may differ by chance.
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
     let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
     let mut medians = Vec::new();
@@ -50,18 +60,28 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
             LatencyUs::None => continue,
         };
         let label = label_among(group, &groups, None);
-        medians.push((
-            us,
-            time + &text_if(!label.is_empty(), format!(" ({label})")),
-        ));
+        let text = time + &text_if(!label.is_empty(), format!(" ({label})"));
+        medians.push(Median { group, us, text });
     }
-    medians.sort();
+    medians.sort_by_key(|median| median.us);
     let range = match &medians[..] {
         [] => return None,
-        [(_, only)] => format!("is {only}"),
-        [(_, lowest), .., (_, highest)] => format!("ranges from {lowest} to {highest}"),
+        [only] => format!("is {}", only.text),
+        [lowest, .., highest] => {
+            let caveat = caveat(lowest.group, highest.group).unwrap_or_default();
+            format!("ranges from {} to {}{caveat}", lowest.text, highest.text)
+        }
     };
     Some(format!("Median end-to-end delivery latency {range}."))
+}
+
+/// Returns a clause with the confidence interval if the difference is not significant.
+fn caveat(lowest: &Group<'_>, highest: &Group<'_>) -> Option<String> {
+    let difference = difference(highest, lowest, &delivery(), Metric::DeliveryLatency)?;
+    Some(format!(
+        "; trials show {}",
+        insignificant_change(difference)?
+    ))
 }
 
 /// Warns if online members never got some messages.

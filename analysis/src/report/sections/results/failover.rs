@@ -4,7 +4,7 @@ use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
-use crate::groups::faults::{any_lost_quorum, injected, lost_quorum};
+use crate::groups::faults::{any_lost_quorum, duration_s, injected, lost_quorum};
 use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
@@ -20,7 +20,8 @@ const CAPTION: &str =
     "The longest time without a successful write after a fault, measured at the clients.";
 
 /// Follows the caption if writes continued in a trial.
-const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault.";
+const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault. \
+    Gaps before and after a fault are maxima over different periods, so their ratio is not the fault's effect.";
 
 /// Follows the caption if the time until a new leader was measured.
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
@@ -146,10 +147,23 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     if kinds.is_empty() {
         return "a fault".to_owned();
     }
-    let names = kinds
-        .iter()
-        .map(|same_kind| fault_name(same_kind[0], same_kind.len()));
+    let names = kinds.iter().map(|same_kind| {
+        fault_name(same_kind[0], same_kind.len()) + &duration_suffix(run, same_kind)
+    });
     listed(names, "and") + &text_if(lost_quorum(run), " with a loss of quorum")
+}
+
+/// For example ` of 1.5 s`. It is empty unless all of the faults have a duration.
+fn duration_suffix(run: &Run, faults: &[&EventRow]) -> String {
+    let durations: Option<Vec<f64>> = faults.iter().map(|fault| duration_s(run, fault)).collect();
+    let range = span(durations.unwrap_or_default(), two_digits);
+    range.map_or(String::new(), |seconds| format!(" of {seconds} s"))
+}
+
+/// Rounds to two significant digits, which hides the jitter of the faults' timers.
+fn two_digits(seconds: f64) -> String {
+    let rounded: f64 = format!("{seconds:.1e}").parse().unwrap_or(seconds);
+    rounded.to_string()
 }
 
 fn fault_name(fault: &EventRow, count: usize) -> String {
@@ -342,13 +356,9 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let cluster = replicas(context, group);
     let range = span(trial_outages_ms(group), sig3)?;
     if !is_outage(group) {
-        let text = format!("After {fault}, writes continued on {cluster}");
-        let before = mean_of(group, Measurement::GapBeforeFaultMs);
-        let before = before.map_or(String::new(), |ms| {
-            format!(", compared with {} ms before the fault", sig3(ms))
-        });
+        let text = format!("After {fault} in a cluster of {cluster}, writes continued");
         return Some(format!(
-            "{} The longest gap between writes was {range} ms{before}.",
+            "{} The longest gap between writes was {range} ms per trial.",
             with_load(context, &text, group)
         ));
     }

@@ -264,13 +264,18 @@ fn observed_fsync(groups: &[&Group<'_>]) -> Option<String> {
 /// For example
 /// `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % confidence intervals (CI)`.
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
-    let intervals = if groups
+    let has_intervals = groups
         .iter()
-        .any(|group| group.valid_runs.len() >= MIN_TRIALS)
-    {
-        "ranges are 95 % confidence intervals (CI)".to_owned()
-    } else {
+        .any(|group| group.valid_runs.len() >= MIN_TRIALS);
+    // Outages and election times are also shown as min–max ranges.
+    let mut runs = groups.iter().flat_map(|group| &group.valid_runs);
+    let has_other_ranges = runs.any(|run| run.has_faults() || !run.elections.is_empty());
+    let intervals = if !has_intervals {
         format!("confidence intervals need {MIN_TRIALS} trials")
+    } else if has_other_ranges {
+        "CI means 95 % confidence interval".to_owned()
+    } else {
+        "ranges are 95 % confidence intervals (CI)".to_owned()
     };
     let parts = [trials::in_short(groups)?, intervals];
     clauses(parts.into_iter().chain(stop_reason(groups)))
