@@ -161,15 +161,72 @@ fn a_delivery_paper_leads_with_delivery_latency() {
     assert!(!generated("conclusions").contains("users would"));
 }
 
+fn other_workload(clients: usize) -> Variant {
+    Box::new(move |row| {
+        load(3, clients, 465, 1.0)(row);
+        row.workload = "other".to_owned();
+    })
+}
+
+fn users_results(variants: &[Variant]) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 1, variants);
+    set_column(dir.path(), "suite", "mine");
+    dir
+}
+
+#[test]
+fn the_verdict_and_method_of_a_sweep_of_systems_cover_every_system() {
+    let etcd: Variant = Box::new(|row| {
+        load(3, 64, 465, 1.0)(row);
+        row.system = "etcd".into();
+    });
+    let dir = users_results(&[load(3, 64, 930, 1.0), etcd]);
+    // The header and Telegraft's two rows come first.
+    let runs = dir.path().join("runs.csv");
+    set_cells(&runs, "audit", "a message is lost", |line, _| line > 3);
+    let generated = paper(dir.path());
+    for name in ["abstract", "consistency-answer", "conclusions"] {
+        let text = generated(name);
+        assert!(!text.contains("Consistent:"), "{text}");
+    }
+    assert!(generated("conclusions").contains("one of the systems violates"));
+    let method = generated("method");
+    assert!(method.contains("2 configurations"), "{method}");
+}
+
+#[test]
+fn a_sweep_with_a_missing_configuration_stays_a_sweep() {
+    let dir = users_results(&[
+        load(1, 64, 930, 1.0),
+        load(3, 64, 465, 1.0),
+        other_workload(64),
+    ]);
+    let generated = paper(dir.path());
+    assert!(generated("values").contains("IsSweep"));
+    assert!(generated("speed-table").contains("tab:results"));
+    assert!(generated("actors-answer").contains("no separate results"));
+}
+
+#[test]
+fn a_workload_in_a_second_directory_makes_no_sweep() {
+    let first = users_results(&[load(3, 64, 930, 1.0)]);
+    let second = users_results(&[other_workload(64)]);
+    let files = super::subject::paper(&[first.path().to_owned(), second.path().to_owned()]);
+    assert!(!files["values.tex"].contains("IsSweep"));
+    assert!(files["replicas-answer.tex"].contains("do not answer"));
+}
+
 #[test]
 fn a_users_suite_with_a_second_experiment_is_no_sweep_of_replicas() {
-    let other: Variant = Box::new(|row| row.workload = "other".to_owned());
+    // The clients vary in less than a third of the configurations, so they are not swept.
+    let mut variants = vec![load(1, 64, 930, 1.0), load(3, 64, 465, 1.0)];
+    for name in ["third", "fourth", "fifth"] {
+        variants.push(Box::new(move |row| row.workload = name.to_owned()));
+    }
+    variants.extend([8, 64].map(other_workload));
     let dir = tempfile::tempdir().unwrap();
-    sweep(
-        dir.path(),
-        1,
-        &[load(1, 64, 930, 1.0), load(3, 64, 465, 1.0), other],
-    );
+    sweep(dir.path(), 1, &variants);
     set_column(dir.path(), "suite", "my-exam");
     assert!(paper(dir.path())("conclusions").contains("from 1 to 3 replicas"));
 }

@@ -113,7 +113,28 @@ fn a_missing_ratio_has_a_reason() {
     let mut query = query(&path);
     query.relative_to = "system=a".parse().ok();
     let text = text(&query);
-    assert!(text.contains("also differs in clients."), "{text}");
+    assert!(text.contains("also differ in clients."), "{text}");
+}
+
+#[test]
+fn settings_that_null_lacks_are_no_reason_for_a_missing_ratio() {
+    let mut query = query(&data("well"));
+    query.relative_to = "replicas=1".parse().ok();
+    let text = text(&query);
+    let (_, reason) = text.split_once("A ratio needs").unwrap();
+    assert!(reason.contains("mailbox"), "{reason}");
+    for constant in ["heartbeat", "placement", "loss"] {
+        assert!(!reason.contains(constant), "{reason}");
+    }
+}
+
+#[test]
+fn an_unknown_value_in_a_repeated_filter_gets_its_own_error() {
+    let [alone, repeated] = ["replicas=7", "replicas=1,3 replicas=7"].map(|filters| {
+        let table = filtered(&data("well"), filters).table(&TableLayout::default());
+        table.unwrap_err().to_string()
+    });
+    assert_eq!(repeated, alone);
 }
 
 #[test]

@@ -127,6 +127,9 @@ fn consistency_conclusion(context: &Context<'_>, summary: &Summary) -> Option<Co
             "No check found a violation, but some checks could not be completed."
         }
         (None, _) => "These runs do not show whether the replicas are consistent.",
+        (Some(false), _) if context.is_part_of_sweep => {
+            "At least one of the systems violates its guarantees."
+        }
         (Some(false), _) => "The cluster violates its guarantees.",
         (Some(true), false) => {
             "Post-run audits found all acknowledged messages, but no stress run has checked consistency under load."

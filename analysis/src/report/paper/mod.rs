@@ -83,22 +83,27 @@ pub fn write_paper_with(
     let mut data = all_data.of_system(&all_data.subject);
     // These notes are for the author, so the command prints them.
     data.unused.clear();
-    // Only the comparison of systems and the macros see all results.
+    // Only a comparison or sweep of systems and the macros see all results.
     let all_systems = Context::new(&all_data);
     let mut context = Context::new(&data);
     context.is_part_of_sweep = sweep::compares_systems(&all_systems);
-    let summary = Summary::new(&context);
+    let mut summary = Summary::new(&context);
+    let subject_verdict = summary.verdict.clone();
     let document = compose(&context, &summary);
     let versions = Versions::find(&all_systems);
     let versions = versions.as_ref();
-    let mut sections = questions::sections(&context, &summary, &document, &all_systems, versions);
     let overall_document;
     let (experiment, experiment_document) = if context.is_part_of_sweep {
-        overall_document = compose(&all_systems, &Summary::new(&all_systems));
+        let overall = Summary::new(&all_systems);
+        overall_document = compose(&all_systems, &overall);
+        // The paper presents every system, so its verdict must not hide a violation by any of them.
+        summary.verdict = overall.verdict;
+        summary.consistent = overall.consistent;
         (&all_systems, &overall_document)
     } else {
         (&context, &document)
     };
+    let mut sections = questions::sections(&context, &summary, &document, &all_systems, versions);
     if experiment.is_sweep() {
         sweep::show_only_results(experiment, experiment_document, &mut sections);
     }
@@ -116,7 +121,7 @@ pub fn write_paper_with(
         values::values(&context, &summary)
     } else {
         let overall = Summary::new(&all_systems);
-        if overall.consistent == Some(false) && overall.verdict != summary.verdict {
+        if overall.consistent == Some(false) && overall.verdict != subject_verdict {
             notes.push(format!("The verdict on all systems: {}", overall.verdict));
         }
         values::values(&all_systems, &overall)
@@ -136,8 +141,11 @@ pub fn write_paper_with(
             "abstract".to_owned(),
             latex_abstract(&context, experiment, &summary, versions),
         ),
-        ("method".to_owned(), method(&context, &document, versions)),
-        ("threats".to_owned(), threats_section(&context)),
+        (
+            "method".to_owned(),
+            method(experiment, experiment_document, versions),
+        ),
+        ("threats".to_owned(), threats_section(experiment)),
         (
             "conclusions".to_owned(),
             conclusions_list(&conclusions::conclusions(&context, &summary, versions))
@@ -196,7 +204,7 @@ pub fn write_paper_with(
     }
     Ok(Paper {
         is_new,
-        origin: origin(&data),
+        origin: origin(experiment.data),
         left_out: [
             all_data.failures(),
             all_data.read_warnings(),
@@ -422,7 +430,7 @@ fn answer(section: &PaperSection, context: &Context<'_>) -> String {
     };
     if section.answer.is_empty() {
         if is_users_experiment {
-            return paragraph(&Text::plain(sweep::SEE_RESULTS));
+            return paragraph(&Text::plain(sweep::NO_SEPARATE_RESULTS));
         }
         return with_advice("*These results do not answer this question.*");
     }

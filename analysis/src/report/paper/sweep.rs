@@ -29,9 +29,10 @@ const REPLACED_TABLES: [TableId; 4] = [
 /// The table of results also has these columns of the table of replicas.
 const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
-/// The placeholder text of a section that has no table of its own.
-pub(super) const SEE_RESULTS: &str =
-    "The results of the experiment are in the other parts of this section.";
+/// The placeholder text of a section that has no table of its own. It must hold whether or not the
+/// experiment bears on the section's question.
+pub(super) const NO_SEPARATE_RESULTS: &str =
+    "This report has no separate results for this question.";
 
 /// Whether the first directory is a sweep that compares the subject with other systems.
 pub(super) fn compares_systems(all_systems: &Context<'_>) -> bool {
@@ -86,6 +87,9 @@ fn values(setting: Setting, groups: &[&Group<'_>]) -> String {
         Setting::Rate => "offered rate in ops/s",
         Setting::Rtt => "added RTT",
         Setting::ClientRtt => "added client RTT",
+        Setting::Tls => "use of TLS",
+        Setting::Ids => "use of message IDs",
+        Setting::Cpus => "CPU limit",
         _ => setting.names().title,
     };
     format!("the {title} ({text})")

@@ -37,6 +37,10 @@ impl Selection<'_> {
         let References { dimension, rows } = self.references.as_ref()?;
         let mut names = Vec::new();
         for &row in &self.rows {
+            // A row without the setting, such as `null` without replicas, has no baseline to miss.
+            if dimension.value(row).is_none() {
+                continue;
+            }
             let confounders = rows
                 .iter()
                 .map(|other| self.confounders(row, *other, dimension));
@@ -46,9 +50,9 @@ impl Selection<'_> {
             return None;
         }
         Some(Text::plain(format!(
-            "A ratio needs a baseline that differs only in {}. The closest one also differs in {}.",
+            "A ratio needs a baseline that differs only in {}. Rows without a ratio also differ in {}.",
             dimension.name,
-            listed(distinct(names), "and")
+            listed(distinct(names), "or")
         )))
     }
 

@@ -97,6 +97,10 @@ impl<'a> Selection<'a> {
 
     /// Keeps the rows that match every filter.
     fn apply(&mut self, filters: &[Filter]) -> Result<(), QueryError> {
+        // Report an unknown value first, so that the advice below lists only values that exist.
+        for filter in filters {
+            self.matching_rows(filter)?;
+        }
         for (nth, filter) in filters.iter().enumerate() {
             let rows = self.matching_rows(filter);
             let is_same_setting = |other: &&Filter| same_name(&other.setting, &filter.setting);

@@ -89,6 +89,7 @@ const METHOD: [&str; 3] = [
      geometric mean over trials. So a ratio can differ from the quotient of the pooled values in the tables. \
      A difference is *significant* if the 95 % CI of the ratio excludes 1, so 1 in 20 comparisons of identical configurations \
      is a false positive. If the whole CI is within 2 % of 1, the difference counts as *negligible* instead. \
+     In the table of effects, it counts as *borderline* instead if it fails the correction for multiple comparisons. \
      A result is *inconclusive* if its CI includes 1 and extends \
      more than 10 % from it.",
 ];

@@ -136,37 +136,54 @@ impl<'a> Context<'a> {
 
     /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
-        let first_directory = self.groups.iter().map(Group::directory).min().unwrap_or(0);
+        let first_directory = self.first_directory();
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
             // Every built-in suite compares cluster sizes and systems, and so does a copy of one
             // with its several experiments.
             let has_main_configuration = is_from_suite_with_main_config(first)
                 || !varied.is_general_setting()
-                    && (is_from_built_in_suite(first) || !self.covers(varied, first_directory));
+                    && (is_from_built_in_suite(first) || self.has_experiment_besides(varied));
             !has_main_configuration
                 && first.directory() == first_directory
                 && !self.source(first).is_search()
         })
     }
 
-    /// Whether all benchmarks of clusters in a directory lie on the curves of a setting.
-    fn covers(&self, varied: &Varied, directory: usize) -> bool {
+    /// Whether the first directory has benchmarks outside the curves of `varied`, and varies a
+    /// general setting. The former alone may only mean that a configuration failed.
+    fn has_experiment_besides(&self, varied: &Varied) -> bool {
+        let benchmarks = self.first_benchmarks();
         let points = self.curves(varied).concat();
-        self.benchmarks()
-            .iter()
-            .filter(|group| group.directory() == directory)
-            .all(|group| points.contains(group))
+        benchmarks.iter().any(|group| !points.contains(group))
+            && self
+                .varied
+                .iter()
+                .any(|other| other.is_general_setting() && self.varies_among(other, &benchmarks))
     }
 
-    fn benchmarks(&self) -> Vec<&Group<'a>> {
-        self.select(|group| !group.is_null_system() && !group.is_stress())
+    fn varies_among(&self, varied: &Varied, groups: &[&Group<'a>]) -> bool {
+        self.curves(varied)
+            .iter()
+            .any(|curve| curve.iter().filter(|point| groups.contains(point)).count() > 1)
+    }
+
+    fn first_directory(&self) -> usize {
+        self.groups.iter().map(Group::directory).min().unwrap_or(0)
+    }
+
+    /// Returns the first directory's benchmarks of clusters. They decide the kind of experiment.
+    fn first_benchmarks(&self) -> Vec<&Group<'a>> {
+        let directory = self.first_directory();
+        self.select(|group| {
+            group.directory() == directory && !group.is_null_system() && !group.is_stress()
+        })
     }
 
     /// Whether the results are a user's own comparison, of settings or only of workloads. Its
     /// question is unknown.
     pub(crate) fn is_users_experiment(&self) -> bool {
-        let benchmarks = self.benchmarks();
+        let benchmarks = self.first_benchmarks();
         let workloads = distinct(benchmarks.iter().map(|group| &group.config().workload));
         let compares_workloads = self.varied.is_empty()
             && workloads.len() > 1

@@ -19,6 +19,7 @@ mod terminal;
 use crate::lists::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};
+use crate::report::wording::phrases::pluralize;
 
 /// Returns the names in `tables/` and the contents of a table's files: Markdown with caption and
 /// notes, LaTeX for `\input`, and CSV.
@@ -35,7 +36,8 @@ pub(crate) fn files(table: &Table) -> [(String, String); 3] {
 impl Table {
     /// Names the table and its file, for a report that does not show it.
     pub(crate) fn reference(&self) -> Text {
-        let title = format!("{} ({} rows): see ", self.title(), self.rows.len());
+        let rows = pluralize(self.rows.len(), "row");
+        let title = format!("{} ({rows}): see ", self.title());
         let file = Text::code(format!("tables/{}.md", self.name));
         Text::plain(title).then(file).then(Text::plain("."))
     }

@@ -11,6 +11,7 @@ use crate::input::run::Run;
 use crate::input::system::delay_mechanism;
 use crate::lists::distinct;
 use crate::report::query::dataset::{Dimension, DimensionKind, Level};
+use crate::report::wording::english;
 
 impl Results<'_> {
     /// Returns a group's value as `--where` and `--relative-to` take it.
@@ -150,6 +151,16 @@ fn prose(setting: Setting, group: &Group<'_>) -> String {
         (Setting::Rtt, "0ms") => "no added RTT".to_owned(),
         (Setting::Rtt, _) => format!("an added RTT of {amount}"),
         (Setting::SyncTime, "0ms") => "no added fsync delay".to_owned(),
+        (Setting::SlowSyncTime, "0ms") => "no slow disk".to_owned(),
+        (
+            Setting::Targets
+            | Setting::LeaderSite
+            | Setting::ClientSite
+            | Setting::Placement
+            | Setting::Ids
+            | Setting::SlowSyncTime,
+            _,
+        ) => english::setting(setting, group.config()),
         _ => Key::Of(setting).phrase(group),
     }
 }
