@@ -305,9 +305,9 @@ fn marks_have_tooltips_with_their_values() {
 
 #[test]
 fn numbers_are_drawn_to_scale() {
-    let ratio_of_steps = |numbers: Vec<f64>| {
+    let ratio_of_steps = |x_values: Vec<f64>| {
         let input = replicas_input();
-        let tooltips = tooltips(&sweep::draw(&Sweep { numbers, ..input }));
+        let tooltips = tooltips(&sweep::draw(&Sweep { x_values, ..input }));
         let [first_x, second_x, third_x] = [0_usize, 1, 2].map(|index| {
             let (_, x) = &tooltips[index];
             *x
@@ -320,12 +320,12 @@ fn numbers_are_drawn_to_scale() {
 
 #[test]
 fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
-    for (numbers, is_log) in [
+    for (x_values, is_log) in [
         (vec![0.0, 5.0, 10.0, 20.0, 100.0, 200.0], false),
         (vec![10.0, 15.0, 20.0, 25.0, 120.0], false),
         (vec![1.0, 4.0, 16.0, 64.0, 1024.0], true),
     ] {
-        let points = numbers
+        let points = x_values
             .iter()
             .enumerate()
             .map(|(x_index, x): (usize, &f64)| sweep::Point {
@@ -337,7 +337,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
                 trials: Vec::new(),
             });
         let mut input = Sweep {
-            x_labels: numbers.iter().map(f64::to_string).collect(),
+            x_labels: x_values.iter().map(f64::to_string).collect(),
             series: vec![(String::new(), Colour::Hue(0))],
             quantities: vec![Quantity {
                 points: vec![points.collect()],
@@ -346,7 +346,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
             ..Sweep::default()
         };
         assert!(first_hue_lines(&sweep::draw(&input)).is_empty());
-        input.x_values = numbers;
+        input.x_values = x_values;
         let plot = sweep::draw(&input);
         assert_eq!(
             plot.svg.matches("[log]").count(),
@@ -588,15 +588,15 @@ proptest! {
     #[ignore = "slow: CI runs it"]
     fn any_sweep_can_be_drawn(
         heading in heading(),
-        (what, axis, bars) in (label(), label(), any::<bool>()),
+        (description, axis, bars) in (label(), label(), any::<bool>()),
         x_labels in vec(label(), 0..8),
-        numbers in vec(any_number(), 0..16),
+        x_values in vec(any_number(), 0..16),
         series in vec((label(), colour()), 0..12),
         quantities in vec(quantity(), 0..4),
         measured_x in option::of(vec(label(), 0..8)),
     ) {
-        let numbers = numbers.into_iter().take(x_labels.len()).collect();
-        check(&sweep::draw(&Sweep { heading, what, axis, x_labels, numbers, measured_x, bars, series, quantities }));
+        let x_values = x_values.into_iter().take(x_labels.len()).collect();
+        check(&sweep::draw(&Sweep { heading, description, axis, x_labels, x_values, measured_x, bars, series, quantities }));
     }
 
     #[test]

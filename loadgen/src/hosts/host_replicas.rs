@@ -89,7 +89,7 @@ impl HostReplicas {
                 // new path of its log.
                 let current_path = self.data_dir.display().to_string();
                 let kept_path = self.kept_dir.display().to_string();
-                let ended = local.ended().into_iter();
+                let ended = local.exited_replicas().into_iter();
                 return Ok(json(HostState {
                     ended: ended
                         .map(|(id, text)| (id, text.replace(&current_path, &kept_path)))

@@ -22,7 +22,7 @@ use crate::report::wording::phrases::pluralize;
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 7] = [
     ("host", |environment| environment.host.clone()),
-    ("processor", processor),
+    ("processor", describe_cpu),
     ("memory", memory),
     ("kernel", |environment| environment.kernel.clone()),
     ("file system", |environment| environment.file_system.clone()),

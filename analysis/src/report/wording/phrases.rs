@@ -381,12 +381,15 @@ mod tests {
     use super::*;
     use crate::groups::metric::{Metric, TrialValue};
     use crate::groups::pairing::SharedTrials;
+    use crate::input::run::Round;
     use crate::stats::NOISE;
 
     /// Describes paired trials with these ratios.
     fn described(ratios: &[f64]) -> String {
         let trials = |values: &[f64]| -> Vec<_> {
-            let trial = |(nth, value): (u32, &f64)| ((0, nth), TrialValue::Known(*value));
+            let trial = |(trial, value): (u32, &f64)| {
+                (Round { source: 0, trial }, TrialValue::Known(*value))
+            };
             (1..).zip(values).map(trial).collect()
         };
         let candidate = trials(ratios);

@@ -198,7 +198,7 @@ impl Harness {
 
     /// Polls the running replicas, and updates `observed`.
     pub(super) async fn poll(&mut self) -> ScriptResult {
-        if let Some((_, output)) = self.cluster.exited_replicas().into_iter().next() {
+        if let Some((_, output)) = self.cluster.ended().into_iter().next() {
             return Err(ScriptError::Crash(output));
         }
         let live = &self.clients.readers.live;
