@@ -325,7 +325,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
         (vec![10.0, 15.0, 20.0, 25.0, 120.0], false),
         (vec![1.0, 4.0, 16.0, 64.0, 1024.0], true),
     ] {
-        let points = numbers
+        let points = x_values
             .iter()
             .enumerate()
             .map(|(x_index, x): (usize, &f64)| sweep::Point {
