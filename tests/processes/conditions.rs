@@ -156,10 +156,11 @@ round_trips = { a = { b = "10ms", c = "40ms" }, b = { c = "60ms" } }
         assert!(results.text("cluster.csv").contains(&first_second), "{run}");
     }
     let report = results.text("report.md");
-    assert!(
-        report.contains("For a client in a, median send latency is"),
-        "{report}"
-    );
+    // The table of placements has the leader, the clients, their replica and the lower bound.
+    // The second bound is 100 to 105 ms, depending on the real disk.
+    for cells in ["| b | 3 in a | a | 45.0 |", "| c | 3 in a | a | 10"] {
+        assert!(report.contains(cells), "{cells} in {report}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -135,14 +135,13 @@ fn reports_a_difference(configurations: &[Configuration], random: &mut Random) -
         ],
         ..configuration.pair_with(configuration)
     };
-    let is_in_default_suite = |configuration: &&Configuration| {
-        configuration.workload.ends_with("-heavy") && !configuration.system.contains(", websocket")
-    };
+    let has_default_workload =
+        |configuration: &&Configuration| configuration.workload.ends_with("-heavy");
     let mut comparison = Comparison::new(Compared::Sides, Default::default(), NOISE);
     comparison.compare_pairs(
         configurations
             .iter()
-            .filter(is_in_default_suite)
+            .filter(has_default_workload)
             .map(&mut pair)
             .collect(),
     );

@@ -232,7 +232,7 @@ fn a_users_suite_with_a_second_experiment_is_no_sweep_of_replicas() {
 }
 
 #[test]
-fn a_sweep_leaves_questions_unanswered_only_without_valid_runs() {
+fn a_sweep_covers_only_the_questions_that_its_valid_runs_measure() {
     let dir = busy_machine("suite", "mine");
     let generated = paper(dir.path());
     for name in ["actors-answer", "consistency-answer"] {
@@ -244,7 +244,7 @@ fn a_sweep_leaves_questions_unanswered_only_without_valid_runs() {
             .unwrap()
             .unanswered
     };
-    assert_eq!(unanswered(), ["consistency"]);
+    assert_eq!(unanswered(), ["actors", "consistency"]);
     set_column(dir.path(), "verdict", "invalid:generator-saturated");
     assert_eq!(
         unanswered(),

@@ -218,16 +218,12 @@ pub fn write_paper_with(
 
 fn is_unanswered(section: &PaperSection, context: &Context<'_>) -> bool {
     if section.name == "consistency" {
-        section.missing_evidence.is_some()
-    } else if context.is_users_experiment() {
-        // Any valid run may bear on any question.
-        context
-            .groups
-            .iter()
-            .all(|group| group.valid_runs.is_empty())
-    } else {
-        section.answer.is_empty()
+        return section.missing_evidence.is_some();
     }
+    // A sweep's sections refer to their tables even if no run is valid.
+    let mut groups = context.groups.iter();
+    let has_valid_run = groups.any(|group| !group.valid_runs.is_empty());
+    section.answer.is_empty() || (context.is_users_experiment() && !has_valid_run)
 }
 
 /// Replaces files in a directory. Fails before writing if one of them was not generated.
