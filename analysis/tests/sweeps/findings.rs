@@ -390,3 +390,25 @@ fn saturation_names_the_rates_without_a_valid_run() {
     let row = &json(&draft)["tables"]["saturation"]["rows"][0];
     assert_eq!(row["sustained_per_s"].as_f64(), Some(500.0), "{row}");
 }
+
+#[test]
+fn cluster_sizes_that_are_measured_with_the_ceiling_show_it() {
+    let clusters = [
+        ("null", 0, 9_300),
+        ("telegraft", 1, 1_860),
+        ("telegraft", 3, 930),
+    ];
+    let variants = clusters.map(|(system, replicas, ok)| {
+        variant(move |row| {
+            row.suite = "mine".to_owned();
+            row.system = system.into();
+            row.replicas = replicas;
+            row.ok = ok;
+        })
+    });
+    let (_dir, draft) = reported(3, &variants);
+    assert_has(
+        &draft.styled_summary(""),
+        &["ceiling", "20 %", "10 %", "Cost of replication"],
+    );
+}

@@ -139,15 +139,25 @@ impl<'a> Context<'a> {
         let first_directory = self.first_directory();
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
-            // Every built-in suite compares cluster sizes and systems, and so does a copy of one
-            // with its several experiments.
-            let has_main_configuration = is_from_suite_with_main_config(first)
-                || !varied.is_general_setting()
-                    && (is_from_built_in_suite(first) || self.has_experiment_besides(varied));
+            let has_main_configuration =
+                is_from_suite_with_main_config(first) || self.has_built_in_design(varied, first);
             !has_main_configuration
                 && first.directory() == first_directory
                 && !self.source(first).is_search()
         })
+    }
+
+    /// Whether `varied` compares cluster sizes or systems as the built-in suites do: in one of
+    /// them, against the ceiling, or as one of several experiments. `first` is its first point.
+    fn has_built_in_design(&self, varied: &Varied, first: &Group<'_>) -> bool {
+        if varied.is_general_setting() {
+            return false;
+        }
+        let has_ceiling = self
+            .groups
+            .iter()
+            .any(|group| group.is_null_system() && group.directory() == first.directory());
+        is_from_built_in_suite(first) || has_ceiling || self.has_experiment_besides(varied)
     }
 
     /// Whether the first directory has benchmarks outside the curves of `varied`, and varies a
