@@ -369,12 +369,14 @@ fn a_new_leader_is_marked_when_it_was_first_detected() {
 }
 
 #[test]
-fn a_stall_under_message_loss_is_no_disturbance() {
-    for (loss, is_disturbance) in [("", true), ("0.1", false)] {
+fn a_warning_of_stalls_mentions_message_loss() {
+    for (loss, has_loss) in [("", false), ("0.1", true)] {
         let dir = without_faults(1);
         set_run_column(dir.path(), FIRST_RUN, "response_max_us", "390000");
         set_run_column(dir.path(), FIRST_RUN, "loss", loss);
         let summary = json(dir.path())["summary"].to_string();
-        assert_eq!(summary.contains("stalled"), is_disturbance, "{summary}");
+        assert!(summary.contains("stalled"), "{summary}");
+        let mentions_loss = summary.contains("Every stall was in a run with message loss.");
+        assert_eq!(mentions_loss, has_loss, "{summary}");
     }
 }

@@ -168,12 +168,21 @@ impl DisturbedRuns<'_, '_> {
                 let advice = advice(context, *worst, *arrival, audience);
                 format!("In {runs}, {worst:#}.{distorts}{advice}")
             }
-            Kind::Stall { worst, wait_ms } => format!(
-                "{} stalled, for up to {} ms{}.{distorts}",
-                capitalized(&runs),
-                sig3(*wait_ms),
-                audience.reference(&worst.name)
-            ),
+            Kind::Stall { worst, wait_ms } => {
+                // Under message loss, stalls may be a result of the experiment.
+                let has_loss = |run: &&Run| Setting::Loss.differs_from_default(run.config());
+                let remark = if self.runs.iter().all(has_loss) {
+                    " Every stall was in a run with message loss."
+                } else {
+                    &distorts
+                };
+                format!(
+                    "{} stalled, for up to {} ms{}.{remark}",
+                    capitalized(&runs),
+                    sig3(*wait_ms),
+                    audience.reference(&worst.name)
+                )
+            }
             Kind::Unsteady { first } => {
                 let options = match audience {
                     Audience::User => "--warmup and --duration",
@@ -257,10 +266,6 @@ fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
 }
 
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
-    // Under message loss, long waits are a result of the experiment.
-    if Setting::Loss.differs_from_default(group.config()) {
-        return Vec::new();
-    }
     let trials: Vec<(&'a Run, Waits)> = group
         .valid_runs
         .iter()
