@@ -257,7 +257,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     for condition in [
         "After a leader crash",
         "faults of the stress test",
-        "set a lower bound of 80.1",
+        "set a lower bound of 80.2",
     ] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }
@@ -270,22 +270,22 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 35"),
-        ("replicas-table", "$-$35"),
+        ("abstract", "to 9 replicas lowers throughput by 36"),
+        ("replicas-table", "$-$36"),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 13900"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 18200"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 11400"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 14200"),
         ("replicas-table", "read-heavy &"),
         ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "to 167~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
+            "to 414~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
-            "split votes: on average, an election takes 1.75 terms",
+            "split votes: on average, an election takes 2.75 terms",
         ),
     ] {
         assert!(
@@ -294,13 +294,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
             generated(name)
         );
     }
-    // In this run, only the intervals of the last two steps include 1.
+    // In this run, only the intervals of the second and the last step include 1.
     let steps = generated("replicas-table");
     for step in [
-        "\\num{0.742}, \\num{0.985}",
-        "\\num{0.791}, \\num{0.895}",
-        "\\num{0.885}, \\num{1.01}",
-        "\\num{0.889}, \\num{1.02}",
+        "\\num{0.729}, \\num{0.893}",
+        "\\num{0.905}, \\num{1.10}",
+        "\\num{0.785}, \\num{0.913}",
+        "\\num{0.885}, \\num{1.003}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
