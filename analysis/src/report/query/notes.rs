@@ -53,7 +53,7 @@ impl Selection<'_> {
             Some(op) => format!("over {op} operations"),
             None => String::new(),
         };
-        let values: Vec<String> = self
+        let mut values: Vec<String> = self
             .filters
             .iter()
             .filter_map(|filter| self.dimension(&filter.setting).ok())
@@ -64,6 +64,8 @@ impl Selection<'_> {
             })
             .filter_map(|dimension| self.common_value(dimension))
             .collect();
+        // Negations go last: "no CPU limit, fsync and HTTP" would read as "no fsync".
+        values.sort_by_key(|value| value.starts_with("no "));
         let conditions = text_if(
             !values.is_empty(),
             format!("with {}", listed(&values, "and")),

@@ -28,17 +28,17 @@ pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
 
 /// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the
 /// plot `is_split` into panels, because the shades within a panel may then look alike. The first
-/// baseline stays grey.
+/// baseline stays grey. It skips no hue, because the first hues differ most.
 pub(crate) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
     let mut colours: Vec<&mut Colour> = colours.collect();
     if !is_split && distinct(&colours).len() == colours.len() {
         return;
     }
-    let null = colours.iter().position(|colour| **colour == Colour::Null);
-    for (nth, colour) in colours.iter_mut().enumerate() {
-        if Some(nth) != null {
-            **colour = Colour::Hue(nth);
-        }
+    if let Some(baseline) = colours.iter().position(|colour| **colour == Colour::Null) {
+        colours.remove(baseline);
+    }
+    for (nth, colour) in colours.into_iter().enumerate() {
+        *colour = Colour::Hue(nth);
     }
 }
 
@@ -61,6 +61,7 @@ mod tests {
     use std::path::Path;
 
     use crate::input::data::Data;
+    use crate::plots::Colour::{Hue, Null};
     use crate::report::document;
 
     /// Returns the class of the legend's symbol before `label`, or before its p50 line.
@@ -106,6 +107,13 @@ mod tests {
             different.dedup();
             assert_eq!(different.len(), labels.len(), "{kind}: {different:?}");
         }
+    }
+
+    #[test]
+    fn a_second_baseline_gets_the_next_unused_hue() {
+        let mut colours = [Hue(0), Hue(1), Null, Null];
+        super::tell_apart(colours.iter_mut(), false);
+        assert_eq!(colours, [Hue(0), Hue(1), Null, Hue(2)]);
     }
 
     #[test]
