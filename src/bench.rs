@@ -248,7 +248,7 @@ fn with_advice(error: JobError, resume_options: &str) -> Failure {
             if directory.is_dir() && !directory.join("suite.toml").exists() =>
         {
             Failure::failed(format!(
-                "{error}. If `bench` ended during its pilot runs, nothing was measured: run the same command again, without --resume"
+                "{error}. If `bench` ended during its pilot runs, nothing was measured: repeat the original `bench` command"
             ))
         }
         _ if error.is_interruption() => {

@@ -167,7 +167,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
-    let before = remote.full_status().await?;
+    let before = remote.full_status().await.map_err(|error| match error {
+        RequestError::Unreachable(_) => Failure::failed(format!(
+            "{error}\nIf another replica is running, pass its URL with --target."
+        )),
+        other => other.into(),
+    })?;
     let status = &before.answer.status;
     let success_message = match command {
         Command::Status => {

@@ -16,7 +16,7 @@ pub(super) const LEADER_UNAVAILABLE: [&str; 4] =
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestError {
     /// No replica could be reached.
-    #[error("no replica responds:{0}")]
+    #[error("no contacted replica responds:{0}")]
     Unreachable(String),
     /// A replica has refused the request.
     #[error("{}", .0.detail)]

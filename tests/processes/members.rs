@@ -187,6 +187,10 @@ async fn impossible_changes_are_refused() {
     let status = status.exits_with(0).stdout;
     assert_eq!(status.matches("\"voter\"").count(), 1, "{status}");
 
+    // The cluster runs, but not at this target.
+    let unreachable = admin(free, &["status"]).await.exits_with(1);
+    unreachable.says(&["pass its URL with --target"]);
+
     // A learner that never catches up stays one.
     let arguments = ["add", "2", "--peer", free, "--timeout", "1s"];
     let refused = admin(&target, &arguments).await.exits_with(1);

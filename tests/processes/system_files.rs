@@ -277,7 +277,7 @@ async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers
     let is_gone = async || processes_in(project.path()).is_empty().then_some(());
     until("no process is left", is_gone).await;
     let ended = project.run("bench --resume results").await;
-    ended.exits_with(1).says(&["same command again"]);
+    ended.exits_with(1).says(&["repeat the original"]);
 
     file(project.path(), "results/data/mine", "");
     project.run(&bench).await.exits_with(1).says(&["not empty"]);
