@@ -257,7 +257,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     for condition in [
         "After a leader crash",
         "faults of the stress test",
-        "set a lower bound of 80.2",
+        "set a lower bound of 80.1",
     ] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }
@@ -270,23 +270,23 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 36"),
-        ("replicas-table", "$-$36"),
+        ("abstract", "to 9 replicas lowers throughput by 38"),
+        ("replicas-table", "$-$38"),
         ("replicas-figure", "with fsync, HTTP and no CPU limit"),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 11400"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 14200"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 12300"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 15000"),
         ("replicas-table", "read-heavy &"),
         ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "to 414~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
+            "to 163~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
-            "split votes: on average, an election takes 2.75 terms",
+            "split votes: on average, an election takes 1.85 terms",
         ),
     ] {
         assert!(
@@ -295,13 +295,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
             generated(name)
         );
     }
-    // In this run, only the intervals of the second and the last step include 1.
+    // In this run, only the interval of the first step excludes 1.
     let steps = generated("replicas-table");
     for step in [
-        "\\num{0.729}, \\num{0.893}",
-        "\\num{0.905}, \\num{1.10}",
-        "\\num{0.785}, \\num{0.913}",
-        "\\num{0.885}, \\num{1.003}",
+        "\\num{0.736}, \\num{0.958}",
+        "\\num{0.801}, \\num{1.004}",
+        "\\num{0.798}, \\num{1.01}",
+        "\\num{0.835}, \\num{1.01}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
