@@ -70,10 +70,11 @@ fn interpolate(from: f64, to: f64, fraction: f64) -> f64 {
     (from + (fraction * (to - from)).round()) / TENTHS
 }
 
-/// The position of a label relative to its reference line.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum LabelSide {
-    AboveRight,
+/// The position of a reference line's label.
+#[derive(Clone, Copy)]
+pub(super) enum LabelPosition {
+    /// At the right end, at this height in pixels.
+    Right(f64),
     BelowLeft,
 }
 
@@ -278,22 +279,23 @@ impl<'a> Panel<'a> {
         }
     }
 
-    /// Draws a horizontal line at a value. At the top of the panel, the label is always below
-    /// the line.
-    pub(super) fn reference_line(&self, value: f64, label: &str, paint: Paint, side: LabelSide) {
-        let Frame {
-            left, right, top, ..
-        } = self.frame;
+    /// Draws a horizontal line at a value.
+    pub(super) fn reference_line(
+        &self,
+        value: f64,
+        label: &str,
+        paint: Paint,
+        position: LabelPosition,
+    ) {
+        let Frame { left, right, .. } = self.frame;
         let y = self.pixel_y(value);
         self.canvas.path(&[(left, y), (right, y)], line(paint, 1.6));
         let label = fit(label, right - left - 8.0);
-        let below = side == LabelSide::BelowLeft || y - top < 16.0;
-        let y = if below { y + 11.0 } else { y - 10.0 };
-        if side == LabelSide::BelowLeft {
-            self.canvas.text((left + 6.0, y), &label, Anchor::Start);
-        } else {
-            self.canvas.text((right - 4.0, y), &label, Anchor::End);
-        }
+        let (point, anchor) = match position {
+            LabelPosition::Right(label_y) => ((right - 4.0, label_y), Anchor::End),
+            LabelPosition::BelowLeft => ((left + 6.0, y + 11.0), Anchor::Start),
+        };
+        self.canvas.text(point, &label, anchor);
     }
 
     /// Writes that there is no data.

@@ -3,7 +3,7 @@
 use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
-use super::panel::{Frame, LabelSide, Panel, Y_NAME_HEIGHT};
+use super::panel::{Frame, LabelPosition, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::{Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{finite, fit, list, three_digits};
@@ -83,7 +83,7 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
     let reference = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     if let Some(ms) = input.limit_ms.and_then(finite) {
         let label = format!("SLO: {} ms", all_digits(ms));
-        panel.reference_line(ms, &label, reference, LabelSide::BelowLeft);
+        panel.reference_line(ms, &label, reference, LabelPosition::BelowLeft);
         alt += &format!(" A line marks the {label}.");
     }
     if let Some(rate) = input.highest_passing_per_s.and_then(finite) {

@@ -7,7 +7,7 @@ use super::canvas::{WIDTH, line};
 use super::custom::{Custom, axis_name};
 use super::drawing::Anchor;
 use super::legend::Symbol;
-use super::panel::{Frame, LabelSide, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
+use super::panel::{Frame, LabelPosition, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
 use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{
@@ -535,30 +535,24 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
     }
 }
 
+/// The labels are at the right, because the smallest cluster, at the left, is nearest the ceiling.
 fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     let mut ceilings: Vec<(&str, DrawnEstimate)> = quantity.ceilings().collect();
     ceilings.sort_by(|(_, one), (_, other)| other.value.total_cmp(&one.value));
-    let mut previous_y = f64::NEG_INFINITY;
+    // A label above this would cross the upper edge, or the previous line or its label.
+    let mut min_label_y = panel.frame.top + 6.0;
     for (label, DrawnEstimate { value, interval }) in ceilings {
         let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
-        let is_close_to_previous = y - previous_y < 24.0;
-        let side = if is_close_to_previous {
-            LabelSide::BelowLeft
-        } else {
-            LabelSide::AboveRight
-        };
-        panel.reference_line(value, label, paint, side);
+        let above = y - 10.0;
+        let below = (y + 11.0).max(min_label_y.min(panel.frame.bottom));
+        let label_y = if above >= min_label_y { above } else { below };
+        min_label_y = (label_y + LINE_HEIGHT).max(y + 11.0);
+        panel.reference_line(value, label, paint, LabelPosition::Right(label_y));
         let top_left = (panel.frame.left, y - 3.0);
         let bottom_right = (panel.frame.right, y + 3.0);
         let tooltip = labelled(label, &with_interval(value, interval));
         panel.canvas.tooltip_within(top_left, bottom_right, tooltip);
-        // At the upper edge, the label is below its line, so the next label must keep clear of it.
-        previous_y = if y - panel.frame.top < LINE_HEIGHT {
-            y + LINE_HEIGHT
-        } else {
-            y
-        };
     }
 }
 
@@ -627,9 +621,15 @@ impl SeriesLayout<'_> {
             && !label.is_empty()
         {
             let label = fit(label, MAX_NAME_WIDTH);
-            let left = (x + 7.0).min(self.panel.frame.right - width(&label));
-            let middle = (top + 11.0).min(self.panel.frame.bottom - 9.0);
-            canvas.text((left, middle), &label, Anchor::Start);
+            let frame = &self.panel.frame;
+            if x + 7.0 + width(&label) <= frame.right {
+                let middle = (top + 11.0).min(frame.bottom - 9.0);
+                canvas.text((x + 7.0, middle), &label, Anchor::Start);
+            } else {
+                let left = (x - 7.0 - width(&label)).max(frame.left);
+                let middle = (top - 11.0).max(frame.top + 9.0);
+                canvas.text((left, middle), &label, Anchor::Start);
+            }
         }
         if point.is_lower_bound() {
             canvas.hollow_marker((x, top - 7.0), Marker::Up, solid, 6.0);
