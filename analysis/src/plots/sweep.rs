@@ -545,15 +545,34 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
         let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
         let above = y - 10.0;
-        let below = (y + 11.0).max(min_label_y.min(panel.frame.bottom));
-        let label_y = if above >= min_label_y { above } else { below };
-        min_label_y = (label_y + LINE_HEIGHT).max(y + 11.0);
+        let below = y + 11.0;
+        let label_y = if above >= min_label_y {
+            above
+        } else {
+            let next_free = min_label_y.min(panel.frame.bottom);
+            below.max(next_free)
+        };
+        min_label_y = below.max(label_y + LINE_HEIGHT);
         panel.reference_line(value, label, paint, LabelPosition::Right(label_y));
         let top_left = (panel.frame.left, y - 3.0);
         let bottom_right = (panel.frame.right, y + 3.0);
         let tooltip = labelled(label, &with_interval(value, interval));
         panel.canvas.tooltip_within(top_left, bottom_right, tooltip);
     }
+}
+
+/// Draws a label at the lower right of its point, or at the upper left if it does not fit there.
+fn draw_point_label(panel: &Panel, (x, y): (f64, f64), label: &str) {
+    let frame = &panel.frame;
+    let label = fit(label, MAX_NAME_WIDTH);
+    let fits_right = x + 7.0 + width(&label) <= frame.right;
+    let start = if fits_right {
+        (x + 7.0, (y + 11.0).min(frame.bottom - 9.0))
+    } else {
+        let left = (x - 7.0 - width(&label)).max(frame.left);
+        (left, (y - 11.0).max(frame.top + 9.0))
+    };
+    panel.canvas.text(start, &label, Anchor::Start);
 }
 
 /// Where and how one series is drawn in a panel.
@@ -620,16 +639,7 @@ impl SeriesLayout<'_> {
         if let Some(label) = self.labels.get(point.x_index)
             && !label.is_empty()
         {
-            let label = fit(label, MAX_NAME_WIDTH);
-            let frame = &self.panel.frame;
-            if x + 7.0 + width(&label) <= frame.right {
-                let middle = (top + 11.0).min(frame.bottom - 9.0);
-                canvas.text((x + 7.0, middle), &label, Anchor::Start);
-            } else {
-                let left = (x - 7.0 - width(&label)).max(frame.left);
-                let middle = (top - 11.0).max(frame.top + 9.0);
-                canvas.text((left, middle), &label, Anchor::Start);
-            }
+            draw_point_label(self.panel, (x, top), label);
         }
         if point.is_lower_bound() {
             canvas.hollow_marker((x, top - 7.0), Marker::Up, solid, 6.0);

@@ -28,7 +28,7 @@ pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
 
 /// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the
 /// plot `is_split` into panels, because the shades within a panel may then look alike. The first
-/// baseline stays grey. It skips no hue, because the first hues differ most.
+/// baseline stays grey. The other lines take the first hues, which differ most.
 pub(crate) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
     let mut colours: Vec<&mut Colour> = colours.collect();
     if !is_split && distinct(&colours).len() == colours.len() {
