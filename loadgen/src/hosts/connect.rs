@@ -5,6 +5,7 @@
 //! `srun` and `kubectl exec` do.
 
 use std::collections::VecDeque;
+use std::ffi::CStr;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use indicatif::HumanBytes;
+use memchr::memmem;
 use rustix::process::{Pid, Signal, kill_process_group};
 use telegraft_cluster::say;
 use telegraft_formats::suite::HostList;
@@ -443,9 +445,13 @@ fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
 
 /// Returns the newest version of the C library's symbols that a program names.
 fn needed_glibc(program: &[u8]) -> Option<[u32; 2]> {
-    let names = program.split(|byte| *byte == 0);
-    names
-        .filter_map(|name| parse_version(name.strip_prefix(b"GLIBC_")?))
+    const PREFIX: &[u8] = b"\0GLIBC_";
+    // This crate is not optimised, so a loop of its own would take seconds for a whole binary.
+    memmem::find_iter(program, PREFIX)
+        .filter_map(|start| {
+            let version = CStr::from_bytes_until_nul(&program[start + PREFIX.len()..]).ok()?;
+            parse_version(version.to_bytes())
+        })
         .max()
 }
 
