@@ -1,5 +1,7 @@
 //! The list of built-in suites and workloads, for help texts.
 
+use std::sync::LazyLock;
+
 use toml::de::DeTable;
 
 use super::source::{SUITES, WORKLOADS};
@@ -13,14 +15,20 @@ pub struct BuiltIn {
     pub description: String,
 }
 
+// Every start of the binary builds the help texts, which ask for these lists many times.
+static PARSED_SUITES: LazyLock<Vec<BuiltIn>> =
+    LazyLock::new(|| SUITES.map(read_description).into());
+static PARSED_WORKLOADS: LazyLock<Vec<BuiltIn>> =
+    LazyLock::new(|| WORKLOADS.map(read_description).into());
+
 /// Returns the built-in suites.
 pub fn built_in_suites() -> Vec<BuiltIn> {
-    SUITES.map(read_description).into()
+    PARSED_SUITES.clone()
 }
 
 /// Returns the built-in workloads.
 pub fn built_in_workloads() -> Vec<BuiltIn> {
-    WORKLOADS.map(read_description).into()
+    PARSED_WORKLOADS.clone()
 }
 
 fn read_description((name, text): (&'static str, &str)) -> BuiltIn {
