@@ -30,7 +30,7 @@ operations.send = {}
 
 const STRESS: &str = "telegraft-3-stress-s1";
 
-/// The starts and audits of the clusters take a further third of this time, and the manual promises 15 minutes.
+/// The starts and audits of the clusters take at least a further third of this time, and the manual promises 15 to 20 minutes.
 #[tokio::test]
 async fn the_exam_plans_for_at_most_eleven_minutes() {
     let plan = run(&["bench", "exam", "--explain"]).await;
