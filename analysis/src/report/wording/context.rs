@@ -1,9 +1,7 @@
 //! The data that all parts of a report are made from.
 
-use std::sync::LazyLock;
-
 use telegraft_formats::settings::Setting;
-use telegraft_formats::suite::{BuiltIn, built_in_suites};
+use telegraft_formats::suite::built_in_suites;
 use telegraft_formats::workload::Workload;
 
 use super::cells::invalid_reason_in_words;
@@ -338,8 +336,7 @@ impl<'a> Context<'a> {
 
 /// Results record only the name of their suite, so a user's file with such a name also matches.
 fn is_from_built_in_suite(group: &Group<'_>) -> bool {
-    static SUITES: LazyLock<Vec<BuiltIn>> = LazyLock::new(built_in_suites);
-    SUITES
+    built_in_suites()
         .iter()
         .any(|suite| suite.name == group.config().suite)
 }
