@@ -20,7 +20,7 @@ use crate::settings::{Setting, Topic};
 use crate::systems::System;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
-use crate::workload::{Tls, Workload, counted};
+use crate::workload::{Arrival, Tls, Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
 const KEYS: [&str; 17] = [
@@ -509,8 +509,17 @@ fn check_faults(
 ) -> Result<(), SuiteError> {
     // An error that the overrides may have caused is not blamed on the file.
     let overridden = overrides.duration.is_some() || !overrides.reshaping_options().is_empty();
+    // A recording may still set the duration. The job checks the times once it has read it.
+    let parts = suite.also.iter().flat_map(|part| &part.workloads);
+    let mut workloads = suite.workloads.iter().chain(parts);
+    let has_recording = workloads.any(|workload| matches!(workload.arrival, Arrival::Trace { .. }));
+    let duration = if has_recording && overrides.duration.is_none() {
+        Duration::MAX
+    } else {
+        suite.duration
+    };
     let check = |workload, systems: &[System], replicas: &[usize], offset: Option<&usize>| {
-        let checked = check_workload_faults(workload, systems, replicas, suite.duration);
+        let checked = check_workload_faults(workload, systems, replicas, duration);
         checked.map_err(|error| match offset {
             Some(offset) if !overridden => source.error_at(*offset, error.to_string()),
             _ => error,
@@ -528,6 +537,23 @@ fn check_faults(
     Ok(())
 }
 
+#[doc(hidden)]
+impl Workload {
+    /// Checks that every fault begins within a measured time of `duration`.
+    ///
+    /// # Errors
+    /// A fault begins too late.
+    pub fn check_fault_times(&self, duration: Duration) -> Result<(), SuiteError> {
+        match self.faults.iter().map(|fault| fault.at).max() {
+            Some(last) if last >= duration => Err(SuiteError::Override(format!(
+                "workload {} has a fault at {last:?}, but its run measures only {duration:?}",
+                self.name
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
 fn check_workload_faults(
     workload: &Workload,
     systems: &[System],
@@ -535,14 +561,10 @@ fn check_workload_faults(
     duration: Duration,
 ) -> Result<(), SuiteError> {
     let name = &workload.name;
-    let Some(last) = workload.faults.iter().map(|fault| fault.at).max() else {
+    if workload.faults.is_empty() {
         return Ok(());
-    };
-    if last >= duration {
-        return Err(SuiteError::Override(format!(
-            "workload {name} has a fault at {last:?}, but its run measures only {duration:?}"
-        )));
     }
+    workload.check_fault_times(duration)?;
     let runs_workload = systems
         .iter()
         .any(|system| system.promises().missing_for(workload).is_none());

@@ -1,5 +1,7 @@
 //! Refuses runs that the job or this machine cannot make.
 
+use std::collections::BTreeSet;
+
 use telegraft_cluster::say;
 use telegraft_formats::places::Places;
 use telegraft_formats::suite::{RunSettings, SuiteError};
@@ -33,6 +35,31 @@ pub(super) fn faults_have_writes(
     }
     say!("warning: {why}");
     Ok(())
+}
+
+/// Warns of each fault that would end after its run. The lengths of the runs must be final.
+pub(super) fn warn_of_shortened_faults(runs: &[PlannedRun]) {
+    let mut warnings = BTreeSet::new();
+    for PlannedRun { settings, .. } in runs {
+        let duration = settings.duration;
+        for fault in &settings.workload.faults {
+            if let Some(lasts) = fault.lasts
+                && fault.at + lasts > duration
+            {
+                warnings.insert(format!(
+                    "the {} at {:?} is shortened from {lasts:?} to {:?}, because the run measures only {duration:?}: \
+                     use a --duration above {:?} to see the recovery",
+                    fault.action,
+                    fault.at,
+                    duration.saturating_sub(fault.at),
+                    fault.at + lasts
+                ));
+            }
+        }
+    }
+    for warning in warnings {
+        say!("warning: {warning}");
+    }
 }
 
 fn may_write(workload: &Workload) -> bool {

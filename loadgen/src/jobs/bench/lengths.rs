@@ -9,7 +9,7 @@ use super::plan::Plan;
 use crate::jobs::{JobError, lengths, warn_if_cut_off};
 
 /// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each
-/// workload that is cut off.
+/// workload that is cut off, and refuses a fault that begins after its run.
 pub(super) fn fit_to_recordings(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError> {
     let Plan {
         suite,
@@ -46,12 +46,16 @@ pub(super) fn fit_to_recordings(plan: &mut Plan, overrides: &Overrides) -> Resul
     if overrides.trace.is_some() || suite.duration != original_duration {
         // Short trials keep their own length.
         let configurations = suite.resolve()?;
-        for run in runs {
+        for run in runs.iter_mut() {
             let resolved = configurations
                 .iter()
                 .find(|settings| settings.name == run.settings.name);
             run.settings = resolved.expect("a length changes no name").clone();
         }
+    }
+    for run in runs {
+        let settings = &run.settings;
+        settings.workload.check_fault_times(settings.duration)?;
     }
     Ok(())
 }
