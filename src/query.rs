@@ -32,7 +32,7 @@ Metrics:
   cpu-per-op          CPU time of all replicas per operation
   fsyncs-per-op       one replica's fsyncs per operation
   failover            time without a successful write after a fault
-  catch-up            time from a replica's restart until it is ready
+  catch-up            time from a fault's end until its replica has caught up
   election-time       median time from a leader crash until a new leader
   delivery-latency    median time from a send until a member has the message
   max-rate            the highest rate that `telegraft find-max` found";

@@ -13,7 +13,7 @@ use serde_json::Value;
 use telegraft_formats::results::stress::{Situation, StressVerdict};
 use telegraft_formats::results::{
     ClusterLine, ElectionRow, Environment, EventRow, FailureRow, GeneratorRow, IntervalRow,
-    LaterEnvironment, ProbeRow, Row, RunLine, RunRow, StageRow,
+    LaterEnvironment, PositionRow, ProbeRow, Row, RunLine, RunRow, StageRow,
 };
 use telegraft_formats::workload::trace::Recording;
 use telegraft_formats::workload::{Kind, Step};
@@ -128,6 +128,8 @@ fn the_page_has_the_columns_of_the_csv_files() {
     assert_eq!(names(&elections), ElectionRow::columns());
     let generators = documented_columns("generators.csv");
     assert_eq!(names(&generators), GeneratorRow::columns());
+    let positions = documented_columns("positions.csv");
+    assert_eq!(names(&positions), PositionRow::columns());
     let failures = documented_columns("failures.csv");
     assert_eq!(names(&failures), FailureRow::columns());
     check_columns::<ProbeRow>(&[search]);

@@ -24,6 +24,7 @@ mod exam;
 mod failed_runs;
 mod failover;
 mod fault_links;
+mod fault_metrics;
 mod find_max;
 mod generators;
 mod guides;

@@ -100,7 +100,11 @@ pub(crate) fn effect_metrics<'g>(
     curve: &[&'g Group<'g>],
     setting: Setting,
 ) -> Vec<(Metric, Vec<&'g Group<'g>>)> {
-    let leading = curve[0].leading_metric();
+    let mut leading = curve[0].leading_metric();
+    let has_no_outage = |group: &&Group<'_>| group.pooled(ALL, Metric::Outage).known().is_none();
+    if leading == Metric::Outage && curve.iter().all(has_no_outage) {
+        leading = curve[0].load_metric();
+    }
     let mut points = curve.to_vec();
     if matches!(leading, Metric::Response(_) | Metric::DeliveryLatency) {
         points.retain(|group| !group.is_overloaded());

@@ -38,7 +38,7 @@ pub(crate) enum Metric {
     ElectionTime,
     /// The median time from a send until a member of the room has the message, in microseconds.
     DeliveryLatency,
-    /// The longest time from the start of a restarted replica until it is ready, in milliseconds.
+    /// The longest time from the end of a fault until its replica has caught up, in milliseconds.
     CatchUp,
     /// The Raft messages that all replicas sent per operation of any kind.
     MessagesPerOp,

@@ -17,6 +17,21 @@ pub(crate) struct Cluster {
     pub(crate) leader_cores: Option<Rate>,
     /// The metrics of the leader's consensus actor.
     pub(crate) actor: ActorMetrics,
+    /// The lag of all replicas but the leader, at the end of each second.
+    pub(super) lag_samples: Vec<LagSample>,
+}
+
+/// How far one replica was behind the leader at one time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LagSample {
+    pub(crate) second: u64,
+    pub(crate) replica: u64,
+    /// The entries by which its log was shorter.
+    pub(crate) lag_entries: u64,
+    /// The committed entries that it had not applied; none without a leader.
+    pub(crate) stale_entries: Option<u64>,
+    /// The age of the oldest such entry; none if the samples are too far apart to show it.
+    pub(crate) stale_ms: Option<u64>,
 }
 
 /// The metrics of the consensus actor, over the leader's seconds. Older results have none of these
@@ -85,11 +100,6 @@ pub(crate) struct ReplicaTotals {
     pub(crate) log_bytes: Option<Rate>,
     /// fdatasyncs of its log; none if they were never known.
     pub(crate) fdatasyncs: Option<Rate>,
-    /// Entries that were missing from its log, compared with the longest log.
-    pub(crate) lag_entries: Option<MedianAndMax>,
-    /// Entries that the leader had committed and this replica had not applied. The seconds in which
-    /// it led itself are left out.
-    pub(crate) stale_entries: Option<MedianAndMax>,
     /// Raft messages that it sent; none if they were never known.
     pub(crate) raft_messages: Option<Rate>,
     pub(crate) in_any_role: Usage,
@@ -125,23 +135,6 @@ impl Rate {
     }
 }
 
-/// The median and the maximum of a count over the seconds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MedianAndMax {
-    pub(crate) median: u64,
-    pub(crate) max: u64,
-}
-
-impl MedianAndMax {
-    /// Returns the median by nearest rank, and the maximum; none without seconds.
-    fn from_counts(mut seconds: Vec<u64>) -> Option<MedianAndMax> {
-        seconds.sort_unstable();
-        let max = *seconds.last()?;
-        let median = seconds[(seconds.len() - 1) / 2];
-        Some(MedianAndMax { median, max })
-    }
-}
-
 /// The state of one replica in one second of a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct ReplicaSecond {
@@ -151,7 +144,7 @@ pub(crate) struct ReplicaSecond {
     pub(crate) term: Option<u64>,
     pub(crate) commit_index: Option<u64>,
     pub(crate) applied_index: Option<u64>,
-    /// Entries that were missing from its log, compared with the longest log.
+    /// Entries that were missing from its log.
     pub(crate) lag_entries: Option<u64>,
 }
 
@@ -173,20 +166,41 @@ struct SampleColumns {
     anon_bytes: Option<u64>,
     raft_messages: Option<f64>,
     actor: ActorSample,
+    last_index: Option<u64>,
     state: ReplicaSecond,
+}
+
+impl SampleColumns {
+    /// Returns `None` for the leader, and for a replica that did not respond.
+    fn lag_behind(&self, leader: Option<&SampleColumns>) -> Option<LagSample> {
+        if leader.is_some_and(|leader| leader.replica == self.replica) {
+            return None;
+        }
+        let last_index = self.last_index?;
+        // The end of the leader's log when this replica responded. The leader's own response may
+        // have come later. Earlier versions recorded the lag behind any response, however late.
+        let mut log_end = last_index.saturating_add(self.state.lag_entries?);
+        if let Some(leaders_last) = leader.and_then(|leader| leader.last_index) {
+            log_end = log_end.min(leaders_last);
+        }
+        let committed = leader.and_then(|leader| leader.state.commit_index);
+        let stale_entries = committed
+            .zip(self.state.applied_index)
+            .map(|(committed, applied)| committed.min(log_end).saturating_sub(applied));
+        Some(LagSample {
+            second: self.state.second.into(),
+            replica: self.replica,
+            lag_entries: log_end.saturating_sub(last_index),
+            stale_entries,
+            stale_ms: None,
+        })
+    }
 }
 
 /// The rows of one run, in any order.
 #[derive(Debug, Default)]
 pub(crate) struct RunRows {
     rows: Vec<SampleColumns>,
-}
-
-/// The values of one replica in each second, for the same fields of [`ReplicaTotals`].
-#[derive(Default)]
-struct LagSamples {
-    lag_entries: Vec<u64>,
-    stale_entries: Vec<u64>,
 }
 
 /// A duplicate: a second row for the same replica and second.
@@ -208,6 +222,7 @@ impl RunRows {
             anon_bytes: row.anon_bytes,
             raft_messages: row.raft_messages_per_s(),
             actor: ActorSample::from_row(row),
+            last_index: row.last_index,
             state: ReplicaSecond {
                 second: row.second,
                 role: row.role.known(),
@@ -244,7 +259,6 @@ impl RunRows {
         });
         let mut cluster = Cluster::default();
         let mut seconds: BTreeMap<u64, Vec<ReplicaSecond>> = BTreeMap::new();
-        let mut lags: BTreeMap<u64, LagSamples> = BTreeMap::new();
         let mut last_leader = None;
         for second in rows.chunk_by(|one, other| one.state.second == other.state.second) {
             let has_rates = second
@@ -266,26 +280,10 @@ impl RunRows {
                 add_second(&mut cluster.actor.fsyncs, leader.fdatasyncs);
                 add_second(&mut cluster.leader_cores, leader.cpu_cores);
             }
-            let committed = leader.and_then(|leader| leader.state.commit_index);
             for row in second {
                 cluster.replicas.entry(row.replica).or_default().add(row);
                 seconds.entry(row.replica).or_default().push(row.state);
-                let samples = lags.entry(row.replica).or_default();
-                samples.lag_entries.extend(row.state.lag_entries);
-                if !row.state.leads()
-                    && let Some(committed) = committed
-                    && let Some(applied) = row.state.applied_index
-                {
-                    samples
-                        .stale_entries
-                        .push(committed.saturating_sub(applied));
-                }
-            }
-        }
-        for (id, samples) in lags {
-            if let Some(replica) = cluster.replicas.get_mut(&id) {
-                replica.lag_entries = MedianAndMax::from_counts(samples.lag_entries);
-                replica.stale_entries = MedianAndMax::from_counts(samples.stale_entries);
+                cluster.lag_samples.extend(row.lag_behind(leader));
             }
         }
         ClusterSummary {
@@ -342,7 +340,7 @@ mod tests {
             commit_index: Some(commit),
             applied_index: Some(applied),
             last_index: Some(commit),
-            lag_entries: Some(u64::from(second)),
+            lag_entries: (commit > 0).then(|| 100 * u64::from(second + 1) - commit),
             cpu_cores: Some(0.5),
             anon_bytes: Some(1_000 + u64::from(second)),
             log_bytes_per_s: Some(10.0),
@@ -401,12 +399,18 @@ mod tests {
         assert!((rate.per_s() - 10.0).abs() < 1e-9);
         let replica_2 = &finished.cluster.replicas[&2];
         assert_eq!((replica_2.seconds, replica_2.leader_seconds), (4, 2));
-        let median_and_max = |median, max| Some(MedianAndMax { median, max });
-        assert_eq!(replica_2.lag_entries, median_and_max(1, 3));
-        assert_eq!(replica_2.stale_entries, median_and_max(20, 50));
+        let samples = finished.cluster.lag_samples.iter();
+        let samples: Vec<_> = samples
+            .map(|sample| (sample.replica, sample.lag_entries, sample.stale_entries))
+            .collect();
         assert_eq!(
-            finished.cluster.replicas[&3].stale_entries,
-            median_and_max(40, 40)
+            samples,
+            [
+                (2, 10, Some(20)),
+                (2, 10, Some(50)),
+                (1, 100, Some(100)),
+                (3, 20, Some(40))
+            ]
         );
         assert_eq!(finished.seconds[&2].len(), 4);
     }

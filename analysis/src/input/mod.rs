@@ -8,7 +8,7 @@
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
-//! | `resources.rs`, `catch_up.rs` | a run's CPU, memory and messages, and the catch-up of its replicas |
+//! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
@@ -21,7 +21,6 @@
 //! | `gather.rs` | reading all directories |
 
 pub(crate) mod audit_row;
-mod catch_up;
 pub(crate) mod cluster;
 pub(crate) mod criterion;
 pub(crate) mod data;
@@ -42,5 +41,6 @@ mod drawn_runs;
 mod failures;
 mod gather;
 pub(crate) mod goals;
+mod positions;
 mod read;
 mod subject;

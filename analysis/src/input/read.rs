@@ -11,8 +11,9 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_formats::results::{
-    ElectionRow, EventRow, FailureRow, GeneratorRow, Problem, ReadConsistency, RefusalRow,
-    ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow, for_each_row, searches,
+    ElectionRow, EventRow, FailureRow, GeneratorRow, PositionRow, Problem, ReadConsistency,
+    RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow, for_each_row,
+    searches,
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{JobOptions, Overrides, Suite};
@@ -105,7 +106,17 @@ impl Directory {
         self.add_to_runs(dir, |row: &StageRow| &row.run_id, |run| &mut run.stages);
         self.add_to_runs(dir, |row: &RefusalRow| &row.run_id, |run| &mut run.refusals);
         self.add_to_runs(dir, |row: &EventRow| &row.run_id, |run| &mut run.events);
-        self.runs.iter_mut().for_each(Run::refine_new_leader_time);
+        self.add_to_runs(
+            dir,
+            |row: &PositionRow| &row.run_id,
+            |run| &mut run.positions,
+        );
+        for run in &mut self.runs {
+            // A spreadsheet may have sorted the files by another column.
+            run.events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+            run.positions.sort_by_key(|position| position.at_ms);
+            run.refine_new_leader_time();
+        }
         self.add_to_runs(
             dir,
             |row: &ElectionRow| &row.run_id,

@@ -6,8 +6,8 @@ use std::time::Duration;
 use telegraft_formats::results::cause::{Cause, causes};
 use telegraft_formats::results::{
     ArrivalModel, AuditResult, ElectionRow, EventKind, EventRow, GeneratorRow, LAST_WRITE,
-    Latencies, LatencyUs, LogStorage, Measurement, OrOther, Percentile, RefusalRow, RunLine,
-    RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
+    Latencies, LatencyUs, LogStorage, Measurement, OrOther, Percentile, PositionRow, RefusalRow,
+    RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
 };
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::FaultTarget;
@@ -44,11 +44,12 @@ pub(crate) const JITTER_MS: f64 = 50.0;
 /// The longest time without a successful write after a fault.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Outage {
+    /// It is 0 if the fault caused no outage.
     pub(crate) ms: f64,
     /// Whether writes never succeeded again. The time is then only a lower bound.
     pub(crate) is_unended: bool,
-    /// Whether the time is only an ordinary gap between writes, so that the fault caused no outage.
-    pub(crate) is_ordinary: bool,
+    /// The longest gap between writes after the fault, even if it is an ordinary one.
+    pub(crate) gap_ms: f64,
 }
 
 /// A run.
@@ -69,8 +70,10 @@ pub(crate) struct Run {
     pub(crate) stages: Vec<StageRow>,
     /// The refused requests by their reason; empty if there were none, and in older results.
     pub(crate) refusals: Vec<RefusalRow>,
-    /// Faults and changes of leader, in the file's order.
+    /// Faults and changes of leader, in the order of time.
     pub(crate) events: Vec<EventRow>,
+    /// The replicas' log positions in the order of time. Only runs with faults have them.
+    pub(crate) positions: Vec<PositionRow>,
     /// The elections after the load.
     pub(crate) elections: Vec<ElectionRow>,
     /// Each generator's own metrics; empty unless the job had several.
@@ -219,9 +222,9 @@ impl Run {
             && !self.events.iter().any(stops_leader)
             && ms <= OUTAGE_FACTOR * self.ordinary_gap_ms() + JITTER_MS;
         Some(Outage {
-            ms,
+            ms: if is_ordinary { 0.0 } else { ms },
             is_unended,
-            is_ordinary,
+            gap_ms: ms,
         })
     }
 

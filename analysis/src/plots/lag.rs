@@ -35,7 +35,7 @@ pub(crate) struct Replica {
 pub(crate) struct Second {
     /// Seconds since the measurement began.
     pub(crate) at_s: f64,
-    /// The number of entries in the longest log that this replica lacks.
+    /// The number of entries in the leader's log that this replica lacks.
     pub(crate) lag_entries: Option<f64>,
     /// The leader's commit index minus this replica's applied index.
     pub(crate) stale_entries: Option<f64>,
@@ -116,8 +116,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
 
 fn caption(commit_rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String> {
     let mut caption = vec![
-        "Lag: entries behind the longest log in a poll. If a paused replica responds late, the \
-         others appear to lag. Staleness: committed entries that a replica has not applied."
+        "Lag: entries behind the leader's log. Staleness: committed entries that a replica has not applied."
             .to_owned(),
     ];
     if let Some(commit_rate) = commit_rate {

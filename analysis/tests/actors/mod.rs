@@ -93,12 +93,14 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         run_id: run.run_id.clone(),
         replica: 2,
         role: "follower".into(),
+        last_index: Some(0),
         lag_entries: Some(overload.lag_entries),
         ..ClusterRow::default()
     };
     let leader = ClusterRow {
         replica: 1,
         role: "leader".into(),
+        last_index: Some(overload.lag_entries),
         lag_entries: Some(0),
         fdatasyncs_per_s: Some(250.0),
         mailbox_depth_p99: Some(60),

@@ -1,5 +1,7 @@
 //! Outages, failed runs, and audits that were not possible.
 
+mod lag;
+
 use std::fs;
 use std::path::Path;
 
@@ -12,6 +14,7 @@ use tempfile::TempDir;
 
 use crate::fixtures::{Variant, sweep};
 use crate::paper::paper;
+use crate::query::{query, table};
 use crate::set_run_column;
 
 const FIRST_RUN: &str = "variant-0-t1";
@@ -108,11 +111,26 @@ fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
         let dir = with_fault("kill", target, &[run(3, write_ms, gap_ms)]);
         set_run_column(dir.path(), FIRST_RUN, "gap_before_fault_ms", gap_before_ms);
         let row = &json(dir.path())["tables"]["failover"]["rows"][0];
-        assert_eq!(row["failover_ms"].as_f64(), Some(gap_ms.into()));
+        let outage_ms = if is_outage { gap_ms.into() } else { 0.0 };
+        assert_eq!(row["failover_ms"].as_f64(), Some(outage_ms));
+        let queried = &table(&query(dir.path()), "", "", "failover")[0];
+        assert_eq!(queried["failover_ms"].as_f64(), Some(outage_ms));
         assert_eq!(row["outages"] != 0, is_outage, "{row}");
         let text = paper(dir.path())("abstract").replace('~', " ");
         assert_eq!(numbers(&text).contains(&gap_ms), is_outage, "{text}");
     }
+}
+
+#[test]
+fn ordinary_gaps_have_no_effect_on_the_outage() {
+    let dir = with_fault("kill", "follower", &[run(3, 100, 107), run(3, 300, 304)]);
+    let json = json(dir.path());
+    assert!(!json["effects"].to_string().contains("failover_ms"));
+    let effects = json["tables"]["effects"]["rows"].to_string();
+    assert!(
+        !effects.contains("outage") && effects.contains("throughput"),
+        "{effects}"
+    );
 }
 
 #[test]

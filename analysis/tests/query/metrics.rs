@@ -179,21 +179,3 @@ fn a_metric_not_measured_on_every_replica_has_no_value() {
         }
     }
 }
-
-#[test]
-fn catch_up_lasts_from_a_replicas_start_until_it_is_ready() {
-    let events = [
-        "2.0,start,1",
-        "2.1,start,2",
-        "2.2,ready,2",
-        "2.75,ready,1",
-        "6.0,start,3",
-    ];
-    // The run ends after 10 s, before replica 3 is ready.
-    for (count, ms, is_lower_bound) in [(4, 750.0, false), (5, 4_000.0, true)] {
-        let dir = results_with_rows("events.csv", "at_s,event,replica", &events[..count]);
-        let row = &table(&query(dir.path()), "", "", "catch-up")[0];
-        assert_near(&row["catch_up_ms"], ms);
-        assert_eq!(has_flag(row, "lower bound"), is_lower_bound);
-    }
-}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
-use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::results::{EventKind, EventRow, PositionRow};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 use telegraft_generator::driver::Driver;
 use telegraft_generator::engine::Stop;
@@ -14,6 +14,7 @@ use telegraft_generator::engine::recorder::Window;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use super::positions::PositionPoller;
 use super::{FaultEdge, FaultError, Injector};
 use crate::launch::{Launcher, ResourceUsage};
 
@@ -48,6 +49,8 @@ pub(crate) struct Injected {
     pub(crate) members: Vec<Replica>,
     /// The faults and their ends.
     pub(crate) events: Vec<EventRow>,
+    /// The replicas' log positions; empty without faults, or if the system reports none.
+    pub(crate) positions: Vec<PositionRow>,
     /// The faults as text for the user.
     pub(crate) notes: Vec<String>,
 }
@@ -91,6 +94,11 @@ pub(crate) async fn inject(
     } else {
         None
     };
+    let poller = if !faults.is_empty() && driver.has_http_reads() {
+        Some(PositionPoller::start(run_id, window, cluster.replicas()))
+    } else {
+        None
+    };
     let mut running = sleep_unless_stopped(window.from, stop).await;
     let cpu_before = if host_measurement.is_none() {
         cluster.cpu_s()
@@ -100,6 +108,7 @@ pub(crate) async fn inject(
     let mut injection = Injection {
         driver,
         injector: Injector::new(cluster, run_id, window.from),
+        poller,
         active: BTreeMap::new(),
         non_voters: BTreeSet::new(),
         readiness_tasks: JoinSet::new(),
@@ -166,7 +175,14 @@ pub(crate) async fn inject(
             injection.watch_election(began);
         }
         let at = time_text(fault.at, began - window.from);
-        notes.push(format!("{} replica {id} at {at}", fault.action.label()));
+        let mut note = format!("{} replica {id} at {at}", fault.action.label());
+        let remaining = window.to.saturating_duration_since(began);
+        if let Some(lasts) = fault.lasts
+            && lasts > remaining + LATE_THRESHOLD
+        {
+            note += &format!(", for {:.1}s instead of {lasts:?}", remaining.as_secs_f64());
+        }
+        notes.push(note);
     }
     if running {
         sleep_unless_stopped(window.to, stop).await;
@@ -178,6 +194,10 @@ pub(crate) async fn inject(
             cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
             hosts: Vec::new(),
         },
+    };
+    let positions = match injection.poller.take() {
+        Some(poller) => poller.finish().await,
+        None => Vec::new(),
     };
     // The clients' last operations are still in flight, so a killed replica stays down for now.
     for (index, fault) in injection.active.clone() {
@@ -199,6 +219,7 @@ pub(crate) async fn inject(
         down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
         events: injection.injector.events,
+        positions,
         notes,
     })
 }
@@ -207,6 +228,7 @@ pub(crate) async fn inject(
 struct Injection<'a> {
     driver: &'static dyn Driver,
     injector: Injector<'a>,
+    poller: Option<PositionPoller>,
     /// The faults that have not ended, by their indexes.
     active: BTreeMap<usize, ActiveFault>,
     /// The replicas that others have replaced, and new ones that do not vote yet.
@@ -380,6 +402,9 @@ impl Injection<'_> {
         let admitted = self.driver.admit(&others, &replica, replaced);
         let admitted = admitted.ok_or(FaultError::FixedMembers)?;
         self.non_voters.insert(replica.id);
+        if let Some(poller) = &mut self.poller {
+            poller.add(replica.clone());
+        }
         self.readiness_tasks.spawn(async move {
             admitted.await;
             ReplicaEvent {

@@ -266,8 +266,6 @@ impl ScrapedRows {
         let before = self.last_round.as_ref().map(|last| &last.scrapes);
         self.changes.observe_checkpoints(before, &round);
         if let Some(second) = round_number.checked_sub(1) {
-            let scrapes = round.iter().flatten();
-            let highest_last_index = scrapes.map(|scrape| scrape.status.last_index).max();
             for (index, scrape) in round.iter().enumerate() {
                 // Rates need the scrape at the start of this second.
                 let earlier = match &self.last_round {
@@ -277,12 +275,9 @@ impl ScrapedRows {
                     _ => None,
                 };
                 let row = match scrape {
-                    Some(scrape) => scrape.row(
-                        &self.run_id,
-                        second,
-                        highest_last_index.unwrap_or(0),
-                        earlier,
-                    ),
+                    Some(scrape) => {
+                        scrape.row(&self.run_id, second, scrape.lag_entries(&round), earlier)
+                    }
                     None => ClusterLine::new(unreachable_row(&self.run_id, second), None),
                 };
                 if row.refusals_per_s.is_some()

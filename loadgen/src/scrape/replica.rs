@@ -7,6 +7,7 @@ use telegraft_cluster::http::NodeStatus;
 use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole, SCHEMA_VERSION};
 use tokio::time::{Instant, sleep};
 
+use super::Round;
 use super::metrics::Metrics;
 
 /// The longest accepted response in bytes. `/metrics` has about ten thousand.
@@ -15,11 +16,16 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The pause before a refused request is sent again.
 const RETRY_DELAY: Duration = Duration::from_millis(5);
 
+/// Responses that arrive within this time count as simultaneous.
+const SIMULTANEOUS: Duration = Duration::from_millis(50);
+
 /// The responses of a replica.
 #[derive(Clone, Debug)]
 pub(super) struct Scrape {
     /// When the metrics arrived.
     pub(super) at: Instant,
+    /// When the status arrived.
+    status_at: Instant,
     pub(super) role: ReplicaRole,
     pub(super) status: NodeStatus,
     pub(super) metrics: Metrics,
@@ -45,6 +51,7 @@ impl Scrape {
                 response => break response.map_err(failed)?,
             }
         };
+        let status_at = Instant::now();
         // `unreachable` is a word of the result files, and no replica reports it.
         let role = match status.role.parse::<ReplicaRole>() {
             Ok(role) if role != ReplicaRole::Unreachable => role,
@@ -58,19 +65,39 @@ impl Scrape {
         }
         Ok(Scrape {
             at: Instant::now(),
+            status_at,
             role,
             status,
             metrics: Metrics::parse(&String::from_utf8_lossy(&metrics)),
         })
     }
 
-    /// Returns the row of the second from the scrape `earlier` to this one. `highest_last_index` is
-    /// the highest last index of all replicas.
+    /// Returns how many entries this replica lacked when it responded, compared with the newest
+    /// leader's log, or else with the longest. A later response may have entries that did not exist
+    /// yet.
+    pub(super) fn lag_entries(&self, round: &Round) -> u64 {
+        let reference = round
+            .iter()
+            .flatten()
+            .filter(|other| other.status_at <= self.status_at + SIMULTANEOUS)
+            .max_by_key(|other| (other.led_term(), other.status.last_index))
+            .unwrap_or(self);
+        reference
+            .status
+            .last_index
+            .saturating_sub(self.status.last_index)
+    }
+
+    fn led_term(&self) -> Option<u64> {
+        (self.role == ReplicaRole::Leader).then_some(self.status.term)
+    }
+
+    /// Returns the row of the second from the scrape `earlier` to this one.
     pub(super) fn row(
         &self,
         run_id: &str,
         second: u32,
-        highest_last_index: u64,
+        lag_entries: u64,
         earlier: Option<&Scrape>,
     ) -> ClusterLine {
         let status = &self.status;
@@ -81,7 +108,7 @@ impl Scrape {
             commit_index: Some(status.commit_index),
             applied_index: Some(status.applied_index),
             last_index: Some(status.last_index),
-            lag_entries: Some(highest_last_index.saturating_sub(status.last_index)),
+            lag_entries: Some(lag_entries),
             anon_bytes: self.metrics.anon_bytes,
             ..unreachable_row(run_id, second)
         };

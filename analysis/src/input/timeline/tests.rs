@@ -220,7 +220,7 @@ fn reading_a_directory_yields_timelines_and_cluster_totals() {
         seconds: 2,
     });
     assert_eq!((follower.log_bytes, follower.fdatasyncs), (rate, None));
-    assert_eq!(follower.stale_entries.map(|stale| stale.max), Some(9));
+    assert_eq!(sums.lag_samples[0].stale_entries, Some(9));
     assert_eq!(sums.replicas[&2].leader_seconds, 2);
 }
 

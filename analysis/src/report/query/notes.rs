@@ -1,5 +1,7 @@
 //! Writes the caption and notes of a table or plot: its operation, filters and flagged values.
 
+use telegraft_formats::results::PositionRow;
+
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, partition};
 use super::selection::Selection;
@@ -105,6 +107,15 @@ impl Selection<'_> {
             annotations
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
+        }
+        if metrics
+            .iter()
+            .any(|metric| metric.run_metric == Some(Metric::CatchUp))
+        {
+            annotations.notes.push(Text::plain(format!(
+                "Catch-up times have a resolution of {} ms.",
+                PositionRow::POLL_INTERVAL_MS
+            )));
         }
         if let Some(note) = self.missing_reference_note() {
             annotations.notes.push(note);

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use telegraft_formats::results::PositionRow;
 use telegraft_formats::systems::Promise;
 
 use super::results::failover::election_timeout;
-use crate::input::cluster::ReplicaSecond;
+use crate::input::cluster::LagSample;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::plots::{self, Colour, MAX_LINES};
@@ -95,35 +96,28 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
         .into_iter()
         .filter(|run| !is_short(run))
     {
-        let Some(timeline) = run
-            .timeline
-            .as_ref()
-            .filter(|timeline| timeline.replicas.len() > 1)
-        else {
+        let mut by_replica: BTreeMap<u64, Vec<LagSample>> = BTreeMap::new();
+        for sample in run.lag_samples() {
+            by_replica.entry(sample.replica).or_default().push(sample);
+        }
+        if by_replica.is_empty() {
             continue;
-        };
-        let commits = leader_commits(timeline.replicas.values().flatten());
-        // A replica that always led was never behind.
-        let was_follower = |seconds: &[ReplicaSecond]| seconds.iter().any(|second| !second.leads());
-        let followers = timeline
-            .replicas
-            .iter()
-            .filter(|(_, seconds)| was_follower(seconds));
-        let mut followers: Vec<_> = followers.collect();
+        }
+        let mut followers: Vec<_> = by_replica.into_iter().collect();
         let follower_count = followers.len();
-        followers.sort_by_key(|(_, seconds)| {
-            Reverse(seconds.iter().map(|second| second.lag_entries).max())
+        followers.sort_by_key(|(_, samples)| {
+            Reverse(samples.iter().map(|sample| sample.lag_entries).max())
         });
         followers.truncate(MAX_LINES);
-        followers.sort_by_key(|(id, _)| **id);
+        followers.sort_by_key(|(id, _)| *id);
         let replicas = followers
             .into_iter()
-            .map(|(id, seconds)| plots::lag::Replica {
+            .map(|(id, samples)| plots::lag::Replica {
                 label: format!("replica {id}"),
-                colour: colours::of_replica(*id),
-                seconds: seconds
-                    .iter()
-                    .map(|second| lag_point(second, &commits))
+                colour: colours::of_replica(id),
+                seconds: samples
+                    .chunk_by(|a, b| a.second == b.second)
+                    .map(highest_lag)
                     .collect(),
             });
         let mut input = plots::lag::Lag {
@@ -136,6 +130,14 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             marks: marks(run),
         };
         let mut caption = "Replication lag of each follower, polled every second.".to_owned();
+        if !run.positions.is_empty() {
+            // Faults make the commit rate uneven, so it cannot convert entries to time.
+            input.commits_per_s = None;
+            caption = format!(
+                "The highest replication lag of each follower in each second, polled every {} ms.",
+                PositionRow::POLL_INTERVAL_MS
+            );
+        }
         if follower_count > MAX_LINES {
             caption += &format!(
                 " Of {follower_count} followers, the plot has the {MAX_LINES} that lagged most."
@@ -149,41 +151,13 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
     figures
 }
 
-/// Ordered by term first, so that the newer of two leaders decides.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Commit {
-    term: Option<u64>,
-    index: u64,
-}
-
-/// Returns the leader's commit index in each second.
-fn leader_commits<'a>(seconds: impl Iterator<Item = &'a ReplicaSecond>) -> BTreeMap<u32, Commit> {
-    let mut commits: BTreeMap<u32, Commit> = BTreeMap::new();
-    for second in seconds.filter(|second| second.leads()) {
-        if let Some(index) = second.commit_index {
-            let latest = commits.entry(second.second).or_default();
-            *latest = (*latest).max(Commit {
-                term: second.term,
-                index,
-            });
-        }
-    }
-    commits
-}
-
-fn lag_point(second: &ReplicaSecond, commits: &BTreeMap<u32, Commit>) -> plots::lag::Second {
-    let at_s = f64::from(second.second);
-    if second.leads() {
-        return plots::lag::Second {
-            at_s,
-            lag_entries: None,
-            stale_entries: None,
-        };
-    }
-    let indexes = commits.get(&second.second).zip(second.applied_index);
+/// Returns the point for one replica's samples in one second.
+fn highest_lag(samples: &[LagSample]) -> plots::lag::Second {
+    let lag = samples.iter().map(|sample| sample.lag_entries);
+    let stale = samples.iter().filter_map(|sample| sample.stale_entries);
     plots::lag::Second {
-        at_s,
-        lag_entries: second.lag_entries.map(|entries| entries as f64),
-        stale_entries: indexes.map(|(commit, applied)| commit.index.saturating_sub(applied) as f64),
+        at_s: samples[0].second as f64,
+        lag_entries: lag.max().map(|entries| entries as f64),
+        stale_entries: stale.max().map(|entries| entries as f64),
     }
 }

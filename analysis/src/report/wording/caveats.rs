@@ -107,12 +107,13 @@ pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> Str
     format!("{} ({})", group.config().workload, words.join(", "))
 }
 
-/// Returns the maximum replication lag in entries, sampled once a second.
+/// Returns the maximum replication lag in entries.
 pub(crate) fn lag(run: &Run) -> Option<u64> {
-    let replicas = run.cluster.as_ref()?.replicas.values();
-    replicas
-        .filter_map(|replica| Some(replica.lag_entries?.max))
-        .max()
+    if !run.has_complete_lag() {
+        return None;
+    }
+    let samples = run.lag_samples();
+    samples.iter().map(|sample| sample.lag_entries).max()
 }
 
 /// Names the configuration in which a replica was furthest behind without a fault, if any was far

@@ -29,6 +29,9 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     results.append_cluster_lines(&facts.scraped.cluster)?;
     results.append_stages(&facts.scraped.stages)?;
     results.append_if_any(&facts.scraped.refusals)?;
+    if let Some(injected) = &facts.injected {
+        results.append_if_any(&injected.positions)?;
+    }
     results.append_events(&derived.events)?;
     // `runs.csv` comes last: if a run has its lines there, it has all other results too.
     results.append_lines(&derived.lines)

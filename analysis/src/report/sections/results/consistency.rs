@@ -1,7 +1,8 @@
 //! Whether all replicas hold the same messages, including all acknowledged ones.
 
+use telegraft_formats::results::PositionRow;
+
 use crate::groups::group::Group;
-use crate::input::cluster::{MedianAndMax, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
@@ -103,11 +104,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 }
 
 const CAPTION: &str = "\
-Replication lag, sampled once a second. The samples miss shorter peaks, such as the backlog of a restarted replica. \
-*Lag*: entries behind the longest log in a poll. If a paused replica responds late, the others appear to lag. *Stale*: \
-committed entries that the follower has not applied, which its `local` reads do not see. Each value is that \
-of the worst follower in any trial: *p50* is its median sample, *max* its highest. Milliseconds are computed \
-from the send rate. *Leader changes* are those under load, without timed elections, summed over the trials.";
+*Lag*: entries by which a replica's log is shorter than the leader's. *Stale*: committed entries that it has \
+not applied yet. *p50* and *max* are over the samples of all trials and of all replicas but the current leader. \
+*Leader changes* are those under load, without timed elections, summed over the trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
@@ -122,49 +121,78 @@ const COLUMNS: [Column; 9] = [
 ];
 
 fn sampled_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let has_lag = |run: &&Run| {
-        let mut replicas = run
-            .cluster
-            .iter()
-            .flat_map(|cluster| cluster.replicas.values());
-        replicas.any(|replica| replica.lag_entries.is_some())
-    };
+    let has_lag = |run: &&Run| run.cluster.is_some() || !run.positions.is_empty();
     // A run of less than a second may have no sample.
     let is_sampled =
         |group: &Group<'_>| group.config().duration_s >= 1.0 || group.runs.iter().any(has_lag);
     context.select(|group| !group.is_null_system() && !group.is_stress() && is_sampled(group))
 }
 
+/// Says how the runs were sampled.
+fn caption(groups: &[&Group<'_>]) -> String {
+    let runs = || groups.iter().flat_map(|group| &group.valid_runs);
+    let has_polled = runs().any(|run| !run.positions.is_empty());
+    let has_scraped = runs().any(|run| run.positions.is_empty() && run.cluster.is_some());
+    let mut caption = CAPTION.to_owned();
+    if has_polled {
+        caption += &format!(
+            " Runs with faults are sampled every {} ms. A stopped replica counts with its last position, \
+             and milliseconds are the age of the oldest stale entry.",
+            PositionRow::POLL_INTERVAL_MS
+        );
+    }
+    if has_scraped {
+        caption += if has_polled { " Other runs" } else { " Runs" };
+        caption +=
+            " are sampled once a second, and their milliseconds are computed from the send rate.";
+    }
+    caption
+}
+
+/// The samples of all valid trials of a configuration.
+#[derive(Default)]
+struct PooledLag {
+    lag_entries: Vec<u64>,
+    stale_entries: Vec<u64>,
+    stale_ms: Vec<f64>,
+}
+
+impl PooledLag {
+    fn new(group: &Group<'_>) -> PooledLag {
+        let mut pooled = PooledLag::default();
+        let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
+        let runs = group.valid_runs.iter().filter(|run| run.has_complete_lag());
+        for sample in runs.flat_map(|run| run.lag_samples()) {
+            pooled.lag_entries.push(sample.lag_entries);
+            pooled.stale_entries.extend(sample.stale_entries);
+            if let Some(ms) = sample.stale_ms {
+                pooled.stale_ms.push(ms as f64);
+            } else if let Some((entries, rate)) = sample.stale_entries.zip(sends_per_s) {
+                pooled.stale_ms.push(entries as f64 / rate * 1000.0);
+            }
+        }
+        pooled
+    }
+}
+
+/// Returns the median by nearest rank, and the maximum.
+fn median_and_max(mut samples: Vec<u64>) -> [Cell; 2] {
+    samples.sort_unstable();
+    match samples.last() {
+        Some(&max) => [samples[(samples.len() - 1) / 2], max].map(Cell::count),
+        None => [Cell::Unknown, Cell::Unknown],
+    }
+}
+
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let mut table = context.table(
-        TableId::Consistency,
-        CAPTION,
-        &sampled_groups(context),
-        &COLUMNS,
-    );
-    for group in sampled_groups(context) {
-        let clusters: Vec<_> = group
-            .valid_runs
-            .iter()
-            .flat_map(|run| &run.cluster)
-            .collect();
-        let replicas = || {
-            clusters
-                .iter()
-                .flat_map(|cluster| cluster.replicas.values())
-        };
-        let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
-        let worst = |samples: fn(&ReplicaTotals) -> Option<MedianAndMax>,
-                     statistic: fn(MedianAndMax) -> u64| {
-            followers().filter_map(samples).map(statistic).max()
-        };
-        let lag = |statistic| worst(|replica| replica.lag_entries, statistic);
-        let stale = |statistic| worst(|replica| replica.stale_entries, statistic);
-        let cell = |entries: Option<u64>| entries.map_or(Cell::Unknown, Cell::count);
-        let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
-        let stalest = stale(|samples| samples.max).zip(sends_per_s);
-        let stale_ms = stalest.map(|(entries, rate)| entries as f64 / rate * 1000.0);
+    let groups = sampled_groups(context);
+    let mut table = context.table(TableId::Consistency, &caption(&groups), &groups, &COLUMNS);
+    for group in &groups {
+        let pooled = PooledLag::new(group);
+        let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
+        let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
+        let is_scraped = group.valid_runs.iter().any(|run| run.cluster.is_some());
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let changes = group.valid_runs.iter().map(|run| run.leader_changes());
         table.row(vec![
@@ -174,13 +202,21 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Audit::Skipped => Audit::Skipped.cell(),
                 _ => Cell::Of(audited as u64, group.runs.len() as u64),
             },
-            Cell::count(changes.fold(0, u64::saturating_add)).only_if(!clusters.is_empty()),
-            cell(lag(|samples| samples.median)),
-            cell(lag(|samples| samples.max)),
-            cell(stale(|samples| samples.median)),
-            cell(stale(|samples| samples.max)),
-            Cell::number(stale_ms),
+            Cell::count(changes.fold(0, u64::saturating_add)).only_if(is_scraped),
+            lag_p50,
+            lag_max,
+            stale_p50,
+            stale_max,
+            Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
         ]);
+    }
+    // Users' documents may name the columns of such runs, so they stay even if they are empty.
+    let mut runs = groups.iter().flat_map(|group| &group.valid_runs);
+    if runs.any(|run| run.cluster.is_some() && !run.has_complete_lag()) {
+        table.notes.push(Text::plain(
+            "Without positions.csv, the lag is unknown if a replica was killed or paused.",
+        ));
+        return table;
     }
     table.without_empty_columns()
 }

@@ -21,7 +21,7 @@ const CAPTION: &str =
 
 /// Follows the caption if writes continued in a trial.
 const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault. \
-    Gaps before and after a fault are maxima over different periods, so their ratio is not the fault's effect.";
+    The other trials count as 0 ms.";
 
 /// Follows the caption if the time until a new leader was measured.
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
@@ -68,7 +68,7 @@ pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
 /// The number of trials in which the fault stopped the writes.
 fn trials_with_outage(group: &Group<'_>) -> usize {
     group
-        .per_trial(|run| run.outage().filter(|gap| !gap.is_ordinary))
+        .per_trial(|run| run.outage().filter(|outage| outage.ms > 0.0))
         .len()
 }
 
@@ -354,8 +354,8 @@ fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
 fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let fault = faults(group);
     let cluster = replicas(context, group);
-    let range = span(trial_outages_ms(group), sig3)?;
     if !is_outage(group) {
+        let range = span(group.per_trial(|run| Some(run.outage()?.gap_ms)), sig3)?;
         let text = format!("After {fault} in a cluster of {cluster}, writes continued");
         return Some(format!(
             "{} The longest gap between writes was {range} ms per trial.",
@@ -365,6 +365,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let mut time = format!("{}{} ms", bound_prefix(group), rounded(outage_ms(group)?));
     let trials = spread(trial_outages_ms(group))?;
     if sig3(trials.min) != sig3(trials.max) && unrecovered_trials(group) == 0 {
+        let range = span(trial_outages_ms(group), sig3)?;
         time = format!("{range} ms, {time} on average");
     }
     let timeout =

@@ -37,8 +37,8 @@ pub struct ClusterRow {
     pub applied_index: Option<u64>,
     /// The index of the last entry in the replica's log.
     pub last_index: Option<u64>,
-    /// Entries that are missing from the replica's log, compared with the longest log in this
-    /// second.
+    /// Entries that are missing from the replica's log, compared with the leader's log, or else
+    /// with the longest.
     pub lag_entries: Option<u64>,
     /// Cores that the process used.
     pub cpu_cores: Option<f64>,

@@ -146,13 +146,12 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     });
     let mut notes = Vec::new();
     for same_fault in &kinds {
-        let mut note = format!(
-            "Write outage: the longest gap between writes after {}",
-            failover::faults(same_fault[0])
-        );
-        if !failover::is_outage(same_fault[0]) {
-            note += "; writes continued as before";
-        }
+        let faults = failover::faults(same_fault[0]);
+        let mut note = if failover::is_outage(same_fault[0]) {
+            format!("Write outage: the longest gap between writes after {faults}")
+        } else {
+            format!("After {faults}, writes continued without an outage")
+        };
         if kinds.len() > 1 {
             let rows = same_fault.iter().map(|group| label(context, group, None));
             note += &format!(" ({})", join_non_empty(rows, "; "));

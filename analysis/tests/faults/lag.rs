@@ -1,0 +1,219 @@
+//! Known answers for lag and catch-up, from a model of three replicas on virtual time.
+//!
+//! The leader commits one entry per millisecond. A fault stops replica 1, which afterwards gets
+//! `speed` entries per millisecond. So both metrics have a formula that needs no samples.
+
+use std::fs;
+
+use serde_json::Value;
+use telegraft_formats::results::{ClusterRow, ResultDir};
+use tempfile::TempDir;
+
+use super::{FIRST_RUN, append_event, json, run, with_fault, without_faults};
+use crate::query::{query, table};
+
+const FAULT_MS: u64 = 2_000;
+const ELECTION_MS: u64 = 730;
+const RUN_MS: u64 = 10_000;
+const POLL_MS: u64 = 50;
+
+#[derive(Clone, Copy, Debug)]
+struct Model {
+    action: &'static str,
+    target: &'static str,
+    lasts_ms: u64,
+    speed: u64,
+    rtt_ms: u64,
+}
+
+impl Model {
+    fn outage_ms(self) -> u64 {
+        if self.target == "leader" {
+            ELECTION_MS
+        } else {
+            0
+        }
+    }
+
+    fn end_ms(self) -> u64 {
+        FAULT_MS + self.lasts_ms
+    }
+
+    /// The entries that are committed during the fault.
+    fn backlog(self) -> u64 {
+        self.lasts_ms - self.outage_ms()
+    }
+
+    fn committed(self, now: u64) -> u64 {
+        now - now.saturating_sub(FAULT_MS).min(self.outage_ms())
+    }
+
+    /// Returns `role,term,applied_index,last_index`, unless the replica is stopped.
+    fn status(self, replica: u64, now: u64) -> Option<String> {
+        let is_faulty = replica == 1 && (FAULT_MS..self.end_ms()).contains(&now);
+        if is_faulty && self.action != "partition" {
+            return None;
+        }
+        // A partitioned leader does not learn of its successor.
+        let is_first_term = self.target == "leader" && (now < FAULT_MS + ELECTION_MS || is_faulty);
+        let term = if is_first_term { 1 } else { 2 };
+        // Replica 1 leads term 1, and replica 2 term 2.
+        let leads = replica == term;
+        let delay_ms = if leads { 0 } else { self.rtt_ms / 2 };
+        let mut applied = self.committed(now.saturating_sub(delay_ms));
+        if replica == 1 {
+            applied = applied.min(FAULT_MS + self.speed * now.saturating_sub(self.end_ms()));
+        }
+        let role = if leads { "leader" } else { "follower" };
+        Some(format!("{role},{term},{applied},{applied}"))
+    }
+
+    fn results(self) -> TempDir {
+        let gap_ms = u32::try_from(self.outage_ms().max(1)).unwrap();
+        let dir = with_fault(self.action, self.target, &[run(3, self.rtt_ms, gap_ms)]);
+        let end = match self.action {
+            "kill" => "start",
+            "pause" => "resume",
+            _ => "mend",
+        };
+        append_event(
+            dir.path(),
+            &format!("{},{end},1,", self.end_ms() as f64 / 1e3),
+        );
+        let mut text =
+            "schema_version,run_id,at_ms,replica,role,term,applied_index,last_index\n".to_owned();
+        for replica in 1..=3 {
+            for now in (0..RUN_MS).step_by(POLL_MS as usize) {
+                if let Some(status) = self.status(replica, now) {
+                    text += &format!("1,{FIRST_RUN},{},{replica},{status}\n", now + replica);
+                }
+            }
+        }
+        fs::write(dir.path().join("positions.csv"), text).unwrap();
+        dir
+    }
+}
+
+const PAUSE: Model = Model {
+    action: "pause",
+    target: "follower",
+    lasts_ms: 3_000,
+    speed: 4,
+    rtt_ms: 1,
+};
+
+fn lag_row(dir: &TempDir) -> Value {
+    json(dir.path())["tables"]["consistency"]["rows"][0].take()
+}
+
+fn catch_up_row(dir: &TempDir) -> Value {
+    table(&query(dir.path()), "", "", "catch-up").remove(0)
+}
+
+#[test]
+fn lag_and_catch_up_match_the_model_within_one_poll() {
+    for action in ["kill", "pause", "partition"] {
+        for target in ["leader", "follower"] {
+            // The fastest replica has caught up before its first response.
+            for (lasts_ms, speed) in [(1_510, 2), (4_033, 5), (2_777, 1_000)] {
+                let model = Model {
+                    action,
+                    target,
+                    lasts_ms,
+                    speed,
+                    ..PAUSE
+                };
+                let dir = model.results();
+                let lag = lag_row(&dir);
+                let catch_up = catch_up_row(&dir);
+                for (shown, truth) in [
+                    (&lag["lag_max_entries"], model.backlog()),
+                    (&lag["stale_max_entries"], model.backlog()),
+                    (&catch_up["catch_up_ms"], model.backlog() / (speed - 1)),
+                ] {
+                    let error = shown.as_f64().unwrap() - truth as f64;
+                    assert!(
+                        error.abs() <= POLL_MS as f64,
+                        "{model:?}: {shown}, not {truth}"
+                    );
+                }
+                assert_eq!(catch_up["flags"], "", "{model:?}");
+                assert_eq!(lag["lag_p50_entries"], 0, "{model:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn staleness_in_milliseconds_is_the_age_of_the_oldest_missing_entry() {
+    // The replica lacks what the new leader commits, from 2.73 s until 5 s.
+    let model = Model {
+        action: "partition",
+        target: "leader",
+        ..PAUSE
+    };
+    let ms = lag_row(&model.results())["stale_max_ms"].as_f64().unwrap();
+    assert!((ms - 2_270.0).abs() <= POLL_MS as f64, "{ms}");
+}
+
+#[test]
+fn a_distant_replica_catches_up_although_it_always_trails_the_leader() {
+    let row = catch_up_row(
+        &Model {
+            rtt_ms: 200,
+            ..PAUSE
+        }
+        .results(),
+    );
+    assert_eq!(row["flags"], "");
+    // It gains 3 entries per millisecond, until it is 100 behind like the other follower.
+    let ms = row["catch_up_ms"].as_f64().unwrap();
+    assert!((ms - 2_900.0 / 3.0).abs() <= POLL_MS as f64, "{ms}");
+}
+
+#[test]
+fn a_replica_that_is_still_behind_gets_a_lower_bound() {
+    let too_slow = Model { speed: 1, ..PAUSE }.results();
+    let hit_again = PAUSE.results();
+    append_event(hit_again.path(), "5.5,partition,1,follower");
+    for (dir, last_response_ms) in [(too_slow, 4_951.0), (hit_again, 451.0)] {
+        let row = catch_up_row(&dir);
+        assert_eq!(row["catch_up_ms"].as_f64(), Some(last_response_ms));
+        assert!(row["flags"].as_str().unwrap().contains("lower bound"));
+    }
+}
+
+/// Adds the scrapes of a leader and of a follower that lags.
+fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64) {
+    let rows = [(1, "leader", 0), (2, "follower", lag)].map(|(replica, role, lag)| ClusterRow {
+        schema_version: 1,
+        run_id: run_id.to_owned(),
+        replica,
+        role: role.into(),
+        last_index: Some(1_000 - lag),
+        lag_entries: Some(lag),
+        ..ClusterRow::default()
+    });
+    let results = ResultDir::open(dir.path()).unwrap();
+    results.append_cluster(&rows).unwrap();
+}
+
+#[test]
+fn the_median_lag_is_over_the_samples_of_all_trials() {
+    let dir = without_faults(3);
+    for (trial, lag) in [(1, 90), (2, 2), (3, 7)] {
+        append_scrapes(&dir, &format!("variant-0-t{trial}"), lag);
+    }
+    let row = lag_row(&dir);
+    assert_eq!([&row["lag_p50_entries"], &row["lag_max_entries"]], [7, 90]);
+}
+
+#[test]
+fn without_positions_a_restarted_replica_has_neither_metric() {
+    let dir = with_fault("kill", "follower", &[run(3, 1, 1)]);
+    append_event(dir.path(), "4.0,start,1,");
+    append_event(dir.path(), "4.2,ready,1,");
+    append_scrapes(&dir, FIRST_RUN, 8);
+    assert_eq!(catch_up_row(&dir).get("catch_up_ms"), Some(&Value::Null));
+    assert_eq!(lag_row(&dir).get("lag_max_entries"), Some(&Value::Null));
+}
