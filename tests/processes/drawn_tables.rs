@@ -369,7 +369,7 @@ fn drawn_files_give_their_truth_or_advice_that_leads_to_it() {
             "{warnings}"
         );
         assert_eq!(
-            warnings.contains("failed: 3 requests"),
+            warnings.contains("omit 3 requests"),
             case.timeout.is_some(),
             "{warnings}"
         );

@@ -485,6 +485,28 @@ fn printed_commands_show_the_values_of_the_report() {
 }
 
 #[test]
+fn printed_commands_survive_a_dash_and_a_column_named_like_another_metric() {
+    let dir = TempDir::new().unwrap();
+    let table = "clients,goodput,throughput\n2,310.4,412.3\n8,702.9,956.7\n";
+    fs::write(dir.path().join("-O2.csv"), table).unwrap();
+    let done = run(
+        dir,
+        &[
+            "--columns=rate=goodput",
+            "--out=mine-report",
+            "--",
+            "-O2.csv",
+        ],
+    );
+    let page = done.file("report.md");
+    let arguments = page
+        .lines()
+        .find_map(|line| line.strip_prefix("telegraft table"));
+    let shown = done.then(&format!("table {}", arguments.expect(&page)));
+    assert!(shown.contains("703") && shown.contains("957"), "{shown}");
+}
+
+#[test]
 fn columns_named_like_our_own_metrics_and_settings_keep_their_meaning() {
     let done = report(
         "role,time,tps,cpu,memory\ncache,10,90,0.731,517\ncache,60,70,0.457,633\ndb,10,50,0.219,719\n",

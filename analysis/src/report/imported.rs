@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Row as _, RunRow, SCHEMA_VERSION};
-use telegraft_formats::run_table::Choices;
+use telegraft_formats::run_table::{Choices, path_argument};
 
 use super::document::{Block, Document, Text};
 use super::output::summary::styled_blocks;
@@ -35,7 +35,7 @@ impl ForeignReport {
             [only] => only.file_name().unwrap_or_default().display().to_string(),
             several => format!("{} files", several.len()),
         };
-        let files = paths.iter().map(|path| path.display().to_string());
+        let files = paths.iter().map(|path| path_argument(path));
         let inputs = files.chain(choices.arguments()).collect();
         ForeignReport::new(paths, user_table::compose(&table, &name, inputs))
     }

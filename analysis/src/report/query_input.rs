@@ -12,7 +12,8 @@ use crate::input::data::Data;
 impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
-        self.select(self.split(&[OP.to_owned()]), |selection| {
+        let settings = self.settings(&[OP.to_owned()]);
+        self.select(&settings, split_by(&settings), |selection| {
             let mut list = selection.list();
             if self.choices.is_none() {
                 list +=
@@ -27,39 +28,48 @@ impl Query {
 
     /// Makes a table.
     pub fn table(&self, layout: &TableLayout) -> Result<Output, QueryError> {
-        let split = self.split(&[&layout.rows[..], &layout.cols].concat());
-        self.select(split, |selection| table::write(selection, layout))
+        let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
+        self.select(&settings, split_by(&settings), |selection| {
+            table::write(selection, layout)
+        })
     }
 
     /// Draws a plot.
     pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
-        let split = self.split(&[std::slice::from_ref(&layout.x), &layout.series].concat());
+        let settings = self.settings(&[std::slice::from_ref(&layout.x), &layout.series].concat());
+        let split = split_by(&settings);
         if layout.cdf {
-            return self.select(split, |selection| plot::cdf::draw(selection, layout));
+            return self.select(&settings, split, |selection| {
+                plot::cdf::draw(selection, layout)
+            });
         }
         // In a user's file, `time` is a column like any other.
         if self.choices.is_none() && same_name(&layout.x, plot::time::TIME) {
-            return self.select(split.over_time(), |selection| {
+            return self.select(&settings, split.over_time(), |selection| {
                 plot::time::draw(selection, layout)
             });
         }
-        self.select(split, |selection| plot::sweep::draw(selection, layout))
+        self.select(&settings, split, |selection| {
+            plot::sweep::draw(selection, layout)
+        })
     }
 
-    /// Decides how configurations are split into rows, from the dimensions that the query names.
-    fn split(&self, in_layout: &[String]) -> Split {
+    /// Returns the names of the dimensions that the query uses.
+    fn settings(&self, in_layout: &[String]) -> Vec<String> {
         let filters = self.filters.iter().chain(&self.relative_to);
         let names = filters.map(|filter| &filter.setting).chain(in_layout);
-        Split::by(&names.map(String::as_str).collect::<Vec<_>>())
+        names.cloned().collect()
     }
 
     fn select(
         &self,
+        settings: &[String],
         split: Split,
         arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
     ) -> Result<Output, QueryError> {
         if let Some(choices) = &self.choices {
             let mut choices = choices.clone();
+            choices.settings = settings.to_vec();
             for filter in &self.filters {
                 choices
                     .filters
@@ -86,4 +96,9 @@ impl Query {
         let dataset = Results::split(&context, split).with_review(review);
         arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
     }
+}
+
+/// Decides how configurations are split into rows.
+fn split_by(settings: &[String]) -> Split {
+    Split::by(&settings.iter().map(String::as_str).collect::<Vec<_>>())
 }

@@ -45,7 +45,7 @@ fn axes(x: &str, y: &str) -> PlotLayout {
     }
 }
 
-fn svg(query: &Query, layout: &PlotLayout) -> String {
+pub(crate) fn svg(query: &Query, layout: &PlotLayout) -> String {
     String::from_utf8(query.plot(layout).unwrap().bytes).unwrap()
 }
 
@@ -61,7 +61,7 @@ fn texts(query: &Query, layout: &PlotLayout) -> Vec<String> {
         .collect()
 }
 
-fn points(query: &Query, mut layout: PlotLayout) -> Vec<Value> {
+pub(crate) fn points(query: &Query, mut layout: PlotLayout) -> Vec<Value> {
     layout.format = PlotFormat::Json;
     let json: Value = serde_json::from_slice(&query.plot(&layout).unwrap().bytes).unwrap();
     json["points"].as_array().unwrap().clone()

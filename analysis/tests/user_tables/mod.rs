@@ -1,5 +1,8 @@
 //! Refusals and advice for tables that Telegraft has not written.
 
+mod drawn_outcomes;
+mod outcomes;
+mod sample_names;
 mod sets_and_logs;
 
 use std::fs;
@@ -7,6 +10,8 @@ use std::fs;
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::ForeignReport;
 use telegraft_formats::run_table::Choices;
+
+use crate::query::{query, table};
 
 fn report(table: &str) -> Result<String, AnalysisError> {
     let dir = tempfile::tempdir().unwrap();
@@ -41,4 +46,14 @@ fn a_rate_in_another_unit_gets_advice_to_convert_it() {
 fn a_column_that_counts_up_is_suggested_as_the_trial_number() {
     let text = report("nodes,lap,tps\n1,1,97\n1,2,93\n1,3,95\n3,1,71\n3,2,73\n3,3,69\n").unwrap();
     assert!(text.contains(r#"add --columns trial=\"lap\""#), "{text}");
+}
+
+#[test]
+fn a_table_has_the_p50_under_the_key_of_its_column_too() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("stats.csv");
+    fs::write(&path, "median,50%\n118.5ms,120ms\n").unwrap();
+    for metric in ["", "50%", "50%-p50", "p50_50%_ms"] {
+        assert_eq!(table(&query(&path), "", "", metric)[0]["p50_50%_ms"], 120);
+    }
 }

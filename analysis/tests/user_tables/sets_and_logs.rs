@@ -313,9 +313,73 @@ fn a_malformed_latency_with_digits_is_an_input_error() {
 }
 
 #[test]
-fn p50_prefers_the_percentile_column_to_the_median_column() {
-    assert_eq!(
-        column(&default_report("median_ms,50% (ms)\n118.5,120\n"), "p50_ms"),
-        "120"
+fn p50_prefers_the_percentile_column_which_keeps_its_own_key_too() {
+    let json = default_report("median_ms,50% (ms)\n118.5,120\n");
+    assert_eq!(column(&json, "p50_ms"), "120");
+    assert_eq!(column(&json, "p50_50%_(ms)_ms"), "120");
+}
+
+#[test]
+fn a_unit_in_the_header_of_the_values_applies_to_latencies_without_their_own() {
+    let json = default_report(
+        "nodes,metric,value_us\n3,p50,1500\n3,p99_ms,7\n3,tps,90\n3,max,9100\n5,max,9700\n",
     );
+    let found = ["p50_ms", "p99_ms", "ops_per_s", "other_max (us)"].map(|key| column(&json, key));
+    assert_eq!(found, ["1.5 null", "7 null", "90 null", "9100 9700"]);
+}
+
+#[test]
+fn numbered_files_are_trials_although_one_is_missing() {
+    for (numbers, trials) in [
+        ("1 2 4", "3"),
+        ("1 3", "2"),
+        ("2 4 5", "3"),
+        ("1 3 5", "1 1 1"),
+        ("1 2 4 8", "1 1 1 1"),
+        ("100 500", "1 1"),
+    ] {
+        let names: Vec<String> = numbers
+            .split(' ')
+            .map(|number| format!("run{number}.csv"))
+            .collect();
+        let files: Vec<_> = names
+            .iter()
+            .map(|name| (name.as_str(), "tps\n90\n"))
+            .collect();
+        let json = report(&files, &Choices::default()).unwrap();
+        assert_eq!(column(&json, "trials"), trials, "{numbers}");
+    }
+}
+
+#[test]
+fn labels_in_the_order_of_versions_warn_with_a_fix_that_works() {
+    let versions = default_report("loss,tps\n0.5,90\n0.10,95\n");
+    assert!(warnings(&versions).contains("0.10 comes after 0.5"));
+    assert_eq!(
+        warnings(&default_report("loss,tps\n0.50,90\n0.10,95\n")),
+        ""
+    );
+}
+
+#[test]
+fn a_guessed_split_is_also_shown_pooled() {
+    let mut log = "system,retries,latency_ms\n".to_owned();
+    for (system, factor) in [("raft", 1), ("paxos", 2)] {
+        for nth in 1..=400 {
+            let (retries, ms) = if nth % 40 == 0 {
+                (1, 300 + nth)
+            } else {
+                (0, 20)
+            };
+            log += &format!("{system},{retries},{}\n", factor * ms);
+        }
+    }
+    let json = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
+    assert_eq!(column(&json, "p99_ms"), "20 null 40 null");
+    for (row, p99, mean) in [(0, 540.0, 32.5), (1, 1080.0, 65.0)] {
+        let pooled = &json["tables"]["pooled"]["rows"][row];
+        let found = ["requests", "p99_ms", "mean_ms"].map(|key| pooled[key].as_f64().unwrap());
+        assert_eq!(found, [400.0, p99, mean]);
+    }
+    assert!(warnings(&json).contains("pooled p99 is 540 ms, with system raft"));
 }

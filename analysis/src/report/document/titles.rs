@@ -45,6 +45,7 @@ tables! {
     OtherMetrics: "Other metrics",
     Parts: "Microbenchmarks",
     Places: "Latency by placement",
+    Pooled: "Pooled requests",
     ReadModes: "Read consistency modes",
     ReplicaCosts: "Cost of replication",
     Replicas: "Effect of the number of replicas",

@@ -1,6 +1,8 @@
 //! Arranges a selection as a table.
 
-use super::dataset::{Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition};
+use super::dataset::{
+    Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition, same_name,
+};
 use super::selection::Selection;
 use super::{Output, QueryError};
 use crate::lists::{join_non_empty, listed, text_if};
@@ -143,7 +145,8 @@ pub(super) fn build(
     for dimension in row_dimensions {
         builder.add_setting(dimension, &lines);
     }
-    for metric in &metrics {
+    let aliases = builder.aliases(&metrics, &layout.metrics);
+    for metric in metrics.iter().chain(&aliases) {
         for column_rows in partition(&selection.rows, column_dimensions) {
             let row_in_column =
                 |line: &Vec<Row>| line.iter().copied().find(|row| column_rows.contains(row));
@@ -230,6 +233,20 @@ impl Builder<'_> {
     /// column.
     fn is_machine_readable(&self) -> bool {
         matches!(self.format, TableFormat::Csv | TableFormat::Json)
+    }
+
+    /// Returns the metrics that programs also get under a second key: those that the user has not
+    /// `asked` for by their main name.
+    fn aliases(&self, metrics: &[MetricInfo], asked: &[String]) -> Vec<MetricInfo> {
+        if !self.is_machine_readable() {
+            return Vec::new();
+        }
+        metrics
+            .iter()
+            .filter(|metric| !asked.iter().any(|name| same_name(name, &metric.name)))
+            .filter_map(|metric| self.selection.dataset.alias(metric))
+            .filter(|alias| metrics.iter().all(|metric| metric.key != alias.key))
+            .collect()
     }
 
     /// Adds the values of `rows`, one for each line, and their ratios.

@@ -85,6 +85,20 @@ impl<'a> View<'a> {
         })
     }
 
+    /// Returns how a command names a metric: by its key, if its name would select another one.
+    pub(crate) fn metric_argument(&self, name: &str, key: &str) -> String {
+        let is_selected = self
+            .dataset
+            .metric(name)
+            .is_some_and(|metric| metric.key == key);
+        if is_selected && !as_argument(name).is_empty() {
+            name
+        } else {
+            key
+        }
+        .to_owned()
+    }
+
     pub(crate) fn table_command(&self, layout: &TableLayout) -> String {
         command::table(&self.inputs, &self.query, layout)
     }

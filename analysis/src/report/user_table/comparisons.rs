@@ -90,7 +90,7 @@ fn compare_along(
     let effect = |comparison: Comparison| {
         let baseline = setting_values[comparison.from];
         let relative = view.relative_to(&one_line(&axis.setting.name), baseline);
-        let command = tables::command(&relative, vec![measure.name.clone()]);
+        let command = tables::command(&relative, vec![measure.argument(view)]);
         Effect {
             comparison,
             command: text_if(setting_names.len() == 1 && !baseline.is_empty(), command),
@@ -102,14 +102,19 @@ fn compare_along(
 /// Whether the rows hold a log's failed requests. Failure is an outcome and not a setting, so such
 /// rows are not compared.
 fn are_failed_requests(table: &RunTable, rows: &[usize]) -> bool {
-    let labels = columns(table, Meaning::is_setting);
-    table.requests.is_some() && labels.iter().any(|label| label.says_failed(rows[0]))
+    table
+        .requests
+        .as_ref()
+        .is_some_and(|requests| requests.rows[rows[0]].all_failed())
 }
 
 /// Whether some operations of a configuration failed.
 pub(super) fn has_errors(table: &RunTable, rows: &[usize]) -> bool {
     match &table.requests {
-        Some(requests) => requests.without_latency[rows[0]] > 0,
+        Some(requests) => {
+            let counts = requests.rows[rows[0]];
+            counts.failed > 0 || counts.error_percent > Some(0.0)
+        }
         None => columns(table, Meaning::is_outcome)
             .iter()
             .any(|column| has_failures(column, rows)),

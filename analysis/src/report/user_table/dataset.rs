@@ -3,7 +3,6 @@
 use telegraft_formats::results::{Percentile, SettingValue};
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
-use super::error_rates::{ErrorRates, error_rates};
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
@@ -33,7 +32,8 @@ const MAXIMUM: Percentile = Percentile::per_mille(1000);
 pub(crate) struct UserDataset<'t> {
     table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
-    error_rates: Option<ErrorRates>,
+    /// Some of the measures again, under their second names.
+    aliases: Vec<(MetricInfo, Measure<'t>)>,
 }
 
 impl<'t> UserDataset<'t> {
@@ -44,7 +44,11 @@ impl<'t> UserDataset<'t> {
             .chain(other_measures(table));
         UserDataset {
             table,
-            error_rates: error_rates(table),
+            aliases: measures(table)
+                .iter()
+                .filter_map(Measure::alias)
+                .map(|alias| (measure_info(&alias), alias))
+                .collect(),
             measures: all
                 .map(|measure| (measure_info(&measure), measure))
                 .collect(),
@@ -55,6 +59,7 @@ impl<'t> UserDataset<'t> {
         let (_, measure) = self
             .measures
             .iter()
+            .chain(&self.aliases)
             .find(|(info, _)| info.key == metric.key)?;
         Some(measure)
     }
@@ -76,11 +81,11 @@ impl<'t> UserDataset<'t> {
 
     /// Computes a metric from a log's requests: a count, the error rate or a percentile.
     fn request_log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
-        let requests = self.table.requests.as_ref()?;
+        let counts = self.table.requests.as_ref()?.rows[row];
         match metric.key.as_str() {
-            REQUESTS => Some(requests.counts[row] as f64),
-            ERRORS_PERCENT => Some(self.error_rates.as_ref()?.percents[row]),
-            WITHOUT_LATENCY => Some(requests.without_latency[row] as f64),
+            REQUESTS => Some(counts.requests as f64),
+            ERRORS_PERCENT => counts.error_percent,
+            WITHOUT_LATENCY => Some(counts.without_latency as f64),
             _ => {
                 let (measure, percentile) = self.percentile(&metric.name)?;
                 let ms = measure.column.latencies[row].percentile(percentile)?;
@@ -168,8 +173,12 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     }
 }
 
-fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
-    let scope = text_if(rates.has_outcome_rows, " over all outcomes");
+fn error_rate_info(table: &RunTable) -> MetricInfo {
+    let has_outcome_rows = table
+        .columns
+        .iter()
+        .any(|column| column.basis == Basis::Outcome);
+    let scope = text_if(has_outcome_rows, " over all outcomes");
     MetricInfo {
         header: format!("error rate{scope}"),
         ..metric_info(
@@ -182,8 +191,11 @@ fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
 }
 
 fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
-    let MetricNames { name, key_stem } =
-        latency_names(measure.column, &percentile.name(), &percentile.key());
+    let MetricNames { name, key_stem } = latency_names(
+        &measure.column.series,
+        &percentile.name(),
+        &percentile.key(),
+    );
     metric_info(&name, &key_stem, measure.units, MetricKind::Latency)
 }
 
@@ -203,13 +215,13 @@ impl Dataset for UserDataset<'_> {
             self.request_latencies()
                 .map(|measure| percentile_info(measure, MAXIMUM)),
         );
-        if self.table.requests.is_some() {
+        if let Some(requests) = &self.table.requests {
             for name in [REQUESTS, WITHOUT_LATENCY] {
                 metrics.push(metric_info(name, name, plain_units(""), MetricKind::Count));
             }
-        }
-        if let Some(rates) = &self.error_rates {
-            metrics.push(error_rate_info(rates));
+            if requests.rows.iter().any(|row| row.error_percent.is_some()) {
+                metrics.push(error_rate_info(self.table));
+            }
         }
         metrics
     }
@@ -218,7 +230,13 @@ impl Dataset for UserDataset<'_> {
         let in_column = self.measures.iter().find(|(info, measure)| {
             same_name(&info.name, name) || same_name(&measure.column.name, name)
         });
-        if let Some((info, _)) = in_column {
+        let by_alias = self
+            .aliases
+            .iter()
+            .find(|(info, _)| same_name(&info.name, name));
+        let mut all = self.measures.iter().chain(&self.aliases);
+        let by_key = all.find(|(info, _)| same_name(&info.key, name));
+        if let Some((info, _)) = in_column.or(by_alias).or(by_key) {
             return Some(info.clone());
         }
         self.table.requests.as_ref()?;
@@ -233,6 +251,10 @@ impl Dataset for UserDataset<'_> {
         self.metrics()
             .into_iter()
             .find(|info| same_name(&info.name, name))
+    }
+
+    fn alias(&self, metric: &MetricInfo) -> Option<MetricInfo> {
+        Some(measure_info(&self.measure(metric)?.alias()?))
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
@@ -269,15 +291,16 @@ impl Dataset for UserDataset<'_> {
 
     fn latency_name(&self) -> String {
         match self.request_latencies().next() {
-            Some(main) => latency_names(main.column, "latency", "").name,
+            Some(main) => latency_names(&main.column.series, "latency", "").name,
             None => String::new(),
         }
     }
 
     fn distribution(&self, row: Row) -> Option<Distribution> {
+        let latencies = &self.request_latencies().next()?.column.latencies[row];
         Some(Distribution {
-            buckets: self.request_latencies().next()?.column.latencies[row].steps(),
-            failed: self.table.requests.as_ref()?.without_latency[row] as u64,
+            buckets: latencies.steps(),
+            failed: latencies.failed() as u64,
         })
     }
 
@@ -290,7 +313,7 @@ impl Dataset for UserDataset<'_> {
     fn annotate(&self, rows: &[Row]) -> Annotations {
         let table = self.table;
         let counts = rows.iter().map(|row| match &table.requests {
-            Some(requests) => requests.counts[*row] as f64,
+            Some(requests) => requests.rows[*row].requests as f64,
             None => table.configurations[*row].len() as f64,
         });
         let noun = if table.requests.is_some() {

@@ -5,6 +5,7 @@ use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 use crate::number::{Number, mean};
 use crate::report::document::Cell;
 use crate::report::document::text::one_line;
+use crate::report::query::View;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
@@ -68,7 +69,7 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
                 key_stem: format!("rate_{column_name}"),
                 name: column_name,
             },
-            _ => latency_names(column, &statistic, &statistic.replace('.', "")),
+            _ => latency_names(&column.series, &statistic, &statistic.replace('.', "")),
         };
         let units = match column.meaning {
             Meaning::Rate if column.series.is_empty() => plain_units("ops/s"),
@@ -86,8 +87,8 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
 }
 
 /// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.
-pub(super) fn latency_names(column: &Column, name: &str, key: &str) -> MetricNames {
-    match one_line(&column.series).as_str() {
+pub(super) fn latency_names(series: &str, name: &str, key: &str) -> MetricNames {
+    match one_line(series).as_str() {
         "" => MetricNames {
             name: name.to_owned(),
             key_stem: key.to_owned(),
@@ -140,6 +141,23 @@ fn metric_order(column: &Column) -> (bool, &str, Meaning) {
 }
 
 impl Measure<'_> {
+    /// Returns the name that selects this metric in a command.
+    pub(super) fn argument(&self, view: &View<'_>) -> String {
+        view.metric_argument(&self.name, &self.units.key(&self.key_stem))
+    }
+
+    /// Returns the metric under its second name, if it has one.
+    pub(super) fn alias(&self) -> Option<Self> {
+        let statistic = self.column.meaning.to_string();
+        let series = self.column.series_alias.as_ref()?;
+        let MetricNames { name, key_stem } = latency_names(series, &statistic, &statistic);
+        Some(Measure {
+            name,
+            key_stem,
+            ..*self
+        })
+    }
+
     /// Returns the name with the unit.
     pub(super) fn axis(&self) -> String {
         match self.units.symbol() {

@@ -3,15 +3,15 @@
 mod axes;
 mod comparisons;
 mod dataset;
-mod error_rates;
 mod figures;
 mod notes;
 mod plots;
+mod request_notes;
 mod tables;
 
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::run_table::{Choices, RunTable};
+use telegraft_formats::run_table::{Choices, RowCounts, RunTable};
 
 use crate::AnalysisError;
 use crate::input::locate::unreadable;
@@ -70,13 +70,14 @@ fn is_pandas_summary(path: &Path) -> bool {
 /// are the arguments with which a command reads the table.
 pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Document, Vec<Block>) {
     let dataset = UserDataset::new(table);
+    let pooled = tables::pooled(table, inputs.clone());
     let view = View::new(&dataset, inputs);
     let metrics = measures(table);
     let axes = axes::axes(table);
     let mut plots = plots::plots(table, &view, &axes, &metrics);
 
     let row_count = match &table.requests {
-        Some(requests) => pluralize(requests.counts.iter().sum(), "request"),
+        Some(requests) => pluralize(RowCounts::total(&requests.rows).requests, "request"),
         None => pluralize(table.runs(), "run"),
     };
     let mut lead = Section::new("", "");
@@ -87,7 +88,10 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     lead.warnings(notes::warnings(table));
     let mut terminal_blocks = lead.blocks.clone();
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
-    for results in tables::results(table, &view, &metrics) {
+    for results in tables::results(table, &view, &metrics)
+        .into_iter()
+        .chain(pooled)
+    {
         terminal_blocks.extend(terminal_tables(&results));
         lead.table(results);
     }

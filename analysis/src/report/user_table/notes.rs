@@ -7,6 +7,7 @@ use telegraft_formats::run_table::{
 
 use super::axes::Axis;
 use super::figures::{columns, has_failures, has_percentages, phrase, varied};
+use super::request_notes;
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
 use crate::report::document::Text;
@@ -14,9 +15,9 @@ use crate::report::document::text::shortened;
 use crate::report::wording::phrases::pluralize;
 
 /// The most characters of a list of line numbers, or of a condition's value.
-const MAX_LIST_CHARS: usize = 60;
+pub(super) const MAX_LIST_CHARS: usize = 60;
 
-/// The most columns that a sentence names.
+/// The most columns or values that a sentence names.
 const MAX_NAMES: usize = 4;
 
 pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
@@ -25,9 +26,9 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         marked(skipped_line_warnings(table)).chain(marked(similar_label_warnings(table)));
     marked(failure_warnings(table))
         .chain(marked(outcome_warnings(table)))
+        .chain(request_notes::warnings(table))
         .chain(request_log_warning(table))
-        .chain(unused_elapsed_warning(table))
-        .chain(mixed_metrics_warning(table))
+        .chain(varied(table).into_iter().filter_map(version_order_warning))
         .chain(truncation_warning(table))
         .chain(repeated_trials_warning(table))
         .chain(spread_warning(table))
@@ -71,7 +72,9 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
     let missing_metrics = [Meaning::Rate, Meaning::Latency]
         .into_iter()
         .filter_map(|meaning| missing_metric_note(table, meaning));
-    confounded
+    request_notes::no_failure_note(table)
+        .into_iter()
+        .chain(confounded)
         .chain(guessed)
         .chain(numbers_read_as_names(table))
         .chain(merged_rows_note(table))
@@ -85,7 +88,7 @@ fn is_one_to_n(column: &Column) -> bool {
     (1..=column.frequencies().len()).all(has)
 }
 
-fn advice(condition: String, option: String) -> Text {
+pub(super) fn advice(condition: String, option: String) -> Text {
     Text::plain(condition + ", add ")
         .then(Text::code(option))
         .then(Text::plain("."))
@@ -104,20 +107,25 @@ pub(super) fn conditions(table: &RunTable) -> String {
     named.collect::<Vec<_>>().join(", ")
 }
 
-fn names(columns: &[&Column]) -> String {
-    let mut names: Vec<String> = columns
-        .iter()
-        .map(|column| format!("{:?}", column.name))
-        .collect();
-    if names.len() > MAX_NAMES {
-        names.truncate(MAX_NAMES - 1);
-        names.push(format!("{} more", columns.len() - names.len()));
+pub(super) fn names(columns: &[&Column]) -> String {
+    quoted_list(columns.iter().map(|column| &column.name), "and")
+}
+
+/// Quotes the first few texts, and counts the others.
+pub(super) fn quoted_list(
+    texts: impl Iterator<Item = impl AsRef<str>>,
+    conjunction: &str,
+) -> String {
+    let mut quoted: Vec<String> = texts.map(|text| format!("{:?}", text.as_ref())).collect();
+    if quoted.len() > MAX_NAMES {
+        let others = quoted.split_off(MAX_NAMES - 1);
+        quoted.push(format!("{} more", others.len()));
     }
-    listed(&names, "and")
+    listed(&quoted, conjunction)
 }
 
 /// For example `, with 3 replicas`. Empty if no setting varies.
-fn settings_clause(table: &RunTable, rows: &[usize]) -> String {
+pub(super) fn settings_clause(table: &RunTable, rows: &[usize]) -> String {
     match phrase(&varied(table), rows).as_str() {
         "" => String::new(),
         settings => format!(", with {settings}"),
@@ -179,30 +187,6 @@ fn request_log_warning(table: &RunTable) -> Option<Text> {
     Some(text.then(remedy))
 }
 
-/// Warns if the latency of a log may be read from the wrong column.
-fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
-    table.requests.as_ref()?;
-    let mut unused = table.columns.iter().filter(|column| column.is_unknown());
-    let name = &unused.find(|column| column.name == "elapsed")?.name;
-    let condition = " If it is the response time, as in JMeter's logs".to_owned();
-    let remedy = advice(condition, option(Meaning::Latency, name));
-    Some(Text::warning(format!("{name:?} is not used.")).then(remedy))
-}
-
-/// Warns if some rows of a log may hold other metrics, such as bytes.
-fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
-    let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
-    if !label.varies() {
-        return None;
-    }
-    let text = Text::warning(format!(
-        "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
-        label.name
-    ));
-    let remedy = advice(" If not".to_owned(), option(Meaning::Label, &label.name));
-    Some(text.then(remedy))
-}
-
 /// Warns if a file of runs lacks its final line break, and its last number is far smaller than
 /// in the previous row.
 fn truncation_warning(table: &RunTable) -> Option<Text> {
@@ -221,9 +205,37 @@ fn truncation_warning(table: &RunTable) -> Option<Text> {
     )))
 }
 
+/// Warns if labels such as `0.5` and `0.10` would have another order as numbers.
+fn version_order_warning(label: &Column) -> Option<Text> {
+    if !label.has_names && !label.is_from_path {
+        return None;
+    }
+    let mut ranked: Vec<(f64, &String)> = label.ranks().into_iter().zip(&label.texts).collect();
+    ranked.retain(|(rank, text)| rank.is_finite() && text.contains(['.', ',']));
+    ranked.sort_by(|(one, _), (other, _)| one.total_cmp(other));
+    let sorted: Vec<&String> = ranked.into_iter().map(|(_, text)| text).collect();
+    let pair = sorted
+        .windows(2)
+        .find(|pair| has_greater_number(pair[0], pair[1]))?;
+    Some(Text::warning(format!(
+        "{:?} is read as versions and sorted as names, so {} comes after {}. For the order of numbers, write all with equally many decimals.",
+        label.name, pair[1], pair[0]
+    )))
+}
+
+/// Whether two labels differ only in one number, and that of the first is greater.
+fn has_greater_number(one: &str, other: &str) -> bool {
+    let number = |label: &str| {
+        let digits = label.trim_matches(|c: char| !c.is_ascii_digit());
+        digits.replace(',', ".").parse::<f64>().ok()
+    };
+    let has_same_words = one.replace(char::is_numeric, "") == other.replace(char::is_numeric, "");
+    has_same_words && number(other).is_some() && number(one) > number(other)
+}
+
 fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
     let mut labels = varied(table);
-    labels.retain(|column| column.has_names);
+    labels.retain(|column| column.has_names && version_order_warning(column).is_none());
     if labels.is_empty() {
         return None;
     }
@@ -327,6 +339,9 @@ fn describe_lines(lines: &[impl ToString]) -> String {
 
 /// Warns of runs that a column marks as failed, and of columns that mix `5%` with plain numbers.
 fn outcome_warnings(table: &RunTable) -> Vec<String> {
+    if table.requests.is_some() {
+        return Vec::new();
+    }
     let warning = |column: &Column| {
         let name = &column.name;
         let is_plain =
@@ -337,20 +352,12 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
                 "{name:?} has percentages and plain numbers, which are taken as percentages."
             ));
         }
-        let failed = (0..table.runs()).filter(|row| column.says_failed(*row));
-        if let Some(requests) = &table.requests {
-            let count: usize = failed.map(|row| requests.counts[row]).sum();
-            if count == 0 {
-                return None;
-            }
-            return Some(format!(
-                "{name:?} says that {} failed.",
-                pluralize(count, "request")
-            ));
-        }
-        let lines: Vec<&Line> = failed.map(|row| &column.lines[row]).collect();
-        let may_be_outcome = column.is_unknown() || column.meaning.is_outcome();
-        if !may_be_outcome || lines.is_empty() {
+        let lines: Vec<&Line> = column
+            .failed_runs()
+            .into_iter()
+            .map(|row| &column.lines[row])
+            .collect();
+        if lines.is_empty() {
             return None;
         }
         let lines = describe_lines(&lines);
@@ -381,13 +388,6 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
             let lines = describe_lines(&requests.unterminated);
             warnings.push(format!(
                 "Read without a final line break, so the latency may be cut off: {lines}."
-            ));
-        }
-        let failed: usize = requests.without_latency.iter().sum();
-        if failed > 0 {
-            warnings.push(format!(
-                "Counted as failed: {} whose latency is missing, negative or a word. The mean and percentiles omit them, so the tail may be understated.",
-                pluralize(failed, "request")
             ));
         }
         return warnings;
@@ -459,7 +459,7 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
             return None;
         }
         let text = format!(
-            "Requests that differ in {} are pooled. To split them by a setting or an outcome",
+            "Requests that differ in {} are pooled. To split them by a setting",
             names(&pooled)
         );
         return Some(advice(text, "--columns label=NAME".to_owned()));

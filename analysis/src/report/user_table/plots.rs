@@ -53,7 +53,7 @@ fn sweeps(
         y: measures
             .iter()
             .take(MAX_PANELS)
-            .map(|measure| measure.name.clone())
+            .map(|measure| measure.argument(view))
             .collect(),
         ..PlotLayout::default()
     };
@@ -106,7 +106,7 @@ fn named_bars(
             ))
         };
         let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
-        let command = tables::command(view, vec![measure.name.clone()]);
+        let command = tables::command(view, vec![measure.argument(view)]);
         for (chunk_index, chunk) in even_chunks(&all_bars, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));

@@ -8,11 +8,11 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
-    Measure, columns, other_measures, outcome_cell, outcome_measures, setting_name,
+    Measure, columns, measures, other_measures, outcome_cell, outcome_measures, setting_name,
 };
-use super::notes;
+use super::{UserDataset, notes, request_notes};
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::query::{TableLayout, View};
 
 const SINGLE_TRIAL_CAPTION: &str =
@@ -42,6 +42,7 @@ enum ShowInterval {
 /// A table that grows by columns.
 struct Builder<'t> {
     source: &'t RunTable,
+    view: &'t View<'t>,
     table: Table,
     /// The names of its metrics on the command line.
     metrics: Vec<String>,
@@ -56,7 +57,7 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
     };
     let mut outcomes = outcome_measures(table);
     outcomes.retain(|outcome| !outcome.column.is_constant());
-    let mut summary = Builder::new(table, "summary", caption);
+    let mut summary = Builder::new(table, view, TableId::Summary, caption);
     summary.add_counts();
     summary.add_estimates(&measures[0], ShowInterval::Everywhere);
     summary.add_means(&outcomes);
@@ -64,13 +65,45 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
         summary.add_estimates(measure, ShowInterval::OnPageOnly);
     }
     let others = other_measures(table);
+    let mut tables = Vec::new();
     if others.len() <= MAX_INLINE_OTHER_METRICS {
         summary.add_means(&others);
-        return vec![summary.finish(view)];
+    } else {
+        let mut other_metrics =
+            Builder::new(table, view, TableId::OtherMetrics, OTHER_METRICS_CAPTION);
+        other_metrics.add_means(&others);
+        tables.push(other_metrics.finish());
     }
-    let mut other_metrics = Builder::new(table, "other-metrics", OTHER_METRICS_CAPTION);
-    other_metrics.add_means(&others);
-    vec![summary.finish(view), other_metrics.finish(view)]
+    for alias in measures.iter().filter_map(Measure::alias) {
+        summary.add_alias(&alias);
+    }
+    tables.insert(0, summary.finish());
+    tables
+}
+
+/// Returns the summary of a request log without its guessed split, if it has one. `inputs` are the
+/// arguments with which a command reads the log.
+pub(super) fn pooled(log: &RunTable, mut inputs: Vec<String>) -> Option<Table> {
+    let pooled = log.pooled()?;
+    let labels = request_notes::pooled_labels(log, &pooled);
+    for label in &labels {
+        inputs.extend([
+            "--columns".to_owned(),
+            format!("{}={}", Meaning::Ignore, label.name),
+        ]);
+    }
+    let dataset = UserDataset::new(&pooled.table);
+    let view = View::new(&dataset, inputs);
+    let caption = format!(
+        "The same requests, pooled over {}, because that split is a guess.",
+        notes::names(&labels)
+    );
+    let mut builder = Builder::new(&pooled.table, &view, TableId::Pooled, &caption);
+    builder.add_counts();
+    for measure in measures(&pooled.table) {
+        builder.add_estimates(&measure, ShowInterval::OnPageOnly);
+    }
+    Some(builder.finish())
 }
 
 /// Returns the command for a table of these metrics.
@@ -84,14 +117,15 @@ pub(super) fn command(view: &View<'_>, metrics: Vec<String>) -> String {
 
 impl<'t> Builder<'t> {
     /// Begins a table with the settings.
-    fn new(source: &'t RunTable, name: &'static str, caption: &str) -> Self {
+    fn new(source: &'t RunTable, view: &'t View<'t>, id: TableId, caption: &str) -> Self {
         let table = Table {
             conditions: notes::conditions(source),
             rows: vec![Vec::new(); source.configurations.len()],
-            ..Table::new(name, Text::plain(caption), &[])
+            ..Table::new(id, Text::plain(caption), &[])
         };
         let mut builder = Builder {
             source,
+            view,
             table,
             metrics: Vec::new(),
         };
@@ -128,16 +162,15 @@ impl<'t> Builder<'t> {
                 Cell::count(rows.len() as u64)
             });
         };
-        for (key, header, counts) in [
-            (REQUESTS, "requests", &requests.counts),
-            (WITHOUT_LATENCY, "no latency", &requests.without_latency),
-        ] {
-            if counts.iter().any(|count| *count > 0) {
-                self.add(Column::number(key, header, ""), |rows| {
-                    Cell::count(counts[rows[0]] as u64)
-                });
-                self.metrics.push(key.to_owned());
-            }
+        self.add(Column::number(REQUESTS, "requests", ""), |rows| {
+            Cell::count(requests.rows[rows[0]].requests as u64)
+        });
+        self.metrics.push(REQUESTS.to_owned());
+        if requests.rows.iter().any(|row| row.without_latency > 0) {
+            self.add(Column::number(WITHOUT_LATENCY, "no latency", ""), |rows| {
+                Cell::count(requests.rows[rows[0]].without_latency as u64)
+            });
+            self.metrics.push(WITHOUT_LATENCY.to_owned());
         }
     }
 
@@ -146,11 +179,20 @@ impl<'t> Builder<'t> {
             .units
             .columns(&measure.key_stem, &measure.name, None);
         columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
+        self.add_estimate_columns(measure, columns);
+        self.metrics.push(measure.argument(self.view));
+    }
+
+    fn add_alias(&mut self, alias: &Measure<'_>) {
+        let columns = alias.units.columns(&alias.key_stem, &alias.name, None);
+        self.add_estimate_columns(alias, columns.into_iter().map(Column::data_only).collect());
+    }
+
+    fn add_estimate_columns(&mut self, measure: &Measure<'_>, columns: Vec<Column>) {
         self.table.columns.extend(columns);
         for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
             line.extend(measure.units.cells(measure.estimate(rows)));
         }
-        self.metrics.push(measure.name.clone());
     }
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {
@@ -162,12 +204,12 @@ impl<'t> Builder<'t> {
             self.add(column, |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))
             });
-            self.metrics.push(measure.name.clone());
+            self.metrics.push(measure.argument(self.view));
         }
     }
 
-    fn finish(mut self, view: &View<'_>) -> Table {
-        self.table.command = command(view, self.metrics);
+    fn finish(mut self) -> Table {
+        self.table.command = command(self.view, self.metrics);
         self.table.without_empty_columns()
     }
 }

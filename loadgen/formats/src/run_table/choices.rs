@@ -1,5 +1,6 @@
 //! The options `--columns`, `--each-row` and `--decimal`.
 
+use std::path::Path;
 use std::str::FromStr;
 
 use super::error::{Refusal, TableError};
@@ -29,6 +30,8 @@ pub struct Choices {
     pub decimal: Option<char>,
     /// The setting and the value of each `--where`. They select the metric of a log with several.
     pub filters: Vec<(String, String)>,
+    /// The settings that a table or plot names. A file name may have them.
+    pub settings: Vec<String>,
 }
 
 impl FromStr for Choices {
@@ -105,6 +108,11 @@ impl Choices {
             .map(|(meaning, _)| *meaning)
     }
 
+    /// Whether the user has said that no column has this meaning.
+    pub(super) fn leaves_out(&self, meaning: Meaning) -> bool {
+        self.names.contains(&(meaning, String::new()))
+    }
+
     /// Returns the chosen meaning of a column, or else the one that its name suggests, unless the
     /// user has given the suggested meaning to another column.
     pub(super) fn meaning(&self, name: &str) -> Option<Meaning> {
@@ -121,5 +129,15 @@ pub fn option(meaning: Meaning, name: &str) -> String {
         format!("--columns {meaning}='{}'", name.replace('\'', r"'\''"))
     } else {
         format!("--columns {meaning}=\"{name}\"")
+    }
+}
+
+/// Returns a path as an argument that no command takes for an option. It is not quoted.
+pub fn path_argument(path: &Path) -> String {
+    let text = path.display().to_string();
+    if text.starts_with('-') {
+        format!("./{text}")
+    } else {
+        text
     }
 }

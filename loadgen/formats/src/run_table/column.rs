@@ -9,8 +9,9 @@ use super::cells::UNNAMED;
 use super::error::Refusal;
 use super::files::Line;
 use super::latencies::Latencies;
-use super::names::{Meaning, Unit, Words, is_missing, list_contains, unit};
-use super::{pick, spelling};
+use super::names::{Meaning, Unit, Words, is_missing, unit};
+use super::outcome_cells::means_no_error;
+use super::{pick, run_names, spelling};
 use crate::csv_reader::number::{DecimalMark, real, whole};
 use crate::csv_reader::{Cause, truncated};
 
@@ -32,6 +33,8 @@ pub enum Basis {
     Repeats,
     /// It is a statistic of the latencies in a request log.
     Computed,
+    /// It has or describes the outcome of a request. It splits rows, but no error rate.
+    Outcome,
 }
 
 /// A column with its cells.
@@ -45,6 +48,8 @@ pub struct Column {
     pub basis: Basis,
     /// The words that distinguish metrics with one meaning, such as `read`. May be empty.
     pub series: String,
+    /// A second series, under which programs find the same values.
+    pub series_alias: Option<String>,
     /// The text of each row.
     pub texts: Vec<String>,
     /// The numeric value of each cell, if any. Latencies are in milliseconds.
@@ -74,6 +79,7 @@ impl Column {
             meaning: Meaning::Ignore,
             basis: Basis::ByName,
             series: String::new(),
+            series_alias: None,
             texts: Vec::new(),
             numbers: Vec::new(),
             lines: Vec::new(),
@@ -97,6 +103,7 @@ impl Column {
         Column {
             name: self.name.clone(),
             series: self.series.clone(),
+            series_alias: self.series_alias.clone(),
             texts: pick(&self.texts, rows),
             numbers: pick(&self.numbers, rows),
             lines: pick(&self.lines, rows),
@@ -108,6 +115,15 @@ impl Column {
     /// Returns a sort key for each row of a setting. Words have equal keys, and so keep their
     /// order.
     pub fn ranks(&self) -> Vec<f64> {
+        let amounts = self
+            .texts
+            .iter()
+            .map(|text| run_names::rank(&self.name, text));
+        if self.is_from_path
+            && let Some(amounts) = amounts.collect()
+        {
+            return amounts;
+        }
         // A shell lists `run_1000_rps` before `run_500_rps`.
         let has_numbered_paths = self.is_from_path
             && self.has_text()
@@ -166,6 +182,7 @@ impl Column {
         match (meaning, self.unit) {
             _ if self.is_constant() => "constant".to_owned(),
             _ if self.basis == Basis::Repeats => "not used, as it repeats others".to_owned(),
+            _ if self.basis == Basis::Outcome => "outcome".to_owned(),
             _ if self.is_other_metric() => "other metric".to_owned(),
             (Meaning::Ignore, _) => "not used".to_owned(),
             _ if self.is_from_path => format!("{meaning}, from the paths"),
@@ -224,26 +241,6 @@ impl Column {
         let is_unassigned =
             self.meaning == Meaning::Ignore && self.basis == Basis::ByName && !self.is_partial;
         is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
-    }
-
-    /// Whether a cell says that its run or request failed: by a word, a truth value or an HTTP
-    /// status.
-    pub fn says_failed(&self, row: usize) -> bool {
-        let text = self.texts[row].to_lowercase();
-        let words = self.words();
-        let counts_errors = self.is_flag
-            || self.meaning == Meaning::Errors
-            || words.meaning() == Some(Meaning::Errors);
-        let is_verdict = list_contains(
-            "success successful ok passed valid",
-            &self.name.to_lowercase(),
-        );
-        let is_failure_word = list_contains("fail failed error crashed timeout", &text);
-        let denies_success = is_verdict && !self.is_flag && list_contains("false no 0", &text);
-        let confirms_error = counts_errors && list_contains("true yes", &text);
-        let is_status_column = words.has("status code") && !self.name.contains(char::is_numeric);
-        let is_http_error = is_status_column && matches!(text.parse(), Ok(400..600_u16));
-        is_failure_word || denies_success || confirms_error || is_http_error
     }
 
     /// Whether the column varies in multiples of 5.
@@ -413,12 +410,6 @@ fn split_unit(text: &str) -> (&str, Option<Unit>) {
         return (digits, Some(unit));
     }
     (text, None)
-}
-
-/// Whether a cell in a column of errors says that there was none.
-pub(super) fn means_no_error(text: &str) -> bool {
-    let words = ["false", "no", "0", "0.0", "ok", "nil", "<nil>"];
-    is_missing(text) || words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
 /// Groups the rows of a table that agree in the `keys`, in the order of the file.

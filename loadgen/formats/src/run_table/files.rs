@@ -141,7 +141,13 @@ pub(super) fn open<'a>(
             blank_row: Vec::new(),
         });
     }
-    let from_paths = paths::columns(paths);
+    let chosen_names = choices.names.iter().map(|(_, name)| name);
+    let wanted: Vec<&str> = chosen_names
+        .chain(&choices.settings)
+        .map(String::as_str)
+        .filter(|name| position_of(&columns, name).is_none())
+        .collect();
+    let from_paths = paths::columns(paths, &wanted);
     for (at, source) in sources.iter_mut().enumerate() {
         source.blank_row = vec![String::new(); columns.len()];
         source

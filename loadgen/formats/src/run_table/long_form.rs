@@ -7,7 +7,7 @@ use super::choices::Choices;
 use super::column::Column;
 use super::error::Refusal;
 use super::files::Line;
-use super::names::{self, Meaning, Words};
+use super::names::{self, Meaning, Unit, Words};
 use crate::csv_reader::{Cause, normal_name};
 
 pub(super) const VALUES: [&str; 4] = ["value", "val", "result", "score"];
@@ -31,7 +31,13 @@ fn statistic(cell: &str) -> Option<Words> {
     }
 }
 
+/// Whether a column is named like `value`, with or without a unit of time.
 pub(super) fn is_value(name: &str) -> bool {
+    let words = Words::split(name);
+    is_plain_value(name) || words.unit().is_some() && is_plain_value(&words.without(&["in"]))
+}
+
+fn is_plain_value(name: &str) -> bool {
     VALUES.contains(&&*normal_name(name))
 }
 
@@ -41,7 +47,13 @@ pub(super) fn value_column(header: &[String], choices: &Choices) -> Option<usize
     if meanings.any(Meaning::is_rate_or_latency) {
         return None;
     }
-    header.iter().position(|name| is_value(name))
+    let positions: Vec<usize> = (0..header.len())
+        .filter(|at| is_value(&header[*at]))
+        .collect();
+    match positions[..] {
+        [only] => Some(only),
+        _ => header.iter().position(|name| is_plain_value(name)),
+    }
 }
 
 /// Returns the column whose cells name the metrics.
@@ -93,6 +105,22 @@ fn is_statistic_column(column: &Column, choices: &Choices) -> bool {
             .any(is_known_statistic)
 }
 
+/// Returns the empty column of a metric. `header_unit` is that of a header such as `value_us`.
+fn pivoted_column(mut name: String, header_unit: Option<Unit>, choices: &Choices) -> Column {
+    // A statistic such as `max` is not converted to ms, so its name must show the unit.
+    if let Some(unit) = header_unit
+        && statistic(&name).is_some()
+        && choices.meaning(&name).is_none()
+    {
+        name += &format!(" ({unit})");
+    }
+    Column {
+        is_pivoted: true,
+        unit: header_unit,
+        ..Column::new(name)
+    }
+}
+
 /// Merges the rows that differ only in their metric. A repeated metric begins a new row.
 pub(super) fn pivot(
     columns: Vec<Column>,
@@ -103,6 +131,7 @@ pub(super) fn pivot(
     else {
         return Ok(columns);
     };
+    let header_unit = columns[value_position].words().unit();
     let is_unit = |column: &Column| UNITS.contains(&&*normal_name(&column.name));
     let unit_position = columns.iter().position(is_unit);
     let is_kept =
@@ -167,9 +196,8 @@ pub(super) fn pivot(
         }
         let target = *position_by_metric.entry(metric).or_insert(wide.len());
         if target == wide.len() {
-            let mut column = Column::new(name);
+            let mut column = pivoted_column(name, header_unit, choices);
             first_lines.iter().for_each(|line| column.push("", line));
-            column.is_pivoted = true;
             wide.push(column);
         }
         let key: Vec<&str> = cells

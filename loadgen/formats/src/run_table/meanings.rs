@@ -84,7 +84,7 @@ pub(super) fn list_names(columns: &[Column]) -> String {
 fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
     let words = column.words();
     column.meaning = choices.meaning(&column.name).unwrap_or(Meaning::Ignore);
-    column.unit = words.unit().or(choices.unit);
+    column.unit = words.unit().or(column.unit).or(choices.unit);
     let mut present_cells = column
         .texts
         .iter()
@@ -251,27 +251,35 @@ fn ignore_false_latencies(columns: &mut [Column]) {
 }
 
 /// Metrics that would have the same name in the report keep their own names. Of `median` and
-/// `50%`, which a tool may round differently, the percentile remains the p50.
+/// `50%`, which a tool may round differently, the percentile remains the p50, and its own name
+/// is an alias.
 fn name_series(columns: &mut [Column]) {
     let is_percentile = |column: &Column| column.words().percentile().is_some();
-    let must_rename = |column: &Column, other: &Column| {
-        let collides = other.name != column.name
-            && other.meaning == column.meaning
-            && other.series == column.series;
-        if !collides {
-            return false;
+    let mut renamed = Vec::new();
+    let mut aliased = Vec::new();
+    for (at, column) in columns.iter().enumerate() {
+        let rivals: Vec<&Column> = columns
+            .iter()
+            .filter(|other| other.name != column.name)
+            .filter(|other| other.meaning == column.meaning && other.series == column.series)
+            .collect();
+        if rivals.is_empty() || !column.meaning.is_rate_or_latency() {
+            continue;
         }
-        let remains_p50 =
-            column.meaning == Meaning::P50 && is_percentile(column) && !is_percentile(other);
-        !remains_p50
-    };
-    let has_name_conflict =
-        |column: &Column| columns.iter().any(|other| must_rename(column, other));
-    let renamed: Vec<usize> = (0..columns.len())
-        .filter(|at| columns[*at].meaning.is_rate_or_latency() && has_name_conflict(&columns[*at]))
-        .collect();
+        if column.meaning == Meaning::P50
+            && is_percentile(column)
+            && !rivals.into_iter().any(is_percentile)
+        {
+            aliased.push(at);
+        } else {
+            renamed.push(at);
+        }
+    }
     for at in renamed {
         columns[at].series = normal_name(&columns[at].name);
+    }
+    for at in aliased {
+        columns[at].series_alias = Some(normal_name(&columns[at].name));
     }
 }
 

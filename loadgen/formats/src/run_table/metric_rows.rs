@@ -2,7 +2,7 @@
 //! one metric.
 
 use super::cells::{is_time, is_too_long};
-use super::choices::Choices;
+use super::choices::{Choices, path_argument};
 use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::files::Source;
@@ -89,7 +89,7 @@ impl<'c> MetricRows<'c> {
         suggested.each_row = Some(super::RowKind::Request);
         let mut words: Vec<String> = sources
             .iter()
-            .map(|source| source.path.display().to_string())
+            .map(|source| path_argument(source.path))
             .collect();
         words.extend(suggested.arguments());
         words.extend([

@@ -3,8 +3,10 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `files.rs`, `paths.rs`, `path_fields.rs` | the rows of the files, and the labels in their paths |
+//! | `files.rs`, `paths.rs`, `path_fields.rs`, `run_names.rs` | the rows of the files, and the labels in their paths |
 //! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
+//! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
+//! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
 //! | `column.rs`, `decimal.rs`, `spelling.rs` | a column, its decimal mark, and whether it has numbers |
@@ -17,6 +19,7 @@ mod choices;
 mod column;
 mod decimal;
 mod error;
+mod failures;
 mod files;
 mod labels;
 mod latencies;
@@ -24,10 +27,15 @@ mod long_form;
 mod meanings;
 mod metric_rows;
 mod names;
+mod outcome_cells;
+mod outcome_columns;
+mod outcome_labels;
 mod path_fields;
 mod paths;
+mod pooling;
 mod request_labels;
 mod requests;
+mod run_names;
 mod spelling;
 mod survey;
 
@@ -35,11 +43,12 @@ use std::iter::zip;
 use std::path::PathBuf;
 
 use cells::{MAX_LABEL_CHARS, is_too_long};
-pub use choices::{Choices, RowKind, option};
+pub use choices::{Choices, RowKind, option, path_argument};
 pub use column::{Basis, Column};
 use column::{groups, groups_by};
 use error::Refusal;
 pub use error::TableError;
+pub use failures::{Failures, RowCounts};
 use files::Source;
 pub use files::{Line, Skipped};
 pub use labels::{LATENCIES_APART, RATES_APART};
@@ -47,6 +56,7 @@ pub use latencies::Latencies;
 use metric_rows::MetricRows;
 pub use names::Meaning;
 use names::Words;
+pub use pooling::Pooled;
 pub use requests::Requests;
 
 /// The most configurations. Each is drawn once for each of its settings.
@@ -145,8 +155,7 @@ impl RunTable {
             columns,
             skipped: self.skipped.clone(),
             requests: self.requests.clone().map(|requests| Requests {
-                counts: pick(&requests.counts, &rows),
-                without_latency: pick(&requests.without_latency, &rows),
+                rows: pick(&requests.rows, &rows),
                 ..requests
             }),
             may_be_requests: self.may_be_requests,

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use super::names::{Meaning, Words, unit};
+use super::run_names;
 
 const SEPARATORS: [char; 4] = ['_', '-', ' ', '='];
 
@@ -27,16 +28,18 @@ struct Token<'p> {
     separator: &'p str,
 }
 
-/// Which numbers count up like trials, over all paths.
+/// What helps to tell which word a number belongs to.
 #[derive(Clone, Copy)]
-pub(super) struct Numbering {
-    /// The numbers after a word such as `run`.
+pub(super) struct Hints {
+    /// Whether the numbers after a word such as `run` count up like trials, over all paths.
     pub(super) after_trial_word: bool,
-    /// The last number of each path.
+    /// Whether the last numbers of all paths do.
     pub(super) at_end: bool,
+    /// Whether the settings of `bench` claim their numbers. If not, they stay in the column `file`.
+    pub(super) knows_bench_settings: bool,
 }
 
-pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
+pub(super) fn split(path: &Path, hints: Hints) -> Vec<Field> {
     let mut fields = Vec::new();
     for component in path.with_extension("").iter().filter(|name| *name != ".") {
         let component = component.to_string_lossy();
@@ -48,6 +51,14 @@ pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
         // In `10_write_threads_2_read_threads`, a name of several words follows its number.
         let mut may_be_in_name = false;
         while !rest.is_empty() {
+            if let Some(length) = claim_length(rest, hints) {
+                // As with any other name, the last word names the column.
+                let (qualifiers, pair) = rest[..length].split_at(length - 2);
+                fields.extend(qualifiers.chunks(1).map(text_field));
+                fields.push(setting_field(pair));
+                rest = &rest[length..];
+                continue;
+            }
             let (chain, after_chain) = rest.split_at(chain_length(rest));
             if may_have_fraction(chain, after_chain) {
                 fields.push(text_field(&rest[..=chain.len()]));
@@ -56,7 +67,7 @@ pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
             } else if may_be_in_name && chain[0].is_word() && !chain[0].names_next_number() {
                 fields.push(text_field(chain));
             } else {
-                fields.extend(read_chain(chain, numbering));
+                fields.extend(read_chain(chain, hints));
             }
             may_be_in_name |=
                 matches!(chain, [first, .., last] if last.is_word() && !first.is_setting());
@@ -64,6 +75,26 @@ pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
         }
     }
     fields
+}
+
+/// If the tokens begin with a setting of `bench` and a value, returns the position of the value.
+fn bench_value_position(tokens: &[Token<'_>], hints: Hints) -> Option<usize> {
+    let words: Vec<&str> = tokens.iter().map(|token| token.text).collect();
+    let (_, name_length) = run_names::leading_setting(&words)?;
+    hints.knows_bench_settings.then_some(name_length)
+}
+
+/// Returns the length of a leading setting of `bench` with its number, unless the next token may
+/// belong to that number.
+fn claim_length(tokens: &[Token<'_>], hints: Hints) -> Option<usize> {
+    let position = bench_value_position(tokens, hints)?;
+    let after = &tokens[position + 1..];
+    let has_rival = after.first().is_some_and(|next| {
+        let has_own_value =
+            next.names_next_number() || bench_value_position(after, hints).is_some();
+        next.is_number() || next.is_word() && !has_own_value
+    });
+    (tokens[position].is_number() && !has_rival).then_some(position + 1)
 }
 
 /// `loss_0_5` may be a loss of 0.5. Nodes and trials have no fractions.
@@ -92,19 +123,22 @@ fn chain_length(tokens: &[Token<'_>]) -> usize {
         .unwrap_or(tokens.len())
 }
 
-fn read_chain(chain: &[Token<'_>], numbering: Numbering) -> Vec<Field> {
+fn read_chain(chain: &[Token<'_>], hints: Hints) -> Vec<Field> {
     let last = chain.len() - 1;
-    if chain.len() <= 2 || chain.len().is_multiple_of(2) && is_in_pairs(chain, numbering) {
+    if chain.len() <= 2 || chain.len().is_multiple_of(2) && is_in_pairs(chain, hints) {
         return chain.chunks(2).map(setting_field).collect();
     }
     if chain[0].is_word() && chain[last].is_word() {
+        let is_claimed = last == 2 && bench_value_position(chain, hints).is_some();
         // One word is left over, at the start or at the end.
         if has_only_settings(&chain[1..]) && !chain[0].is_setting() {
             return [text_field(&chain[..1])]
                 .into_iter()
                 .chain(chain[1..].chunks(2).map(setting_field))
                 .collect();
-        } else if has_only_settings(&chain[..last]) && !chain[last].may_name_number() {
+        } else if (is_claimed || has_only_settings(&chain[..last]))
+            && !chain[last].may_name_number()
+        {
             return chain.chunks(2).map(setting_field).collect();
         }
     }
@@ -113,7 +147,7 @@ fn read_chain(chain: &[Token<'_>], numbering: Numbering) -> Vec<Field> {
 
 /// Whether equally many words and numbers are pairs. In `raft_10_writers_1` they may not be,
 /// because a trial's number needs no name.
-fn is_in_pairs(chain: &[Token<'_>], numbering: Numbering) -> bool {
+fn is_in_pairs(chain: &[Token<'_>], hints: Hints) -> bool {
     let outer_word = if chain[0].is_word() {
         &chain[0]
     } else {
@@ -125,9 +159,12 @@ fn is_in_pairs(chain: &[Token<'_>], numbering: Numbering) -> bool {
     if is_punctuated || outer_word.is_setting() {
         true
     } else if outer_word.is_trial() {
-        numbering.after_trial_word
+        hints.after_trial_word
+    } else if bench_value_position(chain, hints).is_some() {
+        // `reads_8_threads_1` may be the first trial with 8 threads.
+        !(chain[2].is_setting() && hints.at_end)
     } else {
-        chain[0].is_word() && !chain[2].is_setting() && !numbering.at_end
+        chain[0].is_word() && !chain[2].is_setting() && !hints.at_end
     }
 }
 

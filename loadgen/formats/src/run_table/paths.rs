@@ -5,7 +5,10 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::names::{Meaning, Words};
-use super::path_fields::{self, Field, Numbering};
+use super::path_fields::{self, Field, Hints};
+use super::run_names;
+use crate::csv_reader::normal_name;
+use crate::settings::Setting;
 
 /// The name of the column for the parts of a path that are not named numbers.
 const FILE_COLUMN: &str = "file";
@@ -30,13 +33,29 @@ impl PathColumn {
     }
 }
 
-/// Returns the columns in which the paths differ. No two paths get the same values.
-pub(super) fn columns(paths: &[PathBuf]) -> Vec<PathColumn> {
-    let mut fields_by_path = split_all(paths);
-    let mut columns = extract_settings(&mut fields_by_path);
-    remove_common_ends(&mut fields_by_path);
-    columns.extend(file_columns(&fields_by_path));
-    columns.retain(PathColumn::varies);
+/// Returns the columns in which the paths differ. No two paths get the same values. `wanted` has
+/// the names that the command uses, and that no header has.
+pub(super) fn columns(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
+    let mut columns = differences(paths, true);
+    let mut lacking: Vec<String> = wanted
+        .iter()
+        .map(|name| normal_name(name).trim_start_matches("label_").to_owned())
+        .collect();
+    lacking.retain(|name| columns.iter().all(|column| column.name != *name));
+    let settings: BTreeSet<Setting> = lacking
+        .iter()
+        .filter_map(|name| run_names::setting_named(name))
+        .collect();
+    if !settings.is_empty() {
+        let mut rests = paths.to_vec();
+        columns = settings
+            .into_iter()
+            .filter_map(|setting| extract_bench_setting(&mut rests, setting))
+            .collect();
+        columns.extend(differences(&rests, true));
+    } else if lacking.iter().any(|name| name.starts_with(FILE_COLUMN)) {
+        columns = differences(paths, false);
+    }
 
     let row = |at: usize| columns.iter().map(|column| &column.values[at]).collect();
     let distinct_rows: HashSet<Vec<&String>> = (0..paths.len()).map(row).collect();
@@ -45,6 +64,33 @@ pub(super) fn columns(paths: &[PathBuf]) -> Vec<PathColumn> {
         return vec![PathColumn::new(FILE_COLUMN, full_paths.collect())];
     }
     columns
+}
+
+fn differences(paths: &[PathBuf], knows_bench_settings: bool) -> Vec<PathColumn> {
+    let mut fields_by_path = split_all(paths, knows_bench_settings);
+    let mut columns = extract_settings(&mut fields_by_path);
+    remove_common_ends(&mut fields_by_path);
+    columns.extend(file_columns(&fields_by_path));
+    columns.retain(PathColumn::varies);
+    columns
+}
+
+/// Moves a setting from the names of sample files into a column, if one of them has it.
+fn extract_bench_setting(paths: &mut [PathBuf], setting: Setting) -> Option<PathColumn> {
+    // The system `null` has no replicas, and none of their settings.
+    let absent = if setting == Setting::Replicas {
+        "0"
+    } else {
+        ""
+    };
+    let mut values = vec![absent.to_owned(); paths.len()];
+    for (path, value) in paths.iter_mut().zip(&mut values) {
+        if let Some(taken) = run_names::take_setting(path, setting) {
+            (*path, *value) = taken;
+        }
+    }
+    let is_present = values.iter().any(|value| value != absent);
+    is_present.then(|| PathColumn::new(&normal_name(setting.name()), values))
 }
 
 /// Moves each setting that every path has exactly once into a column.
@@ -131,17 +177,18 @@ fn split_trailing_number(text: &str) -> Option<(String, String)> {
 }
 
 /// Splits each path. `run_1_nodes_3` has 3 nodes only if the runs are numbered like trials.
-fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
+fn split_all(paths: &[PathBuf], knows_bench_settings: bool) -> Vec<Vec<Field>> {
     let last_numbers: Vec<String> = paths.iter().filter_map(|path| last_number(path)).collect();
     // Assume that `run` is followed by a trial number, and then check the numbers that this gives.
-    let mut numbering = Numbering {
+    let mut hints = Hints {
         after_trial_word: true,
-        at_end: are_trial_numbers(&last_numbers),
+        at_end: count_up(&sorted_numbers(&last_numbers)),
+        knows_bench_settings,
     };
     let mut trials = Vec::new();
     for field in paths
         .iter()
-        .flat_map(|path| path_fields::split(path, numbering))
+        .flat_map(|path| path_fields::split(path, hints))
     {
         if let Some(setting) = field.setting
             && Words::split(&setting.name).meaning() == Some(Meaning::Trial)
@@ -149,10 +196,10 @@ fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
             trials.push(setting.number);
         }
     }
-    numbering.after_trial_word = are_trial_numbers(&trials);
+    hints.after_trial_word = are_trial_numbers(&trials);
     paths
         .iter()
-        .map(|path| path_fields::split(path, numbering))
+        .map(|path| path_fields::split(path, hints))
         .collect()
 }
 
@@ -162,11 +209,29 @@ fn last_number(path: &Path) -> Option<String> {
     numbers.find(|digits| !digits.is_empty()).map(str::to_owned)
 }
 
-/// Whether the numbers count up without a gap. `run_100` and `run_500` have a setting instead.
+/// Whether the numbers count up, although a few trials may be missing. `run_100` and `run_500` have
+/// a setting instead, and so have the even steps 1, 3 and 5.
 pub(super) fn are_trial_numbers(texts: &[String]) -> bool {
-    let numbers: Option<BTreeSet<u64>> = texts.iter().map(|text| text.parse().ok()).collect();
-    let numbers: Vec<u64> = numbers.into_iter().flatten().collect();
+    let numbers = sorted_numbers(texts);
     match numbers[..] {
+        [1, 3] => true,
+        [first, _, .., last] => {
+            let most_are_present = last - first < 2 * numbers.len() as u64 - 1;
+            most_are_present && numbers.windows(2).any(count_up)
+        }
+        _ => count_up(&numbers),
+    }
+}
+
+/// Returns the distinct numbers; none unless all texts are whole numbers.
+fn sorted_numbers(texts: &[String]) -> Vec<u64> {
+    let numbers: Option<BTreeSet<u64>> = texts.iter().map(|text| text.parse().ok()).collect();
+    numbers.into_iter().flatten().collect()
+}
+
+/// Whether ascending numbers have no gap.
+fn count_up(numbers: &[u64]) -> bool {
+    match *numbers {
         [] => false,
         [only] => only <= 1,
         [first, .., last] => last - first < numbers.len() as u64,
@@ -233,10 +298,20 @@ mod tests {
             ),
             ("n_3_c_1.csv n_5_c_8.csv", "n=3,5 c=1,8"),
             ("loss_0_5.csv loss_1_5.csv", "file=loss-0-5,loss-1-5"),
+            ("batch_8_out.csv batch_64_out.csv", "batch=8,64"),
+            ("reads_8_threads.csv reads_64_threads.csv", "threads=8,64"),
+            (
+                "3_replicas_8_clients.csv 5_replicas_8_clients.csv",
+                "replicas=3,5",
+            ),
+            (
+                "x-3-chat-rtt-1ms-batch-1-t1.csv x-3-chat-rtt-5ms-batch-8-t1.csv",
+                "rtt_ms=1,5 batch=1,8",
+            ),
             ("a.csv a.tsv", "file=a.csv,a.tsv"),
         ] {
             let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
-            let found = columns(&paths).into_iter();
+            let found = columns(&paths, &[]).into_iter();
             let found: Vec<_> = found
                 .map(|column| format!("{}={}", column.name, column.values.join(",")))
                 .collect();

@@ -4,8 +4,10 @@ use std::iter::zip;
 
 use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
-use super::column::{Basis, Column, means_no_error};
+use super::column::{Basis, Column};
 use super::names::{Meaning, RATIO_WORDS, is_missing};
+use super::outcome_cells::{Notation, Outcome, is_status_code, means_no_error};
+use super::outcome_columns::OutcomeColumn;
 use super::survey::ValueCounts;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
 use crate::csv_reader::normal_name;
@@ -15,6 +17,7 @@ use crate::csv_reader::normal_name;
 pub(super) fn find(
     columns: &mut [Column],
     tallies: &[ValueCounts],
+    outcomes: &[OutcomeColumn],
     choices: &Choices,
 ) -> Vec<usize> {
     let mut pooled = Vec::new();
@@ -30,16 +33,18 @@ pub(super) fn find(
             column.meaning = Meaning::Ignore;
         }
         let meaning_by_name = choices.meaning(&column.name);
-        let has_failures = column.is_unknown()
-            && column.texts.len() <= MAX_TRIALS
-            && (0..column.texts.len()).any(|row| column.says_failed(row));
-        let is_outcome = meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path;
-        if has_failures || is_outcome {
+        let is_outcome = outcomes.iter().any(|outcome| outcome.position == at);
+        if is_outcome && column.varies() || resembles_outcome(column, meaning_by_name) {
             // Failed requests are often quick, so they get their own rows.
             column.is_flag = meaning_by_name == Some(Meaning::Errors)
                 && can_be_flag(column)
                 && !is_selected_as_typed(column, choices);
             column.meaning = Meaning::Label;
+            if is_outcome {
+                column.basis = Basis::Outcome;
+            } else if column.varies() {
+                column.basis = Basis::Guessed;
+            }
         } else if is_trial_number {
             if column.varies() {
                 pooled.push(at);
@@ -61,6 +66,15 @@ pub(super) fn find(
     }
     pooled.sort_by_key(|at| tallies[*at].counts.len());
     pooled
+}
+
+/// Whether the name or a value sounds like a failure. Such a column is never pooled, even if it is
+/// only a scenario.
+fn resembles_outcome(column: &Column, meaning_by_name: Option<Meaning>) -> bool {
+    let has_failure_value = column.is_unknown()
+        && column.texts.len() <= MAX_TRIALS
+        && Notation::by_name(column).finds(Outcome::Failed, column);
+    has_failure_value || meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path
 }
 
 /// Whether a column of errors can be reduced to `yes` and `no` without pooling all its outcomes.
@@ -108,14 +122,6 @@ fn has_error_numbers(column: &Column) -> bool {
             .all(|text| means_no_error(text) || is_code(text))
 }
 
-/// Clients write 0 or -1 if there was no response, and pandas writes 200.0 beside an empty cell.
-fn is_status_code(text: &str) -> bool {
-    matches!(
-        text.trim_end_matches(".0").parse(),
-        Ok(-1 | 0 | 101 | 200..=208 | 300..=308 | 400..=451 | 499..=530 | 599)
-    )
-}
-
 /// Whether an unknown column tells requests apart, as a setting or an operation does.
 fn is_setting(column: &Column, tally: &ValueCounts) -> bool {
     let distinct = tally.counts.len();
@@ -126,7 +132,7 @@ fn is_setting(column: &Column, tally: &ValueCounts) -> bool {
     if distinct > MAX_CONFIGURATIONS || is_id || words.is_clock() || has_long_text {
         return false;
     }
-    let rarest = tally.counts.iter().copied().min().unwrap_or(0);
+    let rarest = tally.rarest();
     let is_in_blocks = rarest > MAX_TRIALS && rows > MAX_TRIALS * tally.blocks;
     let has_few_values = distinct <= MAX_TRIALS && distinct < rows;
     let is_word = |text: &String| !is_number(text.trim_start_matches('-')) && !is_missing(text);

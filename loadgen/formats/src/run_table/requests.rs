@@ -11,14 +11,14 @@ use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::decimal::MarkEvidence;
 use super::error::Refusal;
+use super::failures::{self, Failures, RowCounts};
 use super::files::{Line, Source};
-use super::latencies::Latencies;
+use super::latencies::{Latencies, PERCENTILES, statistic};
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
 use super::survey::Survey;
-use super::{MAX_CONFIGURATIONS, RunTable, meanings, request_labels};
+use super::{MAX_CONFIGURATIONS, RunTable, meanings, outcome_columns, pooling, request_labels};
 use crate::csv_reader::number::DecimalMark;
-use crate::results::Percentile;
 
 /// The most latencies. All stay in memory.
 const MAX_LATENCIES: usize = 50_000_000;
@@ -26,22 +26,15 @@ const MAX_LATENCIES: usize = 50_000_000;
 /// Ends each label in the key of a configuration. UTF-8 never has this byte.
 const END_OF_LABEL: u8 = 0xff;
 
-/// The percentiles of a report.
-const PERCENTILES: [(Meaning, Percentile); 5] = [
-    (Meaning::P50, Percentile::per_mille(500)),
-    (Meaning::P90, Percentile::per_mille(900)),
-    (Meaning::P95, Percentile::per_mille(950)),
-    (Meaning::P99, Percentile::per_mille(990)),
-    (Meaning::P999, Percentile::per_mille(999)),
-];
-
 /// Request counts and caveats of a log that was reduced to one row per configuration.
 #[derive(Clone, Debug)]
 pub struct Requests {
-    /// The number of requests in each configuration.
-    pub counts: Vec<usize>,
-    /// How many of these lack a latency, or have a mark such as `-1` or `timeout` in its place.
-    pub without_latency: Vec<usize>,
+    /// The requests and failures of each row.
+    pub rows: Vec<RowCounts>,
+    /// The columns that say which requests failed.
+    pub failures: Vec<Failures>,
+    /// The positions of the labels that [`RunTable::pooled`] drops.
+    pub(super) weakest_guesses: Vec<usize>,
     /// The positions of the columns that vary and are not labels, the most likely setting first.
     pub pooled: Vec<usize>,
     /// The position of a label that may name metrics, of which only some are latencies.
@@ -52,10 +45,34 @@ pub struct Requests {
 
 /// The requests of one configuration.
 struct Group {
-    count: usize,
-    without_latency: usize,
-    /// The values of each latency column, in milliseconds.
-    latencies: Vec<Vec<f64>>,
+    counts: RowCounts,
+    /// The requests whose latency cells are all empty.
+    blank: usize,
+    /// One for each latency column.
+    latencies: Vec<LatencyCells>,
+}
+
+/// The cells of one latency column in one group.
+#[derive(Clone, Default)]
+struct LatencyCells {
+    values_ms: Vec<f64>,
+    /// The cells with a mark such as `-1` or `timeout`.
+    marks: usize,
+}
+
+impl Group {
+    fn take_latencies(&mut self, nth: usize) -> Latencies {
+        let LatencyCells { values_ms, marks } = take(&mut self.latencies[nth]);
+        // A blank request belongs to this column only if all other requests do. Otherwise it may
+        // be a write, and this the column of the reads.
+        let covers_all = values_ms.len() + marks + self.blank == self.counts.requests;
+        let failed = if covers_all {
+            marks + self.blank
+        } else {
+            marks
+        };
+        Latencies::new(values_ms, failed)
+    }
 }
 
 /// The state of the second pass.
@@ -94,7 +111,8 @@ pub(super) fn read(
     if let Some(metric) = &survey.metric {
         columns[metric.position].meaning = Meaning::Label;
     }
-    let pooled = request_labels::find(&mut columns, &survey.tallies, choices);
+    let outcomes = outcome_columns::find(&columns, &survey.tallies, choices);
+    let pooled = request_labels::find(&mut columns, &survey.tallies, &outcomes, choices);
     let doubtful_label = match survey.metric {
         Some(_) => None,
         None => find_doubtful_label(&columns),
@@ -110,15 +128,18 @@ pub(super) fn read(
             Ok(())
         })?;
     }
-    let groups = &grouping.groups;
+    let mut rows: Vec<RowCounts> = grouping.groups.iter().map(|group| group.counts).collect();
+    let mut columns = grouping.reduce()?;
+    let failures = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
     let requests = Requests {
-        counts: groups.iter().map(|group| group.count).collect(),
-        without_latency: groups.iter().map(|group| group.without_latency).collect(),
+        rows,
+        failures,
+        weakest_guesses: pooling::weakest_guesses(&columns, &survey.tallies),
         pooled,
         doubtful_label,
         unterminated: survey.unterminated,
     };
-    RunTable::new(grouping.reduce()?, survey.cells.skipped, Some(requests))
+    RunTable::new(columns, survey.cells.skipped, Some(requests))
 }
 
 impl Grouping {
@@ -162,20 +183,25 @@ impl Grouping {
         let group_index = self.find_group(row, line)?;
         let group = &mut self.groups[group_index];
         let mut has_latency = false;
-        let mut has_failure_placeholder = false;
+        let mut has_mark = false;
         for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
             match self.columns[at].request_latency(row[at], line, self.decimal_marks[at])? {
                 Some(latency) => {
-                    latencies.push(latency);
+                    latencies.values_ms.push(latency);
                     self.stored_latencies += 1;
                     has_latency = true;
                 }
                 // A read may leave the column of the writes empty.
-                None => has_failure_placeholder |= !is_missing(row[at]),
+                None if is_missing(row[at]) => {}
+                None => {
+                    latencies.marks += 1;
+                    has_mark = true;
+                }
             }
         }
-        group.count += 1;
-        group.without_latency += usize::from(has_failure_placeholder || !has_latency);
+        group.counts.requests += 1;
+        group.blank += usize::from(!has_mark && !has_latency);
+        group.counts.without_latency += usize::from(has_mark || !has_latency);
         if self.stored_latencies > MAX_LATENCIES {
             return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
         }
@@ -203,9 +229,9 @@ impl Grouping {
         }
         self.group_by_key.insert(self.key.clone(), group_index);
         self.groups.push(Group {
-            count: 0,
-            without_latency: 0,
-            latencies: vec![Vec::new(); self.latency_positions.len()],
+            counts: RowCounts::default(),
+            blank: 0,
+            latencies: vec![LatencyCells::default(); self.latency_positions.len()],
         });
         let mut line = line.clone();
         for (at, column) in self.columns.iter_mut().enumerate() {
@@ -234,7 +260,7 @@ impl Grouping {
             let sorted: Vec<Arc<Latencies>> = self
                 .groups
                 .iter_mut()
-                .map(|group| Arc::new(Latencies::new(take(&mut group.latencies[nth]))))
+                .map(|group| Arc::new(group.take_latencies(nth)))
                 .collect();
             mean.basis = Basis::Computed;
             for (meaning, percentile) in PERCENTILES {
@@ -248,7 +274,10 @@ impl Grouping {
                 });
             }
             mean.meaning = Meaning::Mean;
-            mean.numbers = sorted.iter().map(|group| group.mean()).collect();
+            mean.numbers = sorted
+                .iter()
+                .map(|group| statistic(&[group], Meaning::Mean))
+                .collect();
             mean.latencies = sorted;
             self.columns[at] = mean;
         }

@@ -135,6 +135,31 @@ fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
 }
 
 impl ValueCounts {
+    /// Whether an experimenter seems to have arranged the values, rather than chance.
+    pub(super) fn looks_planned(&self) -> bool {
+        self.is_balanced() || self.has_long_blocks()
+    }
+
+    /// Like `looks_planned`, but false if a value returns after a long block, as after an outage.
+    pub(super) fn is_clearly_planned(&self) -> bool {
+        self.is_balanced() || self.has_long_blocks() && self.blocks == self.counts.len()
+    }
+
+    /// Whether all values are equally frequent, within 2 %: a client may stop within a round.
+    pub(super) fn is_balanced(&self) -> bool {
+        100 * self.rarest() * self.counts.len() >= 98 * self.counts.iter().sum::<usize>()
+    }
+
+    /// Whether even the rarest value comes in long blocks.
+    pub(super) fn has_long_blocks(&self) -> bool {
+        self.rarest() * self.counts.len() > MAX_TRIALS * self.blocks
+    }
+
+    /// Returns the number of rows with the rarest value.
+    pub(super) fn rarest(&self) -> usize {
+        self.counts.iter().copied().min().unwrap_or(0)
+    }
+
     /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
     fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
         let known = if column.texts.len() <= MAX_LINEAR_SEARCH {

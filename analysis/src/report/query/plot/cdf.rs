@@ -8,7 +8,10 @@ use super::PlotLayout;
 use super::lines::Lines;
 use super::picture::{JsonPoint, Picture};
 use crate::input::run::sum;
+use crate::lists::{join_non_empty, text_if};
+use crate::number::Number;
 use crate::plots::cumulative::{self, Curve, Distributions};
+use crate::report::document::text::one_line;
 use crate::report::query::dataset::{Distribution, Row};
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
@@ -76,10 +79,36 @@ pub(crate) fn draw(
             .messages
             .push("Failed operations keep a curve below 100 %.".to_owned());
     }
+    if let Some(note) = zeros_note(&input.curves) {
+        // A logarithmic axis has no 0, so only `--log x` gives one.
+        let [is_logarithmic, _] = *picture.custom.log.get_or_insert([false, false]);
+        if is_logarithmic {
+            picture.messages.push(note);
+        }
+    }
     let heading = layout.heading(&format!("CDF of {x_name}"));
     picture.write(&json_points(&input), |custom| {
         cumulative::draw_custom(&heading, &input, custom)
     })
+}
+
+/// Gives the share of latencies of 0 in each curve that has some.
+fn zeros_note(curves: &[Curve]) -> Option<String> {
+    let shares = curves.iter().filter_map(|curve| {
+        let (_, percent) = curve.points.first().filter(|(ms, _)| *ms == 0.0)?;
+        let label = text_if(
+            !curve.label.is_empty(),
+            format!(" ({})", one_line(&curve.label)),
+        );
+        Some(format!("{} %{label}", Number::sig3(*percent)))
+    });
+    let shares = join_non_empty(shares, ", ");
+    if shares.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Latencies of 0 ms are drawn at the start of the logarithmic axis: {shares}."
+    ))
 }
 
 /// Returns some of the latencies, each with the exact percentage of all operations that took at

@@ -1,0 +1,199 @@
+//! What a reader must know about a request log: which requests count as failed, and what a guess
+//! may hide.
+
+use telegraft_formats::run_table::{
+    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, option,
+};
+
+use super::figures::measures;
+use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
+use crate::lists::{join_non_empty, text_if};
+use crate::number::{Number, all_digits};
+use crate::report::document::Text;
+use crate::report::document::text::shortened;
+use crate::report::wording::phrases::pluralize;
+
+/// A split hides the tail if a pooled percentile exceeds that of every part by this factor.
+const HIDDEN_TAIL_FACTOR: f64 = 1.1;
+
+const OUTCOME_OPTIONS: &str =
+    " To change this, use `--columns` with `errors=NAME`, `successes=NAME` or `label=NAME`.";
+
+pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
+    let Some(requests) = &table.requests else {
+        return Vec::new();
+    };
+    failure_warning(table, requests)
+        .into_iter()
+        .chain(unknown_outcome_warning(table, requests))
+        .chain(hidden_tail_warning(table))
+        .chain(unused_elapsed_warning(table))
+        .chain(mixed_metrics_warning(table))
+        .collect()
+}
+
+/// States which requests count as failed, and why.
+fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
+    let total = RowCounts::total(&requests.rows);
+    if total.failed == 0 {
+        return None;
+    }
+    let mut causes: Vec<String> = requests
+        .failures
+        .iter()
+        .map(|failures| condition(&table.columns[failures.position], &failures.values))
+        .collect();
+    causes.push(text_if(
+        total.without_latency > 0,
+        "the latency is missing, negative or a word",
+    ));
+    let mut text = format!(
+        "Counted as failed: {} of {}, where {}.",
+        pluralize(total.failed, "request"),
+        all_digits(total.requests as f64),
+        join_non_empty(causes, ", or ")
+    );
+    if total.without_latency > 0 {
+        text += &format!(
+            " The mean and percentiles omit {} without a latency, so the tail may be understated.",
+            pluralize(total.without_latency, "request")
+        );
+    }
+    let details: Vec<&Column> = (0..table.columns.len())
+        .filter(|at| {
+            requests
+                .failures
+                .iter()
+                .all(|failures| failures.position != *at)
+        })
+        .map(|at| &table.columns[at])
+        .filter(|column| column.basis == Basis::Outcome)
+        .collect();
+    if !details.is_empty() {
+        let verb = if details.len() == 1 {
+            "describes"
+        } else {
+            "describe"
+        };
+        text += &format!(" {} only {verb} the outcome.", names(&details));
+    }
+    Some(Text::warning(text).then(Text::parse(OUTCOME_OPTIONS)))
+}
+
+/// States where failures were looked for, if a log has none.
+pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
+    let requests = table.requests.as_ref()?;
+    let outcomes: Vec<&Column> = requests
+        .failures
+        .iter()
+        .map(|failures| &table.columns[failures.position])
+        .collect();
+    if outcomes.is_empty() && RowCounts::total(&requests.rows).failed == 0 {
+        Some(Text::parse(
+            "No column is read as the outcome. To name one, add `--columns errors=NAME` or `successes=NAME`.",
+        ))
+    } else if requests
+        .rows
+        .iter()
+        .all(|row| row.error_percent == Some(0.0))
+    {
+        Some(Text::plain(format!(
+            "No request failed, according to {}.",
+            names(&outcomes)
+        )))
+    } else {
+        None
+    }
+}
+
+fn unknown_outcome_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
+    if requests.failures.is_empty() || requests.rows.iter().all(|row| row.error_percent.is_some()) {
+        return None;
+    }
+    let Some(failures) = requests
+        .failures
+        .iter()
+        .find(|failures| !failures.unknown_values.is_empty())
+    else {
+        return Some(Text::warning(
+            "A file without the outcome column has no error rate.",
+        ));
+    };
+    let column = &table.columns[failures.position];
+    let text = Text::warning(format!(
+        "The outcome and the error rate are unknown where {}.",
+        condition(column, &failures.unknown_values)
+    ));
+    let remedy = " If every success is ok, true, 1 or an HTTP status below 400".to_owned();
+    Some(text.then(advice(remedy, option(Meaning::Successes, &column.name))))
+}
+
+/// For example `"status" is "429" or "503"`. Empty without values.
+fn condition(column: &Column, values: &[String]) -> String {
+    let short = values.iter().map(|value| shortened(value, MAX_LIST_CHARS));
+    text_if(
+        !values.is_empty(),
+        format!("{:?} is {}", column.name, quoted_list(short, "or")),
+    )
+}
+
+pub(super) fn pooled_labels<'t>(log: &'t RunTable, pooled: &Pooled) -> Vec<&'t Column> {
+    pooled.labels.iter().map(|at| &log.columns[*at]).collect()
+}
+
+/// Warns if the slow part of a guessed split has too few requests to show a percentile.
+fn hidden_tail_warning(log: &RunTable) -> Option<Text> {
+    let pooled = log.pooled()?;
+    let labels = pooled_labels(log, &pooled);
+    for measure in measures(log) {
+        let split = measure.column;
+        let mut columns = pooled.table.columns.iter();
+        let whole =
+            columns.find(|column| column.name == split.name && column.meaning == split.meaning)?;
+        for (row, parts) in pooled.parts.iter().enumerate() {
+            if let Some(highest) = split.numbers_in(parts).into_iter().reduce(f64::max)
+                && let Some(ms) = whole.numbers[row]
+                && ms > highest * HIDDEN_TAIL_FACTOR
+            {
+                let text = Text::warning(format!(
+                    "The split by {} hides the tail: the pooled {} is {} ms{}.",
+                    names(&labels),
+                    measure.name,
+                    Number::sig3(ms),
+                    settings_clause(&pooled.table, &[row])
+                ));
+                let options = labels
+                    .iter()
+                    .map(|label| option(Meaning::Ignore, &label.name));
+                return Some(text.then(advice(
+                    " To pool the requests".to_owned(),
+                    join_non_empty(options, " "),
+                )));
+            }
+        }
+    }
+    None
+}
+
+/// Warns if the latency of a log may be read from the wrong column.
+fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
+    let mut unused = table.columns.iter().filter(|column| column.is_unknown());
+    let name = &unused.find(|column| column.name == "elapsed")?.name;
+    let condition = " If it is the response time, as in JMeter's logs".to_owned();
+    let remedy = advice(condition, option(Meaning::Latency, name));
+    Some(Text::warning(format!("{name:?} is not used.")).then(remedy))
+}
+
+/// Warns if some rows of a log may hold other metrics, such as bytes.
+fn mixed_metrics_warning(table: &RunTable) -> Option<Text> {
+    let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
+    if !label.varies() {
+        return None;
+    }
+    let text = Text::warning(format!(
+        "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
+        label.name
+    ));
+    let remedy = advice(" If not".to_owned(), option(Meaning::Label, &label.name));
+    Some(text.then(remedy))
+}

@@ -1,0 +1,111 @@
+//! Reads what a cell says about the success of its request or run.
+
+use super::column::Column;
+use super::names::{Meaning, RATIO_WORDS, is_missing, list_contains};
+
+const SUCCESS_WORDS: &str = "success successful ok passed valid";
+const FAILURE_WORDS: &str = "fail failed error crashed timeout";
+
+/// What a cell says. If several columns disagree, the greatest value holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    Succeeded,
+    Unknown,
+    Failed,
+}
+
+/// How a column spells outcomes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Notation {
+    /// True on success.
+    Successes,
+    /// Empty or false on success.
+    Errors,
+    /// HTTP statuses, or words.
+    Status,
+    /// Only words such as `ok` and `timeout`.
+    Words,
+}
+
+impl Notation {
+    pub(super) fn by_name(column: &Column) -> Notation {
+        let words = column.words();
+        if is_success_word(&column.name) {
+            Notation::Successes
+        } else if words.meaning() == Some(Meaning::Errors) && !words.has(RATIO_WORDS) {
+            Notation::Errors
+        } else if words.has("status code") && !column.name.contains(char::is_numeric) {
+            Notation::Status
+        } else {
+            Notation::Words
+        }
+    }
+
+    /// Reads a cell without regard to the other cells of its column.
+    pub(super) fn read(self, cell: &str) -> Outcome {
+        let text = cell.trim_end_matches(".0").to_lowercase();
+        let is_true = list_contains("true t yes y", &text);
+        let is_false = list_contains("false f no n 0", &text);
+        match (self, text.parse::<u16>()) {
+            _ if list_contains(FAILURE_WORDS, &text) => Outcome::Failed,
+            _ if is_success_word(&text) => Outcome::Succeeded,
+            (Notation::Successes, _) if is_false => Outcome::Failed,
+            (Notation::Successes, _) if is_true || text.parse::<u64>().is_ok() => {
+                Outcome::Succeeded
+            }
+            (Notation::Errors, _) if is_true => Outcome::Failed,
+            (Notation::Errors, _) if is_false || means_no_error(&text) => Outcome::Succeeded,
+            (Notation::Status, Ok(100..400)) => Outcome::Succeeded,
+            (Notation::Status, Ok(400..600)) => Outcome::Failed,
+            _ => Outcome::Unknown,
+        }
+    }
+
+    /// Whether some cell of a column has this outcome.
+    pub(super) fn finds(self, outcome: Outcome, column: &Column) -> bool {
+        column.texts.iter().any(|text| self.read(text) == outcome)
+    }
+}
+
+impl Column {
+    /// Returns the rows that a word, a truth value or an HTTP status marks as failed, in a table of
+    /// runs. A request log has [`Failures`](super::Failures) instead.
+    pub fn failed_runs(&self) -> Vec<usize> {
+        let notation = match self.meaning {
+            Meaning::Errors => Notation::Errors,
+            _ if self.meaning == Meaning::Successes || self.is_unknown() => Notation::by_name(self),
+            _ => return Vec::new(),
+        };
+        (0..self.texts.len())
+            .filter(|row| notation.read(&self.texts[*row]) == Outcome::Failed)
+            .collect()
+    }
+}
+
+pub(super) fn is_success_word(text: &str) -> bool {
+    list_contains(SUCCESS_WORDS, &text.to_lowercase())
+}
+
+/// Whether a cell in a column of errors says that there was none.
+pub(super) fn means_no_error(text: &str) -> bool {
+    let words = ["false", "no", "0", "0.0", "ok", "nil", "<nil>"];
+    is_missing(text) || words.iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
+/// Clients write 0 or -1 if there was no response, and pandas writes 200.0 beside an empty cell.
+pub(super) fn is_status_code(text: &str) -> bool {
+    matches!(
+        text.trim_end_matches(".0").parse(),
+        Ok(-1 | 0 | 101 | 200..=208 | 300..=308 | 400..=451 | 499..=530 | 599)
+    )
+}
+
+/// Whether a column has HTTP statuses, and no other numbers.
+pub(super) fn has_http_statuses(column: &Column) -> bool {
+    let mut numbers = column
+        .texts
+        .iter()
+        .filter(|text| text.parse::<f64>().is_ok());
+    numbers.clone().all(|text| is_status_code(text))
+        && numbers.any(|text| Notation::Status.read(text) != Outcome::Unknown)
+}

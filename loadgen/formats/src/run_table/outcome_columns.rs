@@ -1,0 +1,154 @@
+//! Decides which columns of a request log say whether a request failed.
+//!
+//! 1. If `--columns` names errors or successes, only these columns decide. A column with any other
+//!    chosen meaning never decides.
+//! 2. Otherwise the columns decide that are named like successes, errors or a status. Successes
+//!    overrule HTTP statuses, because a client may expect a 404.
+//! 3. Under another name, a word such as `timeout` may be a scenario, and needs more evidence.
+
+use super::MAX_TRIALS;
+use super::choices::Choices;
+use super::column::{Basis, Column};
+use super::names::{Meaning, is_missing};
+use super::outcome_cells::{Notation, Outcome, has_http_statuses, is_status_code, means_no_error};
+use super::survey::ValueCounts;
+
+/// A column with the outcome of each request.
+pub(super) struct OutcomeColumn {
+    pub(super) position: usize,
+    notation: Notation,
+    is_chosen: bool,
+    /// False if other columns overrule this one.
+    pub(super) decides: bool,
+}
+
+/// Finds the outcomes. Each column holds only its distinct values, from the first pass.
+pub(super) fn find(
+    columns: &[Column],
+    tallies: &[ValueCounts],
+    choices: &Choices,
+) -> Vec<OutcomeColumn> {
+    let mut found: Vec<OutcomeColumn> = (0..columns.len())
+        .filter_map(|position| candidate(position, &columns[position], choices))
+        .collect();
+    let has_chosen = found.iter().any(|outcome| outcome.is_chosen);
+    let has_named = found
+        .iter()
+        .any(|outcome| outcome.is_named(&columns[outcome.position]));
+    let has_successes = found.iter().any(|outcome| {
+        outcome.notation == Notation::Successes
+            && !outcome
+                .notation
+                .finds(Outcome::Unknown, &columns[outcome.position])
+    });
+    let has_failed_status = found.iter().any(|outcome| {
+        outcome.notation == Notation::Status
+            && outcome
+                .notation
+                .finds(Outcome::Failed, &columns[outcome.position])
+    });
+    found.retain(|outcome| {
+        let column = &columns[outcome.position];
+        let tally = &tallies[outcome.position];
+        let looks_planned = tally.looks_planned();
+        let has_success = outcome.notation.finds(Outcome::Succeeded, column);
+        match outcome.notation {
+            _ if outcome.is_chosen => true,
+            // `failures` may count the faults that the experiment has injected.
+            Notation::Errors if has_chosen || has_successes => !looks_planned,
+            Notation::Errors if has_failed_status => {
+                !(tally.is_balanced() && tally.has_long_blocks())
+            }
+            _ if outcome.is_named(column) => true,
+            _ if has_chosen || has_successes => false,
+            _ if has_named => has_success && !looks_planned,
+            _ => has_success || !tally.is_clearly_planned(),
+        }
+    });
+    for outcome in &mut found {
+        let is_overruled =
+            has_chosen || has_successes && has_http_statuses(&columns[outcome.position]);
+        outcome.decides = outcome.is_chosen || !is_overruled;
+    }
+    found
+}
+
+fn candidate(position: usize, column: &Column, choices: &Choices) -> Option<OutcomeColumn> {
+    let notation = match choices.explicit_meaning(&column.name) {
+        Some(Meaning::Errors) => Notation::Errors,
+        Some(Meaning::Successes) => Notation::Successes,
+        Some(_) => return None,
+        None if column.is_from_path => return None,
+        None => Notation::by_name(column),
+    };
+    let outcome = OutcomeColumn {
+        position,
+        notation,
+        is_chosen: column.basis == Basis::Chosen,
+        decides: true,
+    };
+    let is_candidate = match notation {
+        _ if outcome.is_chosen => true,
+        Notation::Errors => choices.meaning(&column.name) == Some(Meaning::Errors),
+        Notation::Successes if choices.leaves_out(Meaning::Successes) => false,
+        _ if !column.is_unknown() || column.texts.len() > MAX_TRIALS => false,
+        _ if notation.finds(Outcome::Failed, column) => true,
+        _ => outcome.is_named(column) && notation.finds(Outcome::Succeeded, column),
+    };
+    is_candidate.then_some(outcome)
+}
+
+impl OutcomeColumn {
+    /// Whether the header shows that the column is an outcome. `node_status` may be a scenario.
+    fn is_named(&self, column: &Column) -> bool {
+        match self.notation {
+            Notation::Successes | Notation::Errors => true,
+            Notation::Status if has_http_statuses(column) => true,
+            _ => column
+                .words()
+                .without(&["status code outcome result"])
+                .is_empty(),
+        }
+    }
+
+    /// Reads each cell. The column's other cells may explain one that says nothing by itself.
+    /// `has_latency` says for each row whether one of its requests has a latency.
+    pub(super) fn read(&self, column: &Column, has_latency: &[bool]) -> Vec<Outcome> {
+        let is_http = self.notation != Notation::Words && has_http_statuses(column);
+        let notation = if is_http {
+            Notation::Status
+        } else {
+            self.notation
+        };
+        let has_success = notation.finds(Outcome::Succeeded, column);
+        let has_failure = notation.finds(Outcome::Failed, column);
+        let mut unknown_cells: Vec<&String> = (0..column.texts.len())
+            .filter(|row| has_latency[*row])
+            .map(|row| &column.texts[row])
+            .filter(|text| notation.read(text) == Outcome::Unknown)
+            .collect();
+        unknown_cells.dedup();
+
+        let explain = |text: &String| match self.notation {
+            // A status of 0 or -1 says that there was no response.
+            _ if has_success && is_http && is_status_code(text) => Outcome::Failed,
+            _ if has_success && self.is_chosen => Outcome::Failed,
+            Notation::Errors if means_no_error(text) => Outcome::Succeeded,
+            Notation::Errors if !self.is_chosen && (has_success || has_failure) => Outcome::Failed,
+            Notation::Successes if self.is_chosen && (is_missing(text) || is_status_code(text)) => {
+                Outcome::Failed
+            }
+            // The only other value, such as `committed` beside `timeout`.
+            _ if has_failure && !has_success && unknown_cells == [text] => Outcome::Succeeded,
+            _ => Outcome::Unknown,
+        };
+        column
+            .texts
+            .iter()
+            .map(|text| match notation.read(text) {
+                Outcome::Unknown => explain(text),
+                known => known,
+            })
+            .collect()
+    }
+}
