@@ -180,6 +180,11 @@ pub(super) async fn start_as(
     let now = context.now();
     // ⚠ Mix in the time: a node that restarts with the same seed must not repeat the numbers of its ReadIndex requests.
     let seed = seeds.random::<u64>() ^ now.as_nanos();
+    let loss = if restored.restarted {
+        options.loss.after_restart(seed)
+    } else {
+        options.loss
+    };
     let config = raft_config(&settings, options);
     let core_options = raft_options(options).keep_earlier_promise(earlier_promise);
     let mut core = Raft::with_options(config, core_options, restored, seed, now);
@@ -196,7 +201,7 @@ pub(super) async fn start_as(
         identity,
         data_dir: settings.data_dir.clone(),
         timing: options.timing,
-        loss: options.loss,
+        loss,
         given_addresses,
         named_addresses: Mutex::default(),
         url,

@@ -8,7 +8,7 @@ use telegraft_formats::workload::trace::Trace;
 use telegraft_formats::workload::{Listening, Workload};
 use tokio::time::Instant;
 
-use crate::driver::{Driver, Endpoint, SetUpParams};
+use crate::driver::{Driver, Endpoint, Limits, SetUpParams};
 use crate::engine::backlog::Backlog;
 use crate::engine::client::Client;
 use crate::engine::listeners::{ListenError, Listeners};
@@ -74,7 +74,9 @@ impl Listeners {
         driver: &dyn Driver,
         endpoints: &[Endpoint],
     ) -> Result<Self, ListenError> {
-        Self::start_with_round_trip(listening, world, driver, endpoints, Duration::ZERO).await
+        let limits = Limits::default();
+        Self::start_with_round_trip(listening, world, driver, endpoints, Duration::ZERO, limits)
+            .await
     }
 }
 

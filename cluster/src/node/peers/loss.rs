@@ -17,6 +17,13 @@ pub(crate) struct Loss {
 }
 
 impl Loss {
+    /// Returns the loss after a restart. `nonce` must differ for each start, or a replica would lose
+    /// the same first messages each time, and repeated elections would not be independent samples.
+    pub(crate) fn after_restart(self, nonce: u64) -> Self {
+        let seed = self.seed ^ nonce;
+        Loss { seed, ..self }
+    }
+
     /// Returns the loss of one link. Each link has its own random numbers, so that the copies of a
     /// broadcast are lost independently.
     pub(super) fn on_link(self, from: NodeId, to: NodeId) -> LinkLoss {

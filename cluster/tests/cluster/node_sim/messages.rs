@@ -68,3 +68,31 @@ fn the_share_of_lost_messages_is_the_given_one_in_both_directions() {
         }
     });
 }
+
+/// Returns the number of the first message that a node loses.
+async fn first_loss(node: &Node) -> u64 {
+    while !node.metrics().contains(LOST) || counter(node, LOST) == 0 {
+        sleep(Duration::from_millis(20)).await;
+    }
+    counter(node, SENT)
+}
+
+#[test]
+fn each_start_of_a_replica_loses_other_messages() {
+    simulate(async {
+        let mut cluster = Cluster::start(1, 3, Mailbox::Lanes).await;
+        let follower = cluster.leader().await % 3 + 1;
+        let mut first_losses = Vec::new();
+        for _ in 0..40 {
+            cluster.crash(follower);
+            // A new process draws its own seed, but its launcher repeats the seed of the loss.
+            cluster.seed += 1;
+            let options = StartOptions::default().loss(0.1, 1);
+            cluster.boot_with(follower, false, options).await;
+            first_losses.push(first_loss(&cluster.nodes[&follower].0).await);
+        }
+        // The quartiles of this geometric distribution are 3 and 14.
+        first_losses.sort_unstable();
+        assert!(first_losses[30] - first_losses[10] >= 5, "{first_losses:?}");
+    });
+}

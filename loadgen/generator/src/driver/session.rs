@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
 
-use super::{Failed, SetUpError, Tries};
+use super::{Failed, Limits, SetUpError, Tries};
 use crate::body::MessageId;
 
 /// A message to send.
@@ -88,6 +88,10 @@ pub trait Session: Debug + Send + Sync {
 
     /// Adds a delay to each request, and to each response.
     fn set_delay(&mut self, delay: Duration);
+
+    /// Changes the time limits of later HTTP requests.
+    #[doc(hidden)]
+    fn set_limits(&mut self, _limits: Limits) {}
 
     /// Sends HTTP requests with reqwest after the next call of [`move_to`](Self::move_to).
     fn use_reqwest(&mut self) {}

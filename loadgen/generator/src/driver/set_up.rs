@@ -13,7 +13,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 use url::Url;
 
-use super::{Failed, Session};
+use super::{Failed, Limits, OPERATION_DEADLINE, Session};
 use crate::plan::People;
 
 /// The most clients that create the population at the same time. More would not be quicker.
@@ -24,6 +24,8 @@ pub(crate) const MAX_CONCURRENT_OPENS: usize = 256;
 const MIN_ROUND_SIZE: usize = 4;
 /// The target duration of a round of concurrent requests. A request times out after 5 s.
 const ROUND_DURATION: Duration = Duration::from_secs(2);
+/// The longest time for which a request of the set-up is retried.
+const MAX_RETRY_TIME: Duration = Duration::from_secs(120);
 
 /// The two addresses of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,11 +69,22 @@ pub struct SetUpParams {
     pub share: Share,
     /// Whether this machine's clients act for all users, or only for its own.
     pub all_users: bool,
-    /// The time by which the other machines must have created their users and rooms.
+    /// The time by which the other machines must have created their users and rooms. While it
+    /// is far away, HTTP requests are retried for longer than during the load.
     pub deadline: Instant,
 }
 
 impl SetUpParams {
+    /// Returns the time limits of the set-up's requests. One that fails would end the whole run.
+    #[doc(hidden)]
+    pub fn limits(&self) -> Limits {
+        let left = self.deadline.saturating_duration_since(Instant::now());
+        Limits {
+            operation: left.clamp(OPERATION_DEADLINE, MAX_RETRY_TIME),
+            ..Limits::default()
+        }
+    }
+
     /// Returns the numbers of this machine's clients.
     pub(crate) fn clients(&self) -> impl Iterator<Item = usize> + '_ {
         (0..self.connections).filter(|client| self.share.has(*client as u64))

@@ -20,7 +20,7 @@ use super::locked;
 use super::world::World;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
 use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
-use crate::driver::{Driver, Endpoint, Failed, InboxRead, Trouble};
+use crate::driver::{Driver, Endpoint, Failed, InboxRead, Limits, Retry, Trouble};
 
 /// The most listeners that connect at once before the load. More could overflow a replica's queue
 /// of new connections.
@@ -62,13 +62,14 @@ struct Shared {
     routes: Routes,
     /// The simulated delay from a replica to a listener.
     one_way_delay: Duration,
+    first_page_limits: Limits,
     connect_permits: Semaphore,
     findings: Mutex<Findings>,
 }
 
 impl Listeners {
     /// Starts the listeners with a simulated `round_trip` to the replicas, and waits until each has
-    /// its first page.
+    /// its first page. A listener retries that page within `limits`.
     #[doc(hidden)]
     pub async fn start_with_round_trip(
         listening: Listening,
@@ -76,6 +77,7 @@ impl Listeners {
         driver: &dyn Driver,
         endpoints: &[Endpoint],
         round_trip: Duration,
+        limits: Limits,
     ) -> Result<Self, ListenError> {
         let urls: Vec<String> = endpoints
             .iter()
@@ -95,6 +97,7 @@ impl Listeners {
             world: Arc::clone(world),
             routes: Routes::to(endpoints, Targets::Any)?,
             one_way_delay: round_trip / 2,
+            first_page_limits: limits,
             connect_permits: Semaphore::new(MAX_CONNECTING),
             findings: Mutex::default(),
         });
@@ -172,7 +175,7 @@ async fn listen(
         subscription: None,
     };
     let permit = shared.connect_permits.acquire().await;
-    let first_page = listener.next_page().await;
+    let first_page = listener.first_page().await;
     drop(permit);
     // The run may have ended; ignore the error.
     let _ = ready.send(first_page).await;
@@ -208,6 +211,15 @@ struct Listener<'a> {
 }
 
 impl Listener<'_> {
+    /// Subscribes, with retries, because the cluster may be in an election.
+    async fn first_page(&mut self) -> Result<(), Failed> {
+        let mut retry = Retry::new(self.shared.first_page_limits);
+        while let Err(failed) = self.next_page().await {
+            retry.pause(failed).await?;
+        }
+        Ok(())
+    }
+
     /// Takes the next page, and subscribes first if it must. After an error there is no
     /// subscription.
     async fn next_page(&mut self) -> Result<(), Failed> {

@@ -8,7 +8,7 @@ use telegraft_formats::workload::Share;
 
 use super::client::Client;
 use super::world::{Checks, World};
-use crate::driver::{Driver, Endpoint, Populated, SetUpError, SetUpParams, distribute};
+use crate::driver::{Driver, Endpoint, Limits, Populated, SetUpError, SetUpParams, distribute};
 use crate::plan::People;
 
 /// The most sessions that create a population for several generators.
@@ -125,7 +125,13 @@ async fn create_clients(
             Client::new(number, Arc::clone(&world), session)
         });
     let mut clients: Vec<Client> = clients.collect();
+    for client in &mut clients {
+        client.set_limits(params.limits());
+    }
     prefill_rooms(&Arc::new(params), &mut clients).await?;
+    for client in &mut clients {
+        client.set_limits(Limits::default());
+    }
     Ok(clients)
 }
 

@@ -11,5 +11,6 @@ mod drivers;
 mod fit;
 mod open_loop;
 mod retries;
+mod set_up;
 mod support;
 mod traces;

@@ -1,6 +1,7 @@
 //! The step before the load: creates users and rooms, and connects the clients.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
@@ -14,6 +15,10 @@ use tokio::time::Instant;
 use super::{Connected, Run, RunError, acknowledged, as_closed_loop};
 use crate::check::flushes::Disk;
 use crate::jobs::{Progress, RunDurations};
+
+/// The time that a set-up may plan with under message loss. Elections then fail so often that a
+/// correct cluster can lack a leader for longer than an operation's deadline.
+const LOSSY_SET_UP_TIME: Duration = Duration::from_secs(3600);
 
 /// A run that is ready for its load.
 pub(super) struct Prepared {
@@ -110,6 +115,10 @@ impl Run {
 
     fn set_up_params(&self) -> SetUpParams {
         let workload = self.workload();
+        let time = match self.settings().extra_settings.loss() {
+            Some(_) => LOSSY_SET_UP_TIME,
+            None => Duration::ZERO,
+        };
         SetUpParams {
             nonce: self.options.nonce.clone(),
             people: Arc::clone(self.scenario.people()),
@@ -121,7 +130,7 @@ impl Run {
             prefill_bytes: workload.message_bytes.typical(),
             share: self.local_share(),
             all_users: workload.is_closed(),
-            deadline: self.options.start_at.unwrap_or_else(Instant::now),
+            deadline: self.options.start_at.unwrap_or(Instant::now() + time),
         }
     }
 
@@ -157,6 +166,7 @@ impl Run {
             driver,
             endpoints,
             round_trip,
+            self.set_up_params().limits(),
         );
         Ok(Some(starting.await?))
     }

@@ -16,7 +16,7 @@ use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
 use crate::driver::set_up::{MAX_CONCURRENT_OPENS, distribute, run_in_rounds, to_u32};
-use crate::driver::{Endpoint, Populated, Session, SetUpError, SetUpParams};
+use crate::driver::{Endpoint, Limits, Populated, Session, SetUpError, SetUpParams};
 
 /// Implements `Driver::populate` over HTTP. In a system without accounts, the rooms get the ids
 /// after `used_rooms`, and one more id is reserved for [`Session::create_room`].
@@ -29,7 +29,11 @@ pub(in crate::driver) async fn populate(
     let routes = Arc::new(Routes::to(endpoints, params.targets)?);
     let connections = Connections::default();
     let params = Arc::new(params.clone());
-    let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
+    let limits = params.limits();
+    let caller = |client| Caller {
+        limits,
+        ..Caller::new(connections.clone(), Arc::clone(&routes), client)
+    };
     // Sessions are opened over HTTP. With WebSockets, limit how many are opened at once, so that
     // not every client needs a file descriptor.
     let max_round_size = match params.transport {
@@ -62,8 +66,10 @@ pub(in crate::driver) async fn populate(
     builders.extend(idle);
     let sessions = builders.into_iter().map(|Builder { mut caller, keys }| {
         caller.transport = params.transport;
+        caller.limits = Limits::default();
         let mut session = HttpSession::new(caller, keys, params.consistency);
         session.unused_room = unused_room;
+        session.opening_limits = limits;
         Box::new(session) as Box<dyn Session>
     });
     Ok(Populated {

@@ -17,7 +17,8 @@ use super::frame::parse_sent_fast;
 use super::routes::ReplicaIndex;
 use crate::body;
 use crate::driver::{
-    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries, Trouble,
+    Delivered, Failed, InboxRead, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries,
+    Trouble,
 };
 
 /// A session with replicas that speak Telegraft's HTTP interface.
@@ -28,6 +29,8 @@ pub struct HttpSession {
     /// A room id that the load does not use, which `create_room` returns. Only set for a system
     /// without accounts, whose rooms need not be created.
     pub(super) unused_room: Option<u64>,
+    /// The time limits for opening [another](Session::another) session.
+    pub(super) opening_limits: Limits,
     /// The part of a read's URL that asks for the consistency.
     consistency_query: &'static str,
     uses_reqwest: bool,
@@ -43,6 +46,7 @@ impl HttpSession {
             caller,
             keys,
             unused_room: None,
+            opening_limits: Limits::default(),
             uses_reqwest: false,
             last_replica: 0,
             consistency_query: match consistency {
@@ -87,6 +91,10 @@ impl Session for HttpSession {
         self.caller.delay = delay;
     }
 
+    fn set_limits(&mut self, limits: Limits) {
+        self.caller.limits = limits;
+    }
+
     fn outsider(&self) -> Option<&str> {
         self.caller.routes.outsider()
     }
@@ -106,7 +114,8 @@ impl Session for HttpSession {
         // With the leader's index as its client number, the opener tries the leader first, which
         // responds soonest.
         let routes = &self.caller.routes;
-        let opener = Caller::new(pool.get(), Arc::clone(routes), routes.leader());
+        let mut opener = Caller::new(pool.get(), Arc::clone(routes), routes.leader());
+        opener.limits = self.opening_limits;
         Box::pin(async move {
             if session.keys.is_some() {
                 session.keys = Builder::open(opener, Promises::of(&[Promise::Once]))

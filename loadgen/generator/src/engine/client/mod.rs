@@ -18,7 +18,7 @@ use super::ledger::{Ledger, Receipt};
 use super::world::World;
 use crate::body;
 use crate::body::MessageId;
-use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
+use crate::driver::{Failed, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
 
 /// The most pages of one read that catches up. Without a bound, a reader that is slower than the
 /// writers would never finish.
@@ -115,6 +115,10 @@ impl Client {
     #[doc(hidden)]
     pub fn use_reqwest(&mut self) {
         self.session.use_reqwest();
+    }
+
+    pub(super) fn set_limits(&mut self, limits: Limits) {
+        self.session.set_limits(limits);
     }
 
     /// Returns the index of the endpoint that received the last attempt, if known.

@@ -124,6 +124,8 @@ async fn serve(
     mut stream: TcpStream,
     mut reply: impl FnMut(&ReceivedRequest) -> Reply,
 ) -> io::Result<()> {
+    // Otherwise a body waits for the delayed ACK of its head, while virtual time runs on.
+    stream.set_nodelay(true)?;
     let mut bytes = Vec::new();
     loop {
         let head_len = loop {
