@@ -2,8 +2,8 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// How many file descriptors a server does not use for clients, but keeps for the log, the peers and all
-/// else.
+/// How many file descriptors a server does not use for clients' connections, but keeps for the log,
+/// the peers, forwarding and all else.
 pub const SERVER_RESERVE: u64 = 512;
 
 /// Raises this process's soft limit of open files to the hard limit. The processes that it starts

@@ -23,6 +23,7 @@ mod elections;
 mod exam;
 mod failed_runs;
 mod failover;
+mod far_follower;
 mod fault_links;
 mod fault_metrics;
 mod find_max;

@@ -2,6 +2,7 @@
 //! system's, and a simulation uses those of [`testbed::sim`](crate::testbed::sim).
 
 mod clock;
+mod counted;
 mod disk;
 mod fs_disk;
 mod observer;
@@ -14,6 +15,8 @@ use rand::TryRng;
 use rand::rngs::{SysError, SysRng};
 
 pub use clock::{Clock, SystemClock};
+#[doc(hidden)]
+pub use counted::DescriptorPermit;
 pub use disk::{Disk, DiskFile, Space};
 pub use fs_disk::FsDisk;
 pub use observer::{Observer, Queues};

@@ -10,6 +10,8 @@ use std::pin::Pin;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
+use super::DescriptorPermit;
+
 /// A boxed future, for trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
@@ -26,6 +28,23 @@ pub trait Transport: Debug + Send + Sync {
     /// The URL scheme of the replicas that this transport reaches, such as `http://`.
     fn scheme(&self) -> &'static str {
         "http://"
+    }
+
+    /// The most file descriptors that one connection takes.
+    #[doc(hidden)]
+    fn descriptors_per_connection(&self) -> u32 {
+        1
+    }
+
+    /// Like [`connect`](Self::connect), and keeps `permit` until the socket is closed. A transport
+    /// that wraps another one passes the permit on.
+    #[doc(hidden)]
+    fn connect_counted(
+        &self,
+        address: String,
+        permit: DescriptorPermit,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move { Ok(permit.attach(self.connect(address).await?)) })
     }
 }
 

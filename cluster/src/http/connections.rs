@@ -30,8 +30,7 @@ use super::phase::{Phase, Progress, Stage};
 use super::problem::Failure;
 use super::reply::Reply;
 use super::socket::{self, Handshake};
-use crate::descriptors;
-use crate::env::{BoxFuture, Stream};
+use crate::env::{BoxFuture, DescriptorPermit, Stream};
 
 /// How long to wait before accepting again when the process has no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
@@ -41,8 +40,6 @@ const DRAIN_INTERVAL: Duration = Duration::from_millis(5);
 const SWEEPS_PER_TIMEOUT: u32 = 4;
 /// The shortest time between two sweeps.
 const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(5);
-/// With this many eighths of the allowed connections open, idle ones are closed sooner.
-const CROWDED_EIGHTHS: usize = 7;
 
 /// Serves until `shutdown` completes, then finishes the open requests. The future is boxed, so that only
 /// this crate compiles it.
@@ -99,18 +96,6 @@ fn is_out_of_resources(error: &io::Error) -> bool {
         .any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
 
-/// Returns how many of the `wanted` connections the process has file descriptors for. Some descriptors stay reserved
-/// for the log, which would fail without them.
-fn connection_limit(wanted: usize) -> usize {
-    let allowed = descriptors::raise();
-    let reserved = descriptors::SERVER_RESERVE.min(allowed / 2);
-    let left = usize::try_from(allowed - reserved).unwrap_or(usize::MAX);
-    if left < wanted {
-        tracing::warn!("the limit of {allowed} descriptors leaves {left} connections");
-    }
-    wanted.min(left)
-}
-
 /// The clock for the timeouts of connections. It stops while the process is stopped: the process could
 /// not read what clients sent meanwhile, so that time must not count against them.
 struct Clock {
@@ -146,7 +131,6 @@ pub(super) struct Server {
     handler: Arc<Handler>,
     /// The time of the last sweep. This is precise enough for the timeouts.
     now_ms: Arc<AtomicU64>,
-    max_connections: usize,
     open: Mutex<Open>,
     rounds: ConnectionRounds,
 }
@@ -161,7 +145,6 @@ impl Server {
             .writev(false);
         Arc::new(Server {
             http,
-            max_connections: connection_limit(handler.options.max_connections),
             handler: Arc::new(handler),
             now_ms: Arc::default(),
             open: Mutex::default(),
@@ -189,19 +172,14 @@ impl Server {
             Err(error) => return tracing::debug!(%error, "a new connection has already ended"),
         };
         let number = counters.accepted.fetch_add(1, Ordering::Relaxed);
+        let Some(permit) = self.handler.descriptors.admit_client() else {
+            counters.refused.fetch_add(1, Ordering::Relaxed);
+            return self.turn_away(&stream);
+        };
         let phase = Arc::new(Phase::new(self.now_ms.load(Ordering::Relaxed)));
-        {
-            let mut open = self.lock();
-            if open.len() >= self.max_connections {
-                drop(open);
-                counters.refused.fetch_add(1, Ordering::Relaxed);
-                self.turn_away(&stream);
-                return;
-            }
-            open.insert(number, (Arc::clone(&phase), None));
-        }
+        self.lock().insert(number, (Arc::clone(&phase), None));
         let connection = Connection::new(self, phase, number, local);
-        let task = tokio::spawn(connection.secure_and_serve(stream));
+        let task = tokio::spawn(connection.secure_and_serve(stream, permit));
         // The entry is missing if the task has already ended.
         if let Some((_, entry)) = self.lock().get_mut(&number) {
             *entry = Some(task.abort_handle());
@@ -228,7 +206,7 @@ impl Server {
         self.now_ms.store(now, Ordering::Relaxed);
         let options = &self.handler.options;
         let mut open = self.lock();
-        let crowded = out_of_resources || open.len() * 8 >= self.max_connections * CROWDED_EIGHTHS;
+        let crowded = out_of_resources || self.handler.descriptors.is_crowded();
         let idle_timeout = |is_crowded| {
             if is_crowded {
                 options.crowded_idle_timeout.min(options.idle_timeout)
@@ -254,6 +232,7 @@ impl Server {
             open.shrink_to_fit();
         }
         drop(open);
+        self.handler.forwarder.sweep(idle);
         self.handler
             .counters
             .timed_out
@@ -341,9 +320,9 @@ impl Connection {
         })
     }
 
-    async fn secure_and_serve(self: Arc<Self>, stream: TcpStream) {
+    async fn secure_and_serve(self: Arc<Self>, stream: TcpStream, permit: DescriptorPermit) {
         // The boxes keep large futures out of the connections that do not need them.
-        let secured = Box::pin(self.server.handler.guard.secure(stream)).await;
+        let secured = Box::pin(self.server.handler.guard.secure(stream, permit)).await;
         match secured {
             Ok(stream) => self.serve(stream).await,
             Err(error) => tracing::debug!(%error, "a connection was refused"),

@@ -5,99 +5,62 @@
 //! and the client gets 504. ⚠ Only the client can repeat such a write, with the same key.
 
 mod half_close;
+mod link;
+mod pool;
 
-use std::collections::VecDeque;
-use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Incoming;
-use hyper::client::conn::TrySendError;
-use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
-use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
 use super::departure::Departure;
+use super::descriptor_budget::DescriptorBudget;
 use super::outgoing::Outgoing;
 use super::problem::{self, Failure, seconds};
 use super::reply::{LEADER, Reply};
 use crate::env::Transport;
-use half_close::HalfClosable;
+use pool::{Checkout, LinkPool};
 
 /// How long to keep waiting for the leader's answer after the leader's own deadline.
 const MARGIN: Duration = Duration::from_secs(1);
-/// The most unused connections to keep. Each request that is being forwarded has a connection too.
-const MAX_UNUSED: usize = 256;
-/// How long to keep an unused connection. The leader closes it much later. A request that is sent while
-/// the leader closes the connection would be lost.
-const MAX_UNUSED_TIME: Duration = Duration::from_secs(10);
+/// The longest wait for a connection when descriptors are short. The leader's admission control
+/// cannot see this queue, so a long one could stay full of abandoned writes.
+const MAX_LINK_WAIT: Duration = Duration::from_millis(300);
+/// That wait also takes at most this fraction of the request's deadline.
+const LINK_WAIT_DIVISOR: u32 = 10;
 /// The longest answer to a write, in bytes. Answers are a few numbers, or a problem document.
 const MAX_ANSWER_BYTES: usize = 64 << 10;
 
 const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_HEADER);
 
-/// A connection to the leader.
-#[derive(Debug)]
-struct Link {
-    sender: SendRequest<Full<Bytes>>,
-    /// The signal that closes the sending side. None once it is used.
-    half_close: Option<oneshot::Sender<()>>,
-}
-
-impl Link {
-    /// Sends a request, and passes its client's departure on while it waits for the response.
-    async fn send(
-        &mut self,
-        request: Request<Full<Bytes>>,
-        departure: &Departure,
-    ) -> Result<Response<Incoming>, Box<TrySendError<Request<Full<Bytes>>>>> {
-        let mut response = pin!(self.sender.try_send_request(request));
-        tokio::select! {
-            biased;
-            response = &mut response => return Ok(response?),
-            () = departure.happened() => {}
-        }
-        if let Some(signal) = self.half_close.take() {
-            // If the connection has ended, the response says why.
-            let _ = signal.send(());
-        }
-        Ok(response.await?)
-    }
-
-    fn is_reusable(&self) -> bool {
-        self.half_close.is_some() && !self.sender.is_closed()
-    }
-}
-
 /// Forwards requests, and keeps connections to the leader.
 #[derive(Debug)]
 pub(super) struct Forwarder {
-    connect_timeout: Duration,
-    transport: Arc<dyn Transport>,
-    unused: Mutex<Unused>,
-}
-
-/// The idle connections to one leader. The most recently used one is at the back.
-#[derive(Debug, Default)]
-struct Unused {
-    leader: String,
-    links: VecDeque<(Instant, Link)>,
+    scheme: &'static str,
+    pool: Arc<LinkPool>,
 }
 
 impl Forwarder {
-    pub(super) fn new(connect_timeout: Duration, transport: Arc<dyn Transport>) -> Self {
+    pub(super) fn new(
+        connect_timeout: Duration,
+        transport: Arc<dyn Transport>,
+        descriptors: Arc<DescriptorBudget>,
+    ) -> Self {
         Forwarder {
-            connect_timeout,
-            transport,
-            unused: Mutex::default(),
+            scheme: transport.scheme(),
+            pool: LinkPool::new(connect_timeout, transport, descriptors),
         }
+    }
+
+    /// Closes idle connections, after `idle_timeout` at the latest.
+    pub(super) fn sweep(&self, idle_timeout: Duration) {
+        self.pool.sweep(idle_timeout);
     }
 
     /// Sends a request to the leader at `url` and returns its answer.
@@ -110,7 +73,7 @@ impl Forwarder {
         departure: &Departure,
     ) -> Result<Reply, Failure> {
         let waiting = deadline + MARGIN;
-        let scheme = self.transport.scheme();
+        let scheme = self.scheme;
         let Some(address) = url.strip_prefix(scheme) else {
             return Err(unreachable(url, &format!("its address is not {scheme}")));
         };
@@ -134,17 +97,17 @@ impl Forwarder {
                 headers.insert(HeaderName::from_static(name), value.clone());
             }
         }
-        timeout(waiting, self.exchange(url, address, request, departure))
-            .await
-            .unwrap_or_else(|_| {
-                Err(Failure::new(
-                    problem::UNANSWERED,
-                    format!(
-                        "the leader at {url} did not answer within {}",
-                        seconds(waiting)
-                    ),
-                ))
-            })
+        let link_deadline = Instant::now() + MAX_LINK_WAIT.min(deadline / LINK_WAIT_DIVISOR);
+        let exchange = self.exchange(url, address, request, link_deadline, departure);
+        timeout(waiting, exchange).await.unwrap_or_else(|_| {
+            Err(Failure::new(
+                problem::UNANSWERED,
+                format!(
+                    "the leader at {url} did not answer within {}",
+                    seconds(waiting)
+                ),
+            ))
+        })
     }
 
     async fn exchange(
@@ -152,6 +115,7 @@ impl Forwarder {
         url: &str,
         address: &str,
         mut request: Request<Full<Bytes>>,
+        link_deadline: Instant,
         departure: &Departure,
     ) -> Result<Reply, Failure> {
         let lost = |error: hyper::Error| {
@@ -161,11 +125,21 @@ impl Forwarder {
             )
         };
         let (link, answer) = loop {
-            let (mut link, fresh) = match self.take(url).await {
-                Some(link) => (link, false),
-                None => (self.connect(url, address).await?, true),
+            let checkout = timeout_at(link_deadline, self.pool.check_out(address))
+                .await
+                .map_err(|_| Failure::overloaded("all connections to the leader are in use"))?;
+            let (mut link, fresh) = match checkout {
+                Checkout::Idle(link) => (link, false),
+                Checkout::MayConnect(permit) => match self.pool.connect(address, permit).await {
+                    Ok(link) => (link, true),
+                    Err(error) => return Err(unreachable(url, &error.to_string())),
+                },
             };
-            match link.send(request, departure).await {
+            if !fresh && !link.becomes_ready().await {
+                continue;
+            }
+            let replace = || self.pool.replace(address);
+            match link.send(request, departure, replace).await {
                 Ok(answer) => break (link, answer),
                 Err(mut error) => match error.take_message() {
                     // The leader had closed this connection, and nothing was sent.
@@ -186,9 +160,7 @@ impl Forwarder {
                 )
             })?
             .to_bytes();
-        if link.is_reusable() {
-            self.give_back(url, link);
-        }
+        self.pool.check_in(address, link);
         let mut reply = Response::new(body.into());
         *reply.status_mut() = parts.status;
         for name in [CONTENT_TYPE, RETRY_AFTER, LEADER] {
@@ -197,64 +169,6 @@ impl Forwarder {
             }
         }
         Ok(reply)
-    }
-
-    async fn connect(&self, url: &str, address: &str) -> Result<Link, Failure> {
-        let connecting = self.transport.connect(address.to_owned());
-        let stream = timeout(self.connect_timeout, connecting)
-            .await
-            .map_err(|_| unreachable(url, "it does not accept connections in time"))?
-            .map_err(|error| unreachable(url, &error.to_string()))?;
-        let (half_close, signal) = oneshot::channel();
-        let stream = HalfClosable::new(stream, signal);
-        let (sender, connection) = http1::handshake(TokioIo::new(stream))
-            .await
-            .map_err(|error| unreachable(url, &error.to_string()))?;
-        // This task ends with the connection. Errors reach the request that uses it.
-        tokio::spawn(connection);
-        Ok(Link {
-            sender,
-            half_close: Some(half_close),
-        })
-    }
-
-    async fn take(&self, leader: &str) -> Option<Link> {
-        loop {
-            let mut link = {
-                let mut unused = self.unused.lock().unwrap_or_else(PoisonError::into_inner);
-                if unused.leader != leader {
-                    return None;
-                }
-                let (since, link) = unused.links.pop_back()?;
-                if since.elapsed() > MAX_UNUSED_TIME {
-                    // The other connections have been unused for even longer, so close them too.
-                    unused.links.clear();
-                    return None;
-                }
-                link
-            };
-            if link.sender.ready().await.is_ok() {
-                return Some(link);
-            }
-        }
-    }
-
-    fn give_back(&self, leader: &str, link: Link) {
-        let mut unused = self.unused.lock().unwrap_or_else(PoisonError::into_inner);
-        if unused.leader != leader {
-            leader.clone_into(&mut unused.leader);
-            unused.links.clear();
-        }
-        let now = Instant::now();
-        while unused.links.len() >= MAX_UNUSED
-            || unused
-                .links
-                .front()
-                .is_some_and(|(since, _)| now.duration_since(*since) > MAX_UNUSED_TIME)
-        {
-            unused.links.pop_front();
-        }
-        unused.links.push_back((now, link));
     }
 }
 

@@ -13,7 +13,7 @@ use super::io::refusal;
 use super::origin::{self, Origin};
 use super::problem::{self, Failure};
 use super::route::Route;
-use crate::env::Stream;
+use crate::env::{DescriptorPermit, Stream};
 use crate::tls::{ReplicaCerts, Right};
 
 /// The first byte that a client of TLS sends (RFC 8446, section 5.1).
@@ -45,13 +45,17 @@ impl Guard {
     }
 
     /// Makes the TLS handshake on a new connection. A client of plain HTTP learns why it is refused.
-    pub(super) async fn secure(&self, mut stream: TcpStream) -> io::Result<Box<dyn Stream>> {
+    pub(super) async fn secure(
+        &self,
+        mut stream: TcpStream,
+        permit: DescriptorPermit,
+    ) -> io::Result<Box<dyn Stream>> {
         let Some(certs) = self.certs() else {
-            return Ok(Box::new(stream));
+            return Ok(permit.attach(stream));
         };
         let mut first = [0];
         if stream.peek(&mut first).await? == 1 && first == [HANDSHAKE_RECORD] {
-            return certs.accept_client(Box::new(stream)).await;
+            return certs.accept_client(permit.attach(stream)).await;
         }
         let detail = "this replica speaks only TLS: use https://, or --certs with telegraft";
         let answer = refusal(&Failure::new(problem::TLS_REQUIRED, detail), None);

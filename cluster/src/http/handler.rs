@@ -15,6 +15,7 @@ use hyper::http::request::Parts;
 use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
 use super::departure::{Departure, FinWatch};
+use super::descriptor_budget::DescriptorBudget;
 use super::draining::Draining;
 use super::forward::{Forwarder, redirect};
 use super::guard::{Access, Guard};
@@ -40,7 +41,8 @@ pub(super) struct Handler {
     pub(super) draining: Draining,
     pub(super) sockets: Sockets,
     pub(super) guard: Guard,
-    forwarder: Forwarder,
+    pub(super) descriptors: Arc<DescriptorBudget>,
+    pub(super) forwarder: Forwarder,
     bodies: RequestBodies,
     pages: Pages,
     /// The cluster's id as a header. `recover` changes the id, which tells clients that their read positions are invalid.
@@ -53,7 +55,9 @@ impl Handler {
         options: HttpOptions,
         to_leader: Arc<dyn Transport>,
         access: Access,
+        file_limit: u64,
     ) -> Self {
+        let descriptors = Arc::new(DescriptorBudget::new(file_limit, options.max_connections));
         Handler {
             cluster: backend.cluster_id().and_then(|id| id.try_into().ok()),
             backend,
@@ -62,7 +66,8 @@ impl Handler {
             draining: Draining::default(),
             sockets: Sockets::new(options.max_connections),
             guard: Guard(access),
-            forwarder: Forwarder::new(options.connect_timeout, to_leader),
+            forwarder: Forwarder::new(options.connect_timeout, to_leader, Arc::clone(&descriptors)),
+            descriptors,
             bodies: RequestBodies::new(options.body_timeout),
             pages: Pages::new(),
         }

@@ -23,6 +23,7 @@
 //! | `forward` | forwards writes to the leader |
 //! | `departure` | tells the leader that a client has given up |
 //! | `connections`, `phase`, `io`, `draining` | connections: their number, timeouts and sockets, and how they end when the server stops |
+//! | `descriptor_budget` | bounds the file descriptors of clients and of forwarding |
 //! | `read_answer`, `pages`, `outgoing` | long pages, which are read while they are sent |
 //! | `memory` | bounds the memory of long requests and answers |
 //! | `budget` | bounds the memory of each socket's requests and pages |
@@ -44,6 +45,7 @@ mod budget;
 mod connection_rounds;
 mod connections;
 mod departure;
+mod descriptor_budget;
 mod draining;
 mod forward;
 mod guard;
@@ -99,6 +101,7 @@ use std::sync::Arc;
 
 use tokio::net::TcpListener;
 
+use crate::descriptors;
 use crate::env::{BoxFuture, TcpTransport, Transport};
 use handler::Handler;
 
@@ -132,6 +135,6 @@ pub fn serve_over<B: Backend>(
     options: HttpOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<()>> {
-    let handler = Handler::new(backend, options, transport, access);
+    let handler = Handler::new(backend, options, transport, access, descriptors::raise());
     connections::serve(listener, handler, Box::pin(shutdown))
 }

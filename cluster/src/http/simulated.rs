@@ -19,11 +19,21 @@ pub struct SimServer(Arc<Server>);
 impl SimServer {
     /// Serves `backend`, and forwards writes over `to_leader`.
     pub fn new<B: Backend>(backend: Arc<B>, to_leader: Arc<dyn Transport>) -> Self {
+        SimServer::with_file_limit(backend, to_leader, u64::MAX)
+    }
+
+    /// Like [`new`](Self::new), but forwards as if the process could open only `file_limit` files.
+    pub fn with_file_limit<B: Backend>(
+        backend: Arc<B>,
+        to_leader: Arc<dyn Transport>,
+        file_limit: u64,
+    ) -> Self {
         let handler = Handler::new(
             backend,
             HttpOptions::default(),
             to_leader,
             Access::default(),
+            file_limit,
         );
         SimServer(Server::new(handler))
     }

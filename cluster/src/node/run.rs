@@ -191,7 +191,8 @@ async fn run_once(
             }
             node.stop();
             let _ = stop_http.send(());
-            if timeout(RELEASE_TIMEOUT, &mut server).await.is_err() {
+            // ⚠ Let the server close all its connections: the next one has a new descriptor budget.
+            if timeout(DRAIN_TIMEOUT, &mut server).await.is_err() {
                 server.abort();
             }
             return Ok(End::StartsAgain);

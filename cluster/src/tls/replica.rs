@@ -19,7 +19,7 @@ use super::files::CertsError;
 use super::renewal::LiveCredentials;
 use super::token::Right;
 use super::{HANDSHAKE_TIMEOUT, client, explained, replica_name};
-use crate::env::{BoxFuture, Listener, Stream, Transport};
+use crate::env::{BoxFuture, DescriptorPermit, Listener, Stream, Transport};
 
 /// ⚠ Handshakes have a thread of their own. On the actors' thread, thousands of them would delay the heartbeats.
 static HANDSHAKES: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
@@ -140,13 +140,31 @@ struct TlsTransport {
     certs: Arc<LiveCredentials>,
 }
 
+impl TlsTransport {
+    async fn secure(&self, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
+        let config = Arc::clone(&self.certs.credentials().to_peers);
+        on_handshake_thread(client::connect(config, stream)).await
+    }
+}
+
 impl Transport for TlsTransport {
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move { self.secure(self.plain.connect(address).await?).await })
+    }
+
+    fn connect_counted(
+        &self,
+        address: String,
+        permit: DescriptorPermit,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
-            let stream = self.plain.connect(address).await?;
-            let config = Arc::clone(&self.certs.credentials().to_peers);
-            on_handshake_thread(client::connect(config, stream)).await
+            let stream = self.plain.connect_counted(address, permit).await?;
+            self.secure(stream).await
         })
+    }
+
+    fn descriptors_per_connection(&self) -> u32 {
+        self.plain.descriptors_per_connection()
     }
 
     fn scheme(&self) -> &'static str {

@@ -10,6 +10,7 @@ mod chat_sessions;
 mod client;
 mod http_forwarding;
 mod http_hostile;
+mod http_link_pool;
 mod http_null;
 mod http_outcomes;
 mod http_pages;

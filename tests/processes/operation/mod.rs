@@ -5,6 +5,7 @@ mod addresses;
 mod catching_up;
 mod disk_space;
 mod emptied;
+mod file_limit;
 mod recover;
 mod removing;
 mod replica;

@@ -1,7 +1,7 @@
 //! The place where a test's replicas run.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tempfile::TempDir;
 
@@ -10,9 +10,11 @@ use super::room::Room;
 use crate::disk_full::SmallDisk;
 use crate::harness::{BINARY, Slots, slot, until};
 use crate::preload::{HANGING_FDATASYNC, Preloaded};
+use crate::runs::{file, install};
 
 /// The directory and the disks of a test. It must outlive its replicas. The fields are dropped in this order.
 pub(super) struct Site {
+    program: PathBuf,
     preloaded: Option<Preloaded>,
     disks: Vec<SmallDisk>,
     dir: TempDir,
@@ -23,6 +25,7 @@ impl Site {
     pub(super) async fn new() -> Site {
         Site {
             _slot: slot().await,
+            program: BINARY.into(),
             preloaded: None,
             disks: Vec::new(),
             dir: TempDir::new().expect("a directory"),
@@ -32,8 +35,19 @@ impl Site {
     /// A site whose disks can [hang](Self::hang). Returns `None` without a C compiler.
     pub(super) async fn with_hanging_disks() -> Option<Site> {
         let mut site = Site::new().await;
-        site.preloaded = Some(Preloaded::compile(HANGING_FDATASYNC, site.dir.path())?);
+        let preloaded = Preloaded::compile(HANGING_FDATASYNC, site.dir.path())?;
+        site.program.clone_from(&preloaded.binary);
+        site.preloaded = Some(preloaded);
         Some(site)
+    }
+
+    /// A site whose replicas have a hard limit of open files.
+    pub(super) async fn with_file_limit(limit: usize) -> Site {
+        let mut site = Site::new().await;
+        let script = format!("#!/bin/sh\nulimit -n {limit} && exec '{BINARY}' \"$@\"\n");
+        site.program = site.dir.path().join("limited");
+        install(file(site.dir.path(), "limited.sh", &script), &site.program);
+        site
     }
 
     /// A site where each of these replicas has a disk of `mib` MiB. Returns `None` without the right to mount.
@@ -52,9 +66,7 @@ impl Site {
 
     /// A replica that does not run yet.
     pub(super) fn replica(&self, id: u64) -> Replica {
-        let preloaded = self.preloaded.as_ref();
-        let program = preloaded.map_or(Path::new(BINARY), |preloaded| &preloaded.binary);
-        Replica::new(id, program, self.data_dir(id))
+        Replica::new(id, &self.program, self.data_dir(id))
     }
 
     /// Starts a new cluster with one room. The leader is the first of the replicas.

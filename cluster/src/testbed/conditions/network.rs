@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex, spli
 use tokio::time::{Instant, sleep};
 
 use super::Network;
-use crate::env::{BoxFuture, Stream, Transport};
+use crate::env::{BoxFuture, DescriptorPermit, Stream, Transport};
 use crate::testbed::timer::Timer;
 
 /// The most bytes on the way in one direction. The sender waits if there are more, as it would for a TCP window.
@@ -51,22 +51,43 @@ impl SlowTransport {
             seed: AtomicU64::new(seed),
         }
     }
+
+    /// Adds the conditions of the network to a new connection to `address`.
+    async fn emulate(&self, address: &str, far: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
+        let mut network = self.network;
+        network.round_trip += self.round_trips.get(address).copied().unwrap_or_default();
+        if network == Network::default() {
+            return Ok(far);
+        }
+        // TCP opens a connection with one round trip.
+        sleep(network.round_trip).await;
+        let seed = self.seed.fetch_add(2, Ordering::Relaxed);
+        slow_down(network, seed, far)
+    }
 }
 
 impl Transport for SlowTransport {
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
-            let mut network = self.network;
-            network.round_trip += self.round_trips.get(&address).copied().unwrap_or_default();
-            let far = self.transport.connect(address).await?;
-            if network == Network::default() {
-                return Ok(far);
-            }
-            // TCP opens a connection with one round trip.
-            sleep(network.round_trip).await;
-            let seed = self.seed.fetch_add(2, Ordering::Relaxed);
-            slow_down(network, seed, far)
+            let far = self.transport.connect(address.clone()).await?;
+            self.emulate(&address, far).await
         })
+    }
+
+    fn connect_counted(
+        &self,
+        address: String,
+        permit: DescriptorPermit,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            let connecting = self.transport.connect_counted(address.clone(), permit);
+            self.emulate(&address, connecting.await?).await
+        })
+    }
+
+    fn descriptors_per_connection(&self) -> u32 {
+        // Each direction has a timer.
+        self.transport.descriptors_per_connection() + 2
     }
 }
 

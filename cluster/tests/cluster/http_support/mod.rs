@@ -62,6 +62,8 @@ pub(crate) struct Fake {
     pub(crate) change: Mutex<Result<(), ChangeRefused>>,
     pub(crate) writes: Mutex<Vec<Asked>>,
     pub(crate) reads: Mutex<Vec<(Query, Consistency, LogIndex, Duration)>>,
+    /// How long each write takes.
+    pub(crate) write_time: Mutex<Duration>,
     /// A write waits for one of these permits.
     pub(crate) gate: Semaphore,
     /// Has one permit for each write that has arrived.
@@ -82,6 +84,7 @@ impl Fake {
             change: Mutex::new(Ok(())),
             writes: Mutex::default(),
             reads: Mutex::default(),
+            write_time: Mutex::default(),
             gate: Semaphore::new(1 << 20),
             arrived: Semaphore::new(0),
         })
@@ -119,6 +122,10 @@ impl Backend for Fake {
     async fn write(&self, action: Action, key: Option<SessionKey>, deadline: Duration) -> Written {
         self.writes.lock().unwrap().push((action, key, deadline));
         self.arrived.add_permits(1);
+        let time = *self.write_time.lock().unwrap();
+        if !time.is_zero() {
+            tokio::time::sleep(time).await;
+        }
         self.gate.acquire().await.unwrap().forget();
         self.written.lock().unwrap().clone()
     }
