@@ -12,6 +12,7 @@
 mod actors;
 mod agreement;
 mod brevity;
+mod definitions;
 mod faults;
 mod fixtures;
 mod keys;

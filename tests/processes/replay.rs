@@ -1,7 +1,9 @@
 //! Tests that runs are recorded and that recordings are replayed.
 
+use std::collections::BTreeSet;
 use std::fs;
 
+use telegraft_formats::results::{Measurement, RunLine};
 use tempfile::TempDir;
 
 use crate::harness::slot;
@@ -60,6 +62,17 @@ async fn a_recording_is_replayed_operation_by_operation() {
         replayed.runs(),
         ["telegraft-1-day-t1", "telegraft-3-day-t1"]
     );
+    let users: BTreeSet<_> = lines.iter().map(|line| line.split(',').nth(1)).collect();
+    let check_users = |_, row: RunLine| {
+        assert_eq!(
+            row.measures.value(Measurement::TraceUsers),
+            Some(users.len() as f64)
+        );
+    };
+    replayed
+        .dir
+        .for_each(check_users)
+        .expect("runs.csv is readable");
     for id in replayed.runs() {
         let all = replayed.row(id, "all");
         assert_eq!(due(all), lines.len() as u64, "{all:?}");

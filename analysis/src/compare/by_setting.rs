@@ -247,7 +247,7 @@ fn side_wording(
     }
 }
 
-/// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
+/// Whether two configurations differ in `setting`, in no other setting, and were
 /// measured with the same machine and build.
 fn are_partners(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
     let (Some(a), Some(b)) = (&one.row, &other.row) else {
@@ -258,6 +258,9 @@ fn are_partners(one: &Configuration, other: &Configuration, setting: Setting) ->
     }
     if setting == Setting::Part {
         return one.is_same(other);
+    }
+    if a.system == b.system && one.edited_lines(other).is_some() {
+        return false;
     }
     let sides = [(a, &settings(a)), (b, &settings(b))];
     differ_only_in(sides, &[Aspect::Of(setting)], Policy::Compare)

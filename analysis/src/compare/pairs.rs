@@ -15,11 +15,12 @@ use crate::groups::group::runs_in_planned_order;
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
+use crate::input::definition::{Definition, Field};
 use crate::input::run::Run;
 use crate::input::system::{
     delay_label, delay_mechanism, delays_differ, is_null_system, system_and_replicas_label,
 };
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::shortened;
 
@@ -41,6 +42,7 @@ pub(super) struct Configuration {
     pub(super) machine_and_build: usize,
     /// The text of the system file, if the system has one.
     system_file: Option<String>,
+    definition: Definition,
 }
 
 /// Two configurations, or two halves of one.
@@ -186,6 +188,7 @@ impl Configuration {
             trials,
             machine_and_build: 0,
             system_file: None,
+            definition: Definition::default(),
         }
     }
 
@@ -283,7 +286,7 @@ impl Configuration {
     }
 
     /// Returns the lines of each system file that the other lacks, if the files differ.
-    fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
+    pub(super) fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
         let a = self.system_file.as_ref()?;
         let b = other.system_file.as_ref()?;
         if a == b {
@@ -292,9 +295,15 @@ impl Configuration {
         Some([quote_lines_not_in(a, b), quote_lines_not_in(b, a)])
     }
 
-    /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials,
+    /// Returns the fields in which the stored workloads differ.
+    fn edited_fields<'c>(&'c self, other: &'c Configuration) -> Vec<&'c Field> {
+        let fields = self.definition.differences(&other.definition).into_iter();
+        fields.filter(|field| !field.is_trial_length()).collect()
+    }
+
+    /// Whether the two differ only in how they were measured: the length of trials,
     /// the mechanism of delays, an equivalent RTT matrix, an open loop's connections, or the system
-    /// file. These change the hash, so it cannot show whether the workloads' files are equal.
+    /// file. These change the hash, so the stored workloads are compared instead.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
@@ -302,7 +311,8 @@ impl Configuration {
         let equivalent_matrix = self.has_equivalent_rtt_matrix(other);
         let differing_connections = self.differing_connections(other).is_some();
         let is_part_of_method = |aspect: Aspect| match aspect {
-            Aspect::WarmUp => true,
+            // A variant is named relative to its own side.
+            Aspect::WarmUp | Aspect::Of(Setting::Variant) => true,
             Aspect::Of(Setting::RoundTrips) => equivalent_matrix,
             Aspect::Connections | Aspect::Of(Setting::Clients) => differing_connections,
             _ => false,
@@ -315,7 +325,7 @@ impl Configuration {
             || equivalent_matrix
             || self.edited_lines(other).is_some()
             || differing_connections;
-        if !method_differs {
+        if !method_differs || !self.edited_fields(other).is_empty() {
             return false;
         }
         changed(&settings(a), &settings(b)).all(|(aspect, _, _)| is_part_of_method(aspect))
@@ -394,9 +404,13 @@ pub(super) fn match_warnings<'a>(
         if one.is_same(other) {
             continue;
         }
+        let unchecked = text_if(
+            !one.definition.has_workload() || !other.definition.has_workload(),
+            "; without suite.toml, an edited workload would go unnoticed",
+        );
         if let Some([lines_a, lines_b]) = one.edited_lines(other) {
             warnings.push(format!(
-                "the system files differ: {lines_a} ({letter_a}), {lines_b} ({letter_b}); an edited workload file would go unnoticed"
+                "the system files differ: {lines_a} ({letter_a}), {lines_b} ({letter_b}){unchecked}"
             ));
         }
         if let Some(length_a) = one.trial_length()
@@ -405,20 +419,19 @@ pub(super) fn match_warnings<'a>(
         {
             warnings.push(format!(
                 "trials of different lengths are compared, which may explain a difference: {length_a} \
-                 ({letter_a}), {length_b} ({letter_b}); an edited workload file would go unnoticed"
+                 ({letter_a}), {length_b} ({letter_b}){unchecked}"
             ));
         }
         warnings.extend(one.delay_warning(other));
         if one.has_equivalent_rtt_matrix(other) {
-            warnings.push(
-                "the RTT matrices differ, but not for the sites in use; an edited workload file would go unnoticed"
-                    .to_owned(),
-            );
+            warnings.push(format!(
+                "the RTT matrices differ, but not for the sites in use{unchecked}"
+            ));
         }
         if let Some([size_a, size_b]) = one.differing_connections(other) {
             warnings.push(format!(
                 "open loops with different connection pool sizes are compared, which may explain a \
-                 difference: {size_a} ({letter_a}), {size_b} ({letter_b}); an edited workload file would go unnoticed"
+                 difference: {size_a} ({letter_a}), {size_b} ({letter_b}){unchecked}"
             ));
         }
     }
@@ -484,6 +497,7 @@ fn group_into_configurations(
         trials: runs.iter().map(|run| trial::from_run(run, data)).collect(),
         machine_and_build: machine_and_build(runs[0]),
         system_file: system_file(data, runs[0]),
+        definition: Definition::new(data, runs[0]),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations
@@ -635,8 +649,10 @@ fn difference_from_similar(configuration: &Configuration, other_side: &[Configur
     let Some(row) = &configuration.row else {
         return String::new();
     };
-    let mut similar = other_side.iter().filter_map(|other| other.row.as_ref());
-    let Some(other) = similar.find(|other| {
+    let mut similar = other_side
+        .iter()
+        .filter_map(|other| Some((other, other.row.as_ref()?)));
+    let Some((counterpart, other)) = similar.find(|(_, other)| {
         other.workload == row.workload && system_and_replicas(other) == system_and_replicas(row)
     }) else {
         return String::new();
@@ -644,6 +660,7 @@ fn difference_from_similar(configuration: &Configuration, other_side: &[Configur
     let named_settings = |row: &RunLine| {
         let named = settings(row).into_iter();
         let mut named: Vec<_> = named
+            .filter(|(aspect, _)| *aspect != Aspect::Of(Setting::Variant))
             .map(|(aspect, value)| (aspect.name(), value))
             .collect();
         named.push(("duration (s)", all_digits(row.duration_s)));
@@ -657,9 +674,12 @@ fn difference_from_similar(configuration: &Configuration, other_side: &[Configur
         .filter(|(one, other)| one != other)
         .map(|((name, one), (_, other))| format!("{name} {one}, not {other}"))
         .collect();
+    for field in configuration.edited_fields(counterpart) {
+        let [one, other] = [configuration, counterpart].map(|side| side.definition.describe(field));
+        differences.push(format!("{one}, not {other}"));
+    }
     if differences.is_empty() {
-        // The settings in `runs.csv` are equal, so something else differs, such as the workload
-        // file.
+        // Only the hash shows a difference, for example because `suite.toml` is missing.
         differences.push(format!(
             "configuration {}, not {}",
             row.config_hash, other.config_hash

@@ -39,6 +39,7 @@ pub(crate) fn differ_only_in(
     // `null` has neither peers nor a disk.
     let only_one_is_null = is_null_system(a) != is_null_system(b);
     let is_implied = |aspect, one: &str, other: &str| match aspect {
+        Aspect::WarmUp if is_free(Setting::Variant) && Setting::Variant.varies([a, b]) => true,
         Aspect::Connections if is_free(Setting::Clients) || is_free(Setting::Transport) => true,
         Aspect::Of(Setting::Consistency) if systems_differ && asked_for_same_reads(a, b) => true,
         Aspect::Of(setting) if setting.definition().topic == Topic::Conditions => only_one_is_null,
@@ -58,7 +59,7 @@ pub(crate) fn differ_only_in(
                 || Setting::Ids.differs_from_default(a) == Setting::Ids.differs_from_default(b);
             !only_one_is_null && !delays_differ(a, b) && same_ids
         }
-        Policy::Compare => planned_duration(a) == planned_duration(b),
+        Policy::Compare => is_free(Setting::Variant) || planned_duration(a) == planned_duration(b),
     }
 }
 

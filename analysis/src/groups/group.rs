@@ -10,13 +10,14 @@ use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
+use super::id;
 use super::metric::{Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, ascending, missed, recorded_percentile, sum};
 use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, text_if};
 use crate::stats::{self, Estimate, Responses};
 
 /// An open loop has fallen behind if it completes less than this fraction of its offered load. This
@@ -33,6 +34,9 @@ pub(crate) struct Group<'a> {
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
+    /// The label without the derived settings, and with a hash if only these tell groups apart.
+    /// Macros have this one, and write-ups accept both.
+    pub(crate) key_label: String,
     /// The aspects that `label` names.
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
@@ -64,6 +68,7 @@ impl<'a> Group<'a> {
         Group {
             valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
             label: String::new(),
+            key_label: String::new(),
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
             runs,
@@ -144,6 +149,12 @@ impl<'a> Group<'a> {
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
     pub(crate) fn system(&self) -> String {
         system_and_replicas_label(self.config()) + &self.label
+    }
+
+    /// Returns [`Group::system`] with the `key_label` and with the `label`, if these differ.
+    pub(crate) fn system_alias(&self) -> Option<(String, String)> {
+        let alias = system_and_replicas_label(self.config()) + &self.key_label;
+        (self.key_label != self.label).then(|| (alias, self.system()))
     }
 
     /// Returns the operations. If there are several, [`ALL`] comes last.
@@ -309,6 +320,7 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let configurations = grouped_by(runs_in_planned_order(data), |&run| run.configuration());
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::new).collect();
     label_groups(&mut groups, data);
+    label_derived_settings(&mut groups);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
         let position = workloads.len();
@@ -352,7 +364,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                     } else {
                         differs(&all_settings[0]) && !aspect.is_implied(groups[*at].config())
                     };
-                if is_named {
+                if is_named && !aspect.is(Setting::is_derived) {
                     label += &format!(", {}", aspect.label(groups[*at].config()));
                     groups[*at].labelled.push(*aspect);
                 }
@@ -364,10 +376,28 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             if pools_differ {
                 label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }
-            if label.is_empty() && nth > 0 {
-                label = format!(", configuration {}", groups[*at].config().config_hash);
+            let group = &mut groups[*at];
+            let hash = format!(", configuration {}", group.config().config_hash);
+            let hash = text_if(label.is_empty() && nth > 0, hash);
+            let has_twin = all_settings[..nth].contains(&group.settings);
+            group.key_label = label.clone() + &hash;
+            group.label = label + &text_if(has_twin, hash);
+        }
+    }
+}
+
+/// Ends each label with the derived settings that vary within the group's workload.
+fn label_derived_settings(groups: &mut [Group<'_>]) {
+    for same_workload in grouped_by(groups, |group| &group.config().workload) {
+        let rows: Vec<&RunLine> = same_workload.iter().map(|group| group.config()).collect();
+        let mut varying = Setting::ALL.to_vec();
+        varying.retain(|setting| setting.is_derived() && setting.varies(rows.iter().copied()));
+        for group in same_workload {
+            let row = group.config();
+            for &setting in varying.iter().filter(|setting| setting.of(row).is_some()) {
+                group.label += &format!(", {}", id::in_row(setting, row));
+                group.labelled.push(Aspect::Of(setting));
             }
-            groups[*at].label = label;
         }
     }
 }
@@ -405,7 +435,7 @@ fn load_settings(row: &RunLine) -> Vec<Setting> {
     let request_path = [ClientRtt, Transport, Tls, Cpus, HttpClient]
         .into_iter()
         .filter(|setting| setting.differs_from_default(row));
-    load.chain(request_path).collect()
+    load.chain(request_path).chain([Setting::Variant]).collect()
 }
 
 /// Returns the group of `null` whose throughput is the upper bound for a group. Only closed loops

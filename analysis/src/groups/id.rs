@@ -19,7 +19,7 @@ pub(crate) fn in_macro(setting: Setting, row: &RunLine) -> String {
     let plural = text_if(value != SettingValue::Number(1.0), "s");
     match setting {
         _ if is_word(&value, "") => String::new(),
-        Setting::HttpClient => amount,
+        Setting::HttpClient | Setting::Variant => amount,
         Setting::Reads => format!("{amount} reads"),
         Setting::Operations => format!("a limit of {amount} operation{plural}"),
         Setting::Clients => format!("{amount} client{plural}"),
@@ -28,6 +28,7 @@ pub(crate) fn in_macro(setting: Setting, row: &RunLine) -> String {
         Setting::Cpus if is_word(&value, "all") => "the whole machine".to_owned(),
         Setting::Cpus => format!("{amount} processor{plural} for each replica"),
         Setting::MessageBytes => format!("{}-byte messages", row.message_bytes),
+        Setting::Fault if is_off(&value) => "no fault".to_owned(),
         _ if is_off(&value) && setting.is_condition() => format!("no {name}"),
         _ => format!("{name} {amount}"),
     }

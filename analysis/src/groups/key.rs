@@ -6,6 +6,7 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::group::Group;
+use crate::lists::grouped_by;
 
 /// A property by which configurations are selected and arranged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,14 +21,27 @@ impl Key {
     }
 
     /// Returns the keys that have several values. A system that lacks a setting does not make it
-    /// vary.
+    /// vary, and a workload's name stands for its faults and its definition.
     pub(crate) fn varying(groups: &[&Group<'_>]) -> Vec<Key> {
+        let workloads = grouped_by(groups.iter().copied(), |group| &group.config().workload);
         let varies = |key: &Key| {
-            let mut values = groups.iter().filter_map(|group| key.value(group));
-            let first = values.next();
-            values.any(|value| Some(value) != first)
+            if key.is_derived() {
+                workloads.iter().any(|groups| key.varies(groups))
+            } else {
+                key.varies(groups)
+            }
         };
         Key::all().filter(varies).collect()
+    }
+
+    fn varies(self, groups: &[&Group<'_>]) -> bool {
+        let mut values = groups.iter().filter_map(|group| self.value(group));
+        let first = values.next();
+        values.any(|value| Some(value) != first)
+    }
+
+    pub(crate) fn is_derived(self) -> bool {
+        self.setting().is_some_and(Setting::is_derived)
     }
 
     /// The name on the command line: `sync-time`.

@@ -6,7 +6,7 @@ use telegraft_formats::results::{
     Environment, FailureRow, LogStorage, Percentile, ProbeRow, Problem, ResultsError, SyncStalls,
     Testbed,
 };
-use telegraft_formats::suite::{JobOptions, percentiles_of};
+use telegraft_formats::suite::{JobOptions, built_in_suites, percentiles_of};
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
@@ -61,6 +61,8 @@ pub(crate) struct Source {
     pub(crate) options: JobOptions,
     /// The workloads in `suite.toml`; none if it cannot be loaded.
     pub(crate) workloads: Vec<Workload>,
+    /// The replayed files.
+    pub(crate) recordings: Vec<Recording>,
     /// The number of trials that `suite.toml` plans.
     pub(crate) planned_trials: Option<u32>,
     /// The systems in `suite.toml`, in the order in which the user named them.
@@ -83,6 +85,13 @@ pub(crate) struct Source {
     pub(crate) probes: Vec<ProbeRow>,
     /// If `find-max` stopped early, the number of probes in its finished searches.
     pub(crate) finished_probes: Option<usize>,
+}
+
+/// An entry of `recordings.json`.
+#[derive(Clone, Debug, serde::Deserialize)]
+pub(crate) struct Recording {
+    pub(crate) file: PathBuf,
+    pub(crate) xxh3: String,
 }
 
 impl Source {
@@ -269,6 +278,14 @@ impl Data {
     pub(crate) fn workload_of(&self, run: &Run) -> Option<&Workload> {
         let mut workloads = self.sources[run.source].workloads.iter();
         workloads.find(|workload| workload.name == run.config().workload)
+    }
+
+    /// Returns the name of the built-in suite that made a run, if one did.
+    pub(crate) fn built_in_suite_of(&self, run: &Run) -> Option<&'static str> {
+        let stated = self.sources[run.source].options.built_in.as_ref();
+        let name = stated.unwrap_or(&run.config().suite);
+        let mut names = built_in_suites().into_iter().map(|suite| suite.name);
+        names.find(|known| known == name)
     }
 
     /// Returns the machines and builds of the directories, as far as they are known.

@@ -10,7 +10,9 @@ use crate::AnalysisError;
 use crate::input::data::{Data, Source};
 use crate::input::read::{self, Directory};
 use crate::input::run::Run;
-use crate::input::{completeness, drawn_runs, hosts, locate, machine_and_build, shards};
+use crate::input::{
+    completeness, definition, drawn_runs, fault_schedule, hosts, locate, machine_and_build, shards,
+};
 
 impl Data {
     /// Reads the result directories at `paths`. A path can also be a directory of result
@@ -75,6 +77,8 @@ impl Data {
             data.stress.append(&mut directory.stress);
         }
         shards::merge(&mut data);
+        fault_schedule::assign(&mut data);
+        definition::assign_variants(&mut data);
         data.name_runs();
         data.choose_subject();
         Ok(data)

@@ -17,6 +17,7 @@
 //! | `read.rs` | reading one directory |
 //! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
 //! | `shards.rs`, `goals.rs` | merging shards, and checking SLOs |
+//! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
 //! | `subject.rs` | which system the findings are about, and its results alone |
 //! | `gather.rs` | reading all directories |
 
@@ -24,6 +25,7 @@ pub(crate) mod audit_row;
 pub(crate) mod cluster;
 pub(crate) mod criterion;
 pub(crate) mod data;
+pub(crate) mod definition;
 pub(crate) mod hosts;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;
@@ -39,6 +41,7 @@ pub(crate) mod timeline;
 mod completeness;
 mod drawn_runs;
 mod failures;
+mod fault_schedule;
 mod gather;
 pub(crate) mod goals;
 mod positions;

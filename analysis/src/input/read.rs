@@ -26,6 +26,8 @@ use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
 
+const RECORDINGS: &str = "recordings.json";
+
 /// The largest `suite.toml` and `environment.json` that are read, in bytes.
 const MAX_TEXT_BYTES: u64 = 4 << 20;
 
@@ -96,6 +98,10 @@ impl Directory {
         self.source.testbed = self
             .read_small_file(dir, "hosts.json", ResultDir::read_testbed)
             .flatten();
+        if exists(dir.path(), RECORDINGS) {
+            let recordings = self.read_small_file(dir, RECORDINGS, |dir| dir.read_json(RECORDINGS));
+            self.source.recordings = recordings.unwrap_or_default();
+        }
         if let Err(error) = self.read_resumes(dir) {
             self.problems.push(error.into());
         }

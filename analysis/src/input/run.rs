@@ -9,6 +9,7 @@ use telegraft_formats::results::{
     Latencies, LatencyUs, LogStorage, Measurement, OrOther, Percentile, PositionRow, RefusalRow,
     RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
 };
+use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::FaultTarget;
 
@@ -146,6 +147,12 @@ impl Run {
             name: rows[0].run_id.clone(),
             rows,
             ..Run::default()
+        }
+    }
+
+    pub(super) fn set_derived(&mut self, setting: Setting, value: &str) {
+        for row in &mut self.rows {
+            row.set_derived(setting, value.to_owned());
         }
     }
 

@@ -10,6 +10,7 @@ use telegraft_formats::workload::counted;
 
 use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
+use crate::input::definition::assign_variants;
 use crate::input::run::Run;
 use crate::input::situations::{Situation, SituationOutcome};
 use crate::input::stress::{Stress, StressOutcome};
@@ -125,6 +126,7 @@ impl Data {
                 selected.remove_source(source);
             }
         }
+        assign_variants(&mut selected);
         selected
     }
 

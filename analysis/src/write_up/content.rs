@@ -125,6 +125,11 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
         .collect();
     let found = find_row(table, &keys, &wanted, begins_with)
         .or_else(|| find_row(table, &old_keys, &wanted, begins_with))
+        .or_else(|| {
+            find_row(table, &keys, &wanted, |key, wanted| {
+                begins_with_alias(table, key, wanted)
+            })
+        })
         .or_else(|| find_row(table, &keys, &wanted, matches_with_extra_settings))
         .or_else(|| find_row(table, &old_keys, &wanted, matches_with_extra_settings));
     let Some(row_index) = found else {
@@ -145,7 +150,7 @@ fn find_row(
     table: &Table,
     keys: &[String],
     wanted: &str,
-    matches: fn(&str, &str) -> bool,
+    matches: impl Fn(&str, &str) -> bool,
 ) -> Option<usize> {
     let mut indexes = table.preferred_rows.iter().copied().chain(0..keys.len());
     indexes.find(|&index| matches(&normalized(&keys[index]), wanted))
@@ -155,6 +160,17 @@ fn find_row(
 fn begins_with(key: &str, wanted: &str) -> bool {
     let rest = key.strip_prefix(wanted);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Like [`begins_with`], but a configuration may have its second name.
+fn begins_with_alias(table: &Table, key: &str, wanted: &str) -> bool {
+    table.system_aliases.iter().any(|(alias, name)| {
+        let cell = |text: &str| format!("/{}/", normalized(text));
+        begins_with(
+            &format!("{key}/").replace(&cell(name), &cell(alias)),
+            wanted,
+        )
+    })
 }
 
 /// Like [`begins_with`], but each cell of the key may list further comma-separated settings.

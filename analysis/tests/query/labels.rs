@@ -32,7 +32,11 @@ fn tables_and_plots_name_their_operation_and_filters() {
     ] {
         let query = filtered(&data("well"), filters);
         assert!(text(&query).contains(expected), "{}", text(&query));
-        assert!(texts(&query, &axes("replicas", "p99")).contains(&expected.to_owned()));
+        let texts = texts(&query, &axes("replicas", "p99"));
+        assert!(
+            texts.iter().any(|text| text.starts_with(expected)),
+            "{texts:?}"
+        );
     }
 }
 

@@ -50,7 +50,7 @@ pub(crate) fn svg(query: &Query, layout: &PlotLayout) -> String {
 }
 
 /// Returns the texts that are visible in a plot.
-fn texts(query: &Query, layout: &PlotLayout) -> Vec<String> {
+pub(crate) fn texts(query: &Query, layout: &PlotLayout) -> Vec<String> {
     let svg = svg(query, layout);
     let document = roxmltree::Document::parse(&svg).unwrap();
     let nodes = document

@@ -218,8 +218,11 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         response_ms: percentiles(group, op, ""),
         service_ms: percentiles(group, op, SERVICE_SUFFIX),
     };
-    // An added setting is listed only if it does not have its default.
-    let is_left_out = |setting: Setting| setting.is_added() && !setting.differs_from_default(row);
+    // An added or derived setting is listed only if it does not have its default.
+    let is_left_out = |setting: Setting| match setting {
+        Setting::Variant => setting.of(row).is_none(),
+        _ => (setting.is_added() || setting.is_derived()) && !setting.differs_from_default(row),
+    };
     let settings = group
         .settings
         .iter()

@@ -291,7 +291,12 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
             let cell = |row: &Row| {
                 let value = row.settings[at].value.as_ref();
                 value.map_or(UNKNOWN.to_owned(), |value| {
-                    truncated_name(&value.to_string())
+                    // Faults and variants often differ only in their last word.
+                    if first.setting.is_derived() {
+                        value.to_string()
+                    } else {
+                        truncated_name(&value.to_string())
+                    }
                 })
             };
             columns.push(TextColumn::names(first.setting.names().short, rows, cell));

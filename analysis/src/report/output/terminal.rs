@@ -1,6 +1,6 @@
 //! Writes reports for the terminal: the most important tables and findings.
 
-use crate::report::document::text::one_line;
+use crate::report::document::text::{one_line, wrap};
 use crate::report::document::{Document, MARK, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
@@ -52,7 +52,8 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     };
     let runs: Vec<_> = context.data.runs.iter().collect();
     let conditions = Conditions::from_runs(context.data, &runs);
-    push_paragraph(format!("{}\n{}", conditions.settings(), conditions.machine));
+    let settings = wrap(&conditions.settings(), "").join("\n");
+    push_paragraph(format!("{settings}\n{}", conditions.machine));
     // The findings of stress runs precede the tables.
     push_paragraph(bullets(
         stress::main_findings(context).iter().map(Text::terminal),

@@ -121,7 +121,7 @@ fn define_rows(
 /// to it, or empty.
 fn macro_prefix(group: &Group<'_>, change: &str) -> String {
     // Macro names must stay stable, so the client count "as needed" is not part of them.
-    let label = group.label.replace(" as needed", "");
+    let label = group.key_label.replace(" as needed", "");
     let row = group.config();
     let words = format!("{} {label} {change}", row.workload).replace(',', "");
     cluster_name(row.system.as_str(), row.replicas) + &camel_case(&words)
@@ -171,7 +171,7 @@ fn summary_macros(summary: &Summary) -> String {
 /// Returns the rows that get macros. A sweep's `is_main` rows appear twice: with their settings,
 /// and as an alias without them.
 fn named_rows(rows: &[Row]) -> Vec<Row> {
-    let is_alias = |row: &&Row| row.is_main && row.settings.iter().any(|setting| setting.is_named);
+    let is_alias = |row: &&Row| row.is_main && !setting_ids(row).is_empty();
     let aliases = rows.iter().filter(is_alias).map(|row| Row {
         settings: Vec::new(),
         ..row.clone()
@@ -224,10 +224,17 @@ fn cluster_name(system: &str, replicas: usize) -> String {
 
 fn name(row: &Row) -> String {
     let name = cluster_name(&row.system, row.replicas);
-    let named = row.settings.iter().filter(|setting| setting.is_named);
-    let settings = named.fold(String::new(), |ids, setting| ids + " " + &setting.id);
     // The comma between thousands does not end a number.
-    name + &camel_case(&row.workload) + &camel_case(&settings.replace(',', ""))
+    name + &camel_case(&row.workload) + &camel_case(&setting_ids(row).replace(',', ""))
+}
+
+/// Returns the settings in a macro's name. Rows that differ only in derived ones are numbered.
+fn setting_ids(row: &Row) -> String {
+    let named = row
+        .settings
+        .iter()
+        .filter(|column| column.is_named && !column.setting.is_derived());
+    named.fold(String::new(), |ids, column| ids + " " + &column.id)
 }
 
 /// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for

@@ -1,13 +1,14 @@
 //! The table of workloads in the paper's method section.
 
+use telegraft_formats::results::{ArrivalModel, Measurement, RunLine};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::Sizes;
+use telegraft_formats::workload::{Arrival, Sizes, Workload};
 
 use super::speed::transport;
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::lists::{distinct, grouped_by, listed, span};
-use crate::number::all_digits;
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
+use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends};
@@ -20,7 +21,7 @@ marks a median size. The mix of a stress run counts only successful operations."
 /// A load with a smaller share of sends has many more reads than writes.
 const MOSTLY_READS: f64 = 0.25;
 
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("load", "load"),
     Column::text("transport", "transport"),
@@ -29,6 +30,7 @@ const COLUMNS: [Column; 8] = [
     Column::number("rooms", "rooms", ""),
     Column::text("message", "message"),
     Column::text("warmup_s", "warm-up"),
+    Column::text("fault", "fault"),
 ];
 
 /// Puts the loads of a chat first: those with writes, and with many more reads.
@@ -44,22 +46,25 @@ pub(super) fn chat_first<'c, 'a>(
     groups
 }
 
-/// Has a row for each workload.
+/// Has a row for each variant of each workload.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let groups = context.all();
     let mut table = Table::new("workloads", Text::parse(CAPTION), &COLUMNS);
-    for same_workload in
-        groups.chunk_by(|one, other| one.config().workload == other.config().workload)
-    {
+    let variants = grouped_by(groups, |group| {
+        let row = group.config();
+        (&row.workload, Setting::Variant.amount(row))
+    });
+    for same_workload in &variants {
+        let row = same_workload[0].config();
         let workload = context.workload(same_workload[0]);
-        let count = |number: Option<usize>| {
-            number.map_or(Cell::Unknown, |number| Cell::count(number as u64))
-        };
+        let [users, rooms] =
+            users_and_rooms(row, workload).map(|count| count.map_or(Cell::Unknown, Cell::count));
         let transports = distinct(same_workload.iter().map(|group| transport(group)));
         let loops = grouped_by(same_workload.iter().copied(), |group| group.is_open());
         let has_several_mixes =
             Setting::Reads.varies(same_workload.iter().map(|group| group.config()));
         let size_prefix = match workload.map(|workload| &workload.message_bytes) {
+            _ if row.arrival == ArrivalModel::Trace => "about ",
             Some(Sizes::Fixed(_)) | None if !same_workload[0].is_stress() => "",
             _ => "about ",
         };
@@ -67,22 +72,65 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             .iter()
             .map(|group| group.config().message_bytes as f64);
         table.row(vec![
-            Cell::text(&same_workload[0].config().workload),
-            Cell::text(listed(loops.iter().map(|groups| load(groups)), "or")),
+            Cell::text(join_non_empty(
+                [row.workload.clone(), Setting::Variant.amount(row)],
+                ", ",
+            )),
+            Cell::text(listed(
+                loops.iter().map(|groups| load(context, groups)),
+                "or",
+            )),
             Cell::text(transports.join(", ")),
             match same_workload.iter().find_map(|group| mix(context, group)) {
                 Some(_) if has_several_mixes => Cell::text("several read ratios"),
                 mix => mix.map_or(Cell::Unknown, Cell::Text),
             },
-            count(workload.map(|workload| workload.population.users)),
-            count(workload.map(|workload| workload.population.rooms)),
+            users,
+            rooms,
             span(sizes, all_digits).map_or(Cell::Unknown, |bytes| {
                 Cell::Text(format!("{size_prefix}{bytes} bytes"))
             }),
             warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
+            faults(same_workload),
         ]);
     }
     table.without_empty_columns()
+}
+
+/// A replay has the population of its recording, which earlier versions did not store.
+fn users_and_rooms(row: &RunLine, workload: Option<&Workload>) -> [Option<u64>; 2] {
+    match workload {
+        Some(Workload { population, .. }) if row.arrival != ArrivalModel::Trace => {
+            [population.users, population.rooms].map(|count| Some(count as u64))
+        }
+        _ => [Measurement::TraceUsers, Measurement::TraceRooms]
+            .map(|column| Some(row.measures.value(column)? as u64)),
+    }
+}
+
+fn faults(groups: &[&Group<'_>]) -> Cell {
+    let rows = || groups.iter().map(|group| group.config());
+    let schedules = distinct(rows().filter_map(|row| Setting::Fault.of(row)));
+    let has_faults = rows().any(|row| Setting::Fault.differs_from_default(row));
+    Cell::text(listed(schedules, "or")).only_if(has_faults)
+}
+
+/// For example `replay of day.csv at 2× speed (mean 98.8 ops/s)`.
+fn replay(context: &Context<'_>, group: &Group<'_>) -> String {
+    let mut text = "replay".to_owned();
+    if let Some(workload) = context.workload(group)
+        && let Arrival::Trace { file, speed, .. } = &workload.arrival
+    {
+        if let Some(window) = workload.selection.busiest {
+            text += &format!(" of the busiest {} s", all_digits(window.as_secs_f64()));
+        }
+        text += &format!(" of {}", file.file_name().unwrap_or_default().display());
+        text += &text_if(*speed != 1.0, format!(" at {}× speed", all_digits(*speed)));
+    }
+    if let Some(rate) = group.config().target_rate_per_s {
+        text += &format!(" (mean {} ops/s)", sig3(rate));
+    }
+    text
 }
 
 /// For example `0.25 to 2`. A stress run has no warm-up.
@@ -101,7 +149,11 @@ pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
 }
 
 /// For example `64 or 256 clients`, or `400 ops/s`.
-fn load(groups: &[&Group<'_>]) -> String {
+fn load(context: &Context<'_>, groups: &[&Group<'_>]) -> String {
+    if groups[0].config().arrival == ArrivalModel::Trace {
+        let replays = groups.iter().map(|group| replay(context, group));
+        return listed(distinct(replays), "or");
+    }
     let amount = |group: &&Group<'_>| {
         let row = group.config();
         row.target_rate_per_s.unwrap_or(row.clients as f64)

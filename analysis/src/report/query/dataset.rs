@@ -44,6 +44,11 @@ pub(crate) trait Dataset {
         true
     }
 
+    /// Names the election timeouts of some rows, if they may differ.
+    fn election_timeouts(&self, _rows: &[Row]) -> Option<String> {
+        None
+    }
+
     /// Names the latency of [`Dataset::distribution`]. A request log may have several.
     fn latency_name(&self) -> String {
         "latency".to_owned()
@@ -105,6 +110,8 @@ pub(crate) enum DimensionKind {
     /// Clients or rate. A curve of one metric against another runs along it.
     Load,
     Plain,
+    /// A part of a workload's definition. Shown only if it varies within a workload.
+    OfWorkload,
     /// Shown only if two rows agree in everything else.
     Tiebreak,
 }
@@ -211,6 +218,8 @@ pub(crate) struct Annotations {
     /// The operation of all rows, if the user chose none.
     pub(crate) operation: Option<Op>,
     pub(crate) has_violation: bool,
+    /// The conditions that a plot without caption and notes must name in its subtitle.
+    pub(crate) essentials: Vec<String>,
 }
 
 /// Compares names regardless of case and of the separator between words.

@@ -10,6 +10,7 @@ use crate::input::op::{ALL, Op};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
+use crate::report::wording::election_timeouts;
 use crate::report::wording::phrases::capitalized;
 
 /// The most rows that a note names.
@@ -116,6 +117,17 @@ impl Selection<'_> {
                 "Catch-up times have a resolution of {} ms.",
                 PositionRow::POLL_INTERVAL_MS
             )));
+        }
+        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
+        // A plot over time has no list of metrics, and shows the outage as a gap.
+        let shows_outage = metrics.is_empty() || run_metrics.any(election_timeouts::affect);
+        if shows_outage
+            && let Some(timeouts) = self.dataset.election_timeouts(&self.rows_with_references())
+        {
+            annotations
+                .notes
+                .push(Text::plain(capitalized(&timeouts) + "."));
+            annotations.essentials.push(timeouts);
         }
         if let Some(note) = self.missing_reference_note() {
             annotations.notes.push(note);

@@ -81,11 +81,14 @@ impl Selection<'_> {
     /// settings that one of them lacks.
     fn confounders(&self, row: Row, other: Row, changed: &Dimension) -> Vec<&str> {
         let is_by_system = changed.setting == Some(Setting::System);
+        // Another workload or directory is expected to bring its own definition.
+        let is_by_definition = changed.setting.is_none() && changed.kind != DimensionKind::Plain;
         let may_differ = |dimension: &Dimension| {
             let is_in_both = dimension.value(row).is_some() && dimension.value(other).is_some();
             let is_lacking = !is_in_both && dimension.kind != DimensionKind::Load;
             dimension == changed
                 || dimension.kind == DimensionKind::Tiebreak
+                || is_by_definition && dimension.kind == DimensionKind::OfWorkload
                 || is_by_system && is_lacking
         };
         self.differences(row, other)

@@ -8,6 +8,7 @@ use super::dataset::{
 };
 use super::reference::References;
 use super::{Filter, Query, QueryError};
+use crate::groups::key::Key;
 use crate::lists::grouped_by;
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
@@ -296,22 +297,43 @@ impl<'a> Selection<'a> {
     /// Returns the dimensions that vary besides the `chosen` ones. ⚠ Together they tell all rows
     /// apart.
     pub(super) fn other_varying_dimensions(&self, chosen: &[&'a Dimension]) -> Vec<&'a Dimension> {
+        self.varying_in_order(chosen, [DimensionKind::OfWorkload, DimensionKind::Tiebreak])
+    }
+
+    /// Like [`Self::other_varying_dimensions`], but a fault or a variant follows the directory
+    /// instead of replacing it. ⚠ The leading cells of a row are its key in write-ups.
+    pub(super) fn other_row_dimensions(&self, chosen: &[&'a Dimension]) -> Vec<&'a Dimension> {
+        self.varying_in_order(chosen, [DimensionKind::Tiebreak, DimensionKind::OfWorkload])
+    }
+
+    /// The dimensions of the `last` kinds follow all others.
+    fn varying_in_order(
+        &self,
+        chosen: &[&'a Dimension],
+        last: [DimensionKind; 2],
+    ) -> Vec<&'a Dimension> {
+        let mut candidates: Vec<&Dimension> = self.dimensions.iter().collect();
+        candidates.retain(|dimension| !chosen.contains(dimension));
+        candidates.sort_by_key(|dimension| last.iter().position(|kind| *kind == dimension.kind));
         let mut all = chosen.to_vec();
-        let (tiebreaks, settings): (Vec<_>, Vec<_>) = self
-            .dimensions
-            .iter()
-            .partition(|dimension| dimension.kind == DimensionKind::Tiebreak);
-        all.extend(
-            settings
-                .into_iter()
-                .filter(|dimension| !chosen.contains(dimension) && self.varies(dimension)),
-        );
-        for dimension in tiebreaks {
-            if !dimension.follows_from(&all, &self.rows) {
+        for dimension in candidates {
+            let is_needed = match dimension.kind {
+                DimensionKind::Tiebreak => !dimension.follows_from(&all, &self.rows),
+                DimensionKind::OfWorkload => self.varies_within_workload(dimension),
+                _ => self.varies(dimension),
+            };
+            if is_needed {
                 all.push(dimension);
             }
         }
         all.split_off(chosen.len())
+    }
+
+    fn varies_within_workload(&self, dimension: &Dimension) -> bool {
+        let workload = self.dimension(Key::Workload.name()).ok();
+        let mut rows = self.rows.clone();
+        rows.retain(|row| dimension.value(*row).is_some());
+        !dimension.follows_from(workload.as_slice(), &rows)
     }
 
     /// Splits the rows by the dimensions `by` into lines that run along `across`. Across systems,

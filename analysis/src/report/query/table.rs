@@ -107,8 +107,12 @@ pub(super) fn build(
     let metrics = selection.choose_metrics(&layout.metrics)?;
     let chosen = selection.choose_dimensions(&[&layout.rows[..], &layout.cols].concat())?;
     let (row_dimensions, column_dimensions) = chosen.split_at(layout.rows.len());
-    let (implied, other_dimensions): (Vec<_>, Vec<_>) = selection
-        .other_varying_dimensions(&chosen)
+    let varying = if column_dimensions.is_empty() {
+        selection.other_row_dimensions(&chosen)
+    } else {
+        selection.other_varying_dimensions(&chosen)
+    };
+    let (implied, other_dimensions): (Vec<_>, Vec<_>) = varying
         .into_iter()
         .partition(|dimension| dimension.follows_from(column_dimensions, &selection.rows));
     let row_dimensions = [row_dimensions, &other_dimensions].concat();

@@ -56,7 +56,9 @@ impl<'a> View<'a> {
             .filter(|dimension| dimension.kind != DimensionKind::Tiebreak)
             .map(|dimension| (dimension, rows_sharing_value(wanted, rows, dimension)))
             .filter(|(_, kept)| kept.len() < rows.len())
-            .min_by_key(|(_, kept)| kept.len())
+            .min_by_key(|(dimension, kept)| {
+                (dimension.kind == DimensionKind::OfWorkload, kept.len())
+            })
     }
 
     pub(crate) fn relative_to(&self, setting: &str, value: &str) -> Self {

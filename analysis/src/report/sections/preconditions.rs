@@ -68,9 +68,10 @@ impl Claim {
             Claim::CpuCost => [REQUESTS, TIMERS, &[Durability, Cpus]].concat(),
             Claim::CpuLimitHelps => [REQUESTS, &[Durability]].concat(),
             Claim::ActorDesign => [REQUESTS, TIMERS, DELAYS, ACTOR, &[Durability]].concat(),
-            Claim::PerceivedLatency | Claim::LatencyCause | Claim::FailoverTime => {
+            Claim::PerceivedLatency | Claim::LatencyCause => {
                 [REQUESTS, TIMERS, DELAYS, &[Durability]].concat()
             }
+            Claim::FailoverTime => [REQUESTS, TIMERS, DELAYS, &[Durability, Fault]].concat(),
         }
     }
 

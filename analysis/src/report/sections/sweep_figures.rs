@@ -212,7 +212,8 @@ fn ceilings<'c, 'a>(context: &'c Context<'a>, groups: &[&Group<'_>]) -> Vec<&'c 
 
 /// Names the settings that all groups share, and that readers would not assume.
 fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
-    let mut shared = phrases::load(context, groups[0], &[]);
+    // The caption names the fault.
+    let mut shared = phrases::load(context, groups[0], &[Setting::Fault]);
     for group in groups {
         let group_phrases = phrases::load(context, group, &[]);
         shared.retain(|phrase| group_phrases.contains(phrase));

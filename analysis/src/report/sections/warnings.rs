@@ -209,12 +209,10 @@ fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
         .filter(|run| has_unplanned_election(run))
         .collect();
     let worst = affected.iter().max_by_key(|run| run.leader_changes())?;
-    let advice = audience.advice(match worst.config().cpus() {
-        Some(_) => "Raise --cpus or lower --clients.",
-        None => {
-            "The leader stalled, crashed or transferred leadership, or the election timeout is too short for this load."
-        }
-    });
+    let advice = match worst.config().cpus() {
+        Some(_) => audience.advice("Raise --cpus or lower --clients."),
+        None => String::new(),
+    };
     Some(format!(
         "In {}, there was an unplanned election, so the results are not steady-state{}.{advice}",
         some_of(affected.len(), runs.len(), "run"),

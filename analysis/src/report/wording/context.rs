@@ -1,7 +1,6 @@
 //! The data that all parts of a report are made from.
 
 use telegraft_formats::settings::Setting;
-use telegraft_formats::suite::built_in_suites;
 use telegraft_formats::workload::Workload;
 
 use super::cells::invalid_reason_in_words;
@@ -36,7 +35,7 @@ pub(crate) struct Context<'a> {
     pub(crate) varied: Vec<Varied>,
     /// Whether these are one system's results from a sweep of systems.
     pub(crate) is_part_of_sweep: bool,
-    /// Pairs of a workload's name and a load setting that varies within that workload.
+    /// Pairs of a workload's name and a load or derived setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::program_data`].
     program_context: Option<Box<Context<'a>>>,
@@ -49,14 +48,15 @@ impl<'a> Context<'a> {
         for same_workload in by_workload(&groups) {
             let workload = same_workload[0].config().workload.as_str();
             for setting in Setting::except_system_and_replicas() {
-                if setting.is_load() && setting.varies(same_workload.iter().map(Group::config)) {
+                let is_of_workload = setting.is_load() || setting.is_derived();
+                if is_of_workload && setting.varies(same_workload.iter().map(Group::config)) {
                     varied_loads.push((workload, setting));
                 }
             }
         }
         let mut context = Context {
             data,
-            varied: varied(&groups),
+            varied: varied(data, &groups),
             groups,
             is_part_of_sweep: false,
             varied_loads,
@@ -65,7 +65,9 @@ impl<'a> Context<'a> {
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
             if !context.groups[at].is_stress() {
-                context.groups[at].label = context.full_label(&context.groups[at]);
+                let missing = context.missing_in_label(&context.groups[at]);
+                context.groups[at].label.insert_str(0, &missing);
+                context.groups[at].key_label.insert_str(0, &missing);
             }
         }
         context
@@ -82,22 +84,23 @@ impl<'a> Context<'a> {
         group.config().system.as_str() == self.data.subject.name()
     }
 
-    /// Returns a group's label, extended by the settings of [`Self::named_in_label`] that it lacks.
-    fn full_label(&self, group: &Group<'_>) -> String {
+    /// Names the settings of [`Self::named_in_label`] that a group's label lacks.
+    fn missing_in_label(&self, group: &Group<'_>) -> String {
         let row = group.config();
         let is_missing = |setting: &Setting| !group.labelled.contains(&Aspect::Of(*setting));
         let missing = self.named_in_label(group).into_iter().filter(is_missing);
         missing
             .map(|setting| format!(", {}", id::in_row(setting, row)))
-            .collect::<String>()
-            + &group.label
+            .collect()
     }
 
     /// Returns the settings that a sentence about a group must name: those that differ from the
     /// default, and those of the load that vary within its workload.
     pub(crate) fn settings_to_name(&self, group: &Group<'_>) -> Vec<Setting> {
-        let is_named = |setting: &Setting| {
-            setting.differs_from_default(group.config()) || self.load_varies(group, *setting)
+        let is_named = |setting: &Setting| match setting {
+            // The first directory decides the findings, so its variant is the default.
+            Setting::Variant if group.directory() == 0 => false,
+            _ => setting.differs_from_default(group.config()) || self.load_varies(group, *setting),
         };
         Setting::except_system_and_replicas()
             .filter(is_named)
@@ -105,10 +108,12 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the settings that a label must name. A label appears beside the workload's name,
-    /// which already implies the load.
+    /// which already implies the load and the faults.
     pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
         let mut named = self.settings_to_name(group);
-        let is_implied = |setting: Setting| setting.is_load() && setting != Setting::Reads;
+        let is_implied = |setting: Setting| {
+            setting.is_derived() || setting.is_load() && setting != Setting::Reads
+        };
         named.retain(|setting| !is_implied(*setting) || self.load_varies(group, *setting));
         named
     }
@@ -137,8 +142,8 @@ impl<'a> Context<'a> {
         let first_directory = self.first_directory();
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
-            let has_main_configuration =
-                is_from_suite_with_main_config(first) || self.has_built_in_design(varied, first);
+            let has_main_configuration = is_from_suite_with_main_config(self.data, first)
+                || self.has_built_in_design(varied, first);
             !has_main_configuration
                 && first.directory() == first_directory
                 && !self.source(first).is_search()
@@ -155,7 +160,7 @@ impl<'a> Context<'a> {
             .groups
             .iter()
             .any(|group| group.is_null_system() && group.directory() == first.directory());
-        is_from_built_in_suite(first) || has_ceiling || self.has_experiment_besides(varied)
+        self.is_from_built_in_suite(first) || has_ceiling || self.has_experiment_besides(varied)
     }
 
     /// Whether the first directory has benchmarks outside the curves of `varied`, and varies a
@@ -174,6 +179,10 @@ impl<'a> Context<'a> {
         self.curves(varied)
             .iter()
             .any(|curve| curve.iter().filter(|point| groups.contains(point)).count() > 1)
+    }
+
+    fn is_from_built_in_suite(&self, group: &Group<'_>) -> bool {
+        self.data.built_in_suite_of(group.runs[0]).is_some()
     }
 
     fn first_directory(&self) -> usize {
@@ -195,7 +204,9 @@ impl<'a> Context<'a> {
         let workloads = distinct(benchmarks.iter().map(|group| &group.config().workload));
         let compares_workloads = self.varied.is_empty()
             && workloads.len() > 1
-            && !benchmarks.iter().copied().any(is_from_built_in_suite);
+            && !benchmarks
+                .iter()
+                .any(|group| self.is_from_built_in_suite(group));
         self.is_sweep() || self.is_part_of_sweep || compares_workloads
     }
 
@@ -262,6 +273,10 @@ impl<'a> Context<'a> {
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
             notes: invalid_run_notes(groups),
+            system_aliases: groups
+                .iter()
+                .filter_map(|group| group.system_alias())
+                .collect(),
             caveats: caveats::sentences(self, groups),
             ..Table::new(
                 id,
@@ -332,13 +347,6 @@ impl<'a> Context<'a> {
             )
         })
     }
-}
-
-/// Results record only the name of their suite, so a user's file with such a name also matches.
-fn is_from_built_in_suite(group: &Group<'_>) -> bool {
-    built_in_suites()
-        .iter()
-        .any(|suite| suite.name == group.config().suite)
 }
 
 /// Splits the groups of a report, in which those of a workload follow each other.

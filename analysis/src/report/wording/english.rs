@@ -64,6 +64,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         (Setting::ElectionTimeout, _) => format!("an election timeout of {amount}"),
         (Setting::Heartbeat, _) => format!("heartbeats every {amount}"),
         (Setting::RoundTrips, _) => format!("the network “{amount}”"),
+        (Setting::Fault, _) => format!("the fault “{amount}”"),
         (Setting::LeaderSite, _) => format!("the leader in {}", site_name(&amount)),
         (Setting::ClientSite, _) => format!("clients in {}", site_name(&amount)),
         (Setting::Placement, _) => format!(

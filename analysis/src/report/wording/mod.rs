@@ -7,6 +7,7 @@
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `effects.rs` | the table of a sweep's effects |
+//! | `election_timeouts.rs` | the note beside compared outages |
 //! | `colours.rs` | colours of plots |
 
 pub(crate) mod audience;
@@ -17,6 +18,7 @@ pub(crate) mod colours;
 pub(crate) mod conditions;
 pub(crate) mod context;
 pub(crate) mod effects;
+pub(crate) mod election_timeouts;
 pub(crate) mod english;
 pub(crate) mod hosts;
 pub(crate) mod phrases;

@@ -4,9 +4,11 @@ use std::cmp::Reverse;
 
 use telegraft_formats::settings::{Setting, Topic};
 
+use super::english;
 use crate::groups::differences::share_curve;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
+use crate::input::data::Data;
 use crate::input::system::is_default;
 use crate::lists::{grouped_by_fit, join_non_empty};
 
@@ -18,8 +20,9 @@ const SWEPT_ONE_IN: usize = 3;
 const SUITES_WITH_MAIN_CONFIG: [&str; 6] =
     ["conditions", "elections", "exam", "full", "peers", "places"];
 
-pub(super) fn is_from_suite_with_main_config(group: &Group<'_>) -> bool {
-    SUITES_WITH_MAIN_CONFIG.contains(&group.config().suite.as_str())
+pub(super) fn is_from_suite_with_main_config(data: &Data, group: &Group<'_>) -> bool {
+    let suite = data.built_in_suite_of(group.runs[0]);
+    suite.is_some_and(|name| SUITES_WITH_MAIN_CONFIG.contains(&name))
 }
 
 /// A setting with several values.
@@ -42,7 +45,7 @@ impl Varied {
 /// Returns the settings with several values. The swept ones come first, in the order of their
 /// directories. Within a directory, the settings of [`Topic::Subject`] lead, and those with the
 /// most values follow. The replicas are last, because nearly every suite varies them.
-pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
+pub(crate) fn varied(data: &Data, groups: &[Group<'_>]) -> Vec<Varied> {
     let only_null = groups.iter().all(Group::is_null_system);
     let is_compared =
         |at: &usize| !groups[*at].is_stress() && groups[*at].is_null_system() == only_null;
@@ -51,8 +54,8 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     for setting in Setting::ALL {
         let curves = curves(groups, &compared, setting);
         if !curves.is_empty() {
-            let is_swept =
-                setting == Setting::Replicas || is_main_experiment(groups, &compared, &curves);
+            let is_swept = setting == Setting::Replicas
+                || is_main_experiment(data, groups, &compared, &curves);
             settings.push(Varied {
                 setting,
                 curves,
@@ -90,12 +93,17 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
 
 /// Whether enough of the `compared` groups lie on a setting's curves. The first directory that has
 /// the setting decides, so that a later one does not change the headlines.
-fn is_main_experiment(groups: &[Group<'_>], compared: &[usize], curves: &[Vec<usize>]) -> bool {
+fn is_main_experiment(
+    data: &Data,
+    groups: &[Group<'_>],
+    compared: &[usize],
+    curves: &[Vec<usize>],
+) -> bool {
     let points = curves.concat();
     // In a built-in suite, the section on elections compares such configurations.
     if points
         .iter()
-        .all(|at| groups[*at].has_elections() && is_from_suite_with_main_config(&groups[*at]))
+        .all(|at| groups[*at].has_elections() && is_from_suite_with_main_config(data, &groups[*at]))
     {
         return false;
     }
@@ -143,6 +151,7 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
 pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
     match key {
         Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
+        Key::Of(Setting::Fault) => english::setting(Setting::Fault, group.config()),
         key => key.phrase(group),
     }
 }

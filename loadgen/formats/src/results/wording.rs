@@ -112,6 +112,7 @@ impl Setting {
                 Some(tls) => word(tls.as_str()),
                 None => self.shown_default(),
             },
+            Setting::Fault | Setting::Variant => word(row.derived.get(&self)?),
             _ => {
                 let text = row.added.text(self);
                 let applies = text.is_some() || self.applies_to_recorded_system(row);
@@ -179,6 +180,7 @@ impl Setting {
             Some(SettingValue::Number(number)) => number,
             Some(SettingValue::Word(name)) if self == Setting::Part => name.len() as f64,
             Some(_) if self == Setting::Cpus => f64::MAX,
+            Some(_) if self == Setting::Fault => self.differs_from_default(row).into(),
             // Sort election timeouts by the middle of their range.
             Some(_) if self == Setting::ElectionTimeout => {
                 let ends = [row.election_min_ms, row.election_max_ms];
@@ -254,7 +256,7 @@ impl Setting {
         let is_off = value == SettingValue::Number(0.0) || value.is_word(NO_CONDITION);
         match self {
             _ if value.is_word("") => String::new(),
-            Setting::System | Setting::HttpClient => amount,
+            Setting::System | Setting::HttpClient | Setting::Variant => amount,
             Setting::Reads => format!("{amount} reads"),
             Setting::Operations => format!("a limit of {}", counted("operation")),
             Setting::Replicas => counted("replica"),
@@ -267,6 +269,7 @@ impl Setting {
             _ if is_off && self.is_condition() => {
                 format!("no {}", self.names().title)
             }
+            Setting::Fault if is_off => "no fault".to_owned(),
             Setting::Loss => format!("{amount} message loss"),
             _ => format!("{} {amount}", self.names().title),
         }

@@ -142,7 +142,13 @@ impl Setting {
     /// Whether the setting's value is stored in [`Added`], because no public struct has a field for
     /// it.
     pub fn is_added(self) -> bool {
-        self > Setting::Tls
+        self > Setting::Tls && !self.is_derived()
+    }
+
+    /// Whether the setting has no column in `runs.csv`. Reports derive it from the stored workload,
+    /// so within one result directory it follows from the workload's name.
+    pub fn is_derived(self) -> bool {
+        matches!(self, Setting::Fault | Setting::Variant)
     }
 
     /// Says why the system's replicas cannot have this value, if they cannot.

@@ -93,6 +93,11 @@ pub enum Setting {
     HttpClient,
     /// The share of Raft messages that are lost.
     Loss,
+    /// The workload's fault schedule.
+    Fault,
+    /// What else differs between result directories under one workload name, such as the number of
+    /// users or the duration.
+    Variant,
 }
 
 impl Setting {
@@ -416,6 +421,16 @@ impl Setting {
                 label: "message loss",
                 names: names("loss_percent", "message loss", "message loss (%)", "loss %"),
                 ..row("loss", Topic::Conditions, LOSSES)
+            },
+            Setting::Fault => Definition {
+                usual: Some(Value::Word(NO_CONDITION)),
+                reaches: has_replicas,
+                about: "The fault schedule: none, kill leader at 2s",
+                ..row("fault", Topic::Replicas, Kind::Words(&[]))
+            },
+            Setting::Variant => Definition {
+                about: "Any other difference in a workload's definition",
+                ..row("variant", Topic::Requests, Kind::Words(&[]))
             },
         }
     }

@@ -1,4 +1,4 @@
-//! The list of built-in suites and workloads, for help texts.
+//! The list of built-in suites and workloads.
 
 use std::sync::LazyLock;
 
@@ -29,6 +29,16 @@ pub fn built_in_suites() -> Vec<BuiltIn> {
 /// Returns the built-in workloads.
 pub fn built_in_workloads() -> Vec<BuiltIn> {
     PARSED_WORKLOADS.clone()
+}
+
+/// Returns the built-in suite with this `text`, or `none`, unless `name` implies just that.
+pub(super) fn corrected_identity(name: &str, text: &str) -> Option<String> {
+    let by_name = SUITES.into_iter().find(|(known, _)| *known == name);
+    let by_text = SUITES.into_iter().find(|(_, known)| *known == text);
+    if by_name == by_text {
+        return None;
+    }
+    Some(by_text.map_or("none", |(name, _)| name).to_owned())
 }
 
 fn read_description((name, text): (&'static str, &str)) -> BuiltIn {

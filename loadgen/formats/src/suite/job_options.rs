@@ -28,6 +28,9 @@ pub struct JobOptions {
     /// How long a user's program needed to reach its steady state in a pilot run, if the user's
     /// warm-up is shorter.
     pub needed_warmup: Option<Duration>,
+    /// Which built-in suite this is, or `none`. It is set only if the suite's name would mislead a
+    /// report, as that of a user's own `exam.toml` would.
+    pub built_in: Option<String>,
 }
 
 impl JobOptions {
@@ -41,6 +44,9 @@ impl JobOptions {
             draft: table.read("draft", |item| item.flag())? == Some(true),
             preheat: read_duration("preheat")?,
             needed_warmup: read_duration("needed_warmup")?,
+            built_in: table.read("built_in", |item| {
+                Ok(item.text("a built-in suite, or \"none\"")?.to_owned())
+            })?,
         })
     }
 

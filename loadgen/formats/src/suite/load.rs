@@ -6,6 +6,7 @@ use std::time::Duration;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
+use super::built_in;
 use super::document::{Invalid, Table};
 use super::listed::{
     INLINE_KEY, from_command_line, listed_workloads, read_inline_workloads, replicas, systems,
@@ -23,7 +24,7 @@ use crate::workload::names::check_plain;
 use crate::workload::{Arrival, Tls, Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
-const KEYS: [&str; 17] = [
+const KEYS: [&str; 18] = [
     "name",
     "description",
     "nonce",
@@ -40,6 +41,7 @@ const KEYS: [&str; 17] = [
     "draft",
     "preheat",
     "needed_warmup",
+    "built_in",
     "network",
 ];
 /// The tables of a suite's file.
@@ -91,7 +93,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     let table = Table::root(&document);
     let SuiteFile {
         mut suite,
-        job_options,
+        mut job_options,
         offsets,
         parts_left_out,
     } = if is_workload(&table) {
@@ -99,6 +101,10 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     } else {
         read_suite(&source, &table, overrides)?
     };
+    // A file with a nonce is the `suite.toml` of earlier results, which keeps its identity.
+    if table.get("nonce").is_none() && job_options.built_in.is_none() {
+        job_options.built_in = built_in::corrected_identity(&suite.name, &source.text);
+    }
     let is_built_in = source.directory.is_none();
     let mut notes: Vec<String> = Vec::new();
     // Drop a built-in suite's `cpus` parts: an open loop has no throughput to compare, and a

@@ -52,6 +52,7 @@ pub use job_options::{JobOptions, percentiles_of};
 pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};
 pub use outline::outline;
 pub use precision::{MOST_ROUNDS, precision_of};
+pub use read::DEFAULT_MAX_ERRORS;
 pub use read::faults::parse_fault;
 pub use run_settings::{RunSettings, interleave};
 pub use short::Short;
@@ -62,7 +63,7 @@ pub use system_file::load_system;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-pub use write::stored_text;
+pub use write::{stored_fields, stored_text};
 
 pub use crate::released::{
     Configuration, Loaded, in_turn, load, load_described, load_with_note, resolved_text,

@@ -1,5 +1,6 @@
 //! Writing of a suite as a single file, which [`load`](super::load()) reads as the same suite.
 
+use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
@@ -43,6 +44,7 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     }
     out.optional("preheat", options.preheat.map(quoted_duration));
     out.optional("needed_warmup", options.needed_warmup.map(quoted_duration));
+    out.optional("built_in", options.built_in.as_ref().map(quoted));
     // A TOML integer has 63 bits. Larger seeds are written as text.
     match i64::try_from(suite.seed) {
         Ok(seed) => out.key("seed", seed),
@@ -81,11 +83,33 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     for workload in suite.workloads.iter().chain(part_workloads) {
         // Workloads with the same name are equal.
         if !written.iter().any(|other| other.name == workload.name) {
-            out.workload(workload);
+            out.workload(&format!("workload.{}", workload.name), workload);
             written.push(workload);
         }
     }
     out.0
+}
+
+/// Returns each key that `suite.toml` stores for a workload, such as `population.users`, with its
+/// value.
+#[doc(hidden)]
+pub fn stored_fields(workload: &Workload) -> BTreeMap<String, String> {
+    let mut out = TomlText(String::new());
+    out.workload("workload", workload);
+    let document: toml::Table = out.0.parse().expect("the text was written as TOML");
+    let mut fields = BTreeMap::new();
+    flatten(&document["workload"], &[], &mut fields);
+    fields
+}
+
+fn flatten(value: &toml::Value, path: &[&str], fields: &mut BTreeMap<String, String>) {
+    if let Some(table) = value.as_table() {
+        for (key, value) in table {
+            flatten(value, &[path, &[key.as_str()]].concat(), fields);
+        }
+    } else {
+        fields.insert(path.join("."), value.to_string().replace('"', ""));
+    }
 }
 
 /// Returns a text or a name as a TOML string.
@@ -210,9 +234,8 @@ impl TomlText {
         self.optional("targets", part.targets.map(quoted));
     }
 
-    fn workload(&mut self, workload: &Workload) {
-        let path = format!("workload.{}", workload.name);
-        self.table(&path);
+    fn workload(&mut self, path: &str, workload: &Workload) {
+        self.table(path);
         if !workload.description.is_empty() {
             self.key("description", quoted(&workload.description));
         }
@@ -226,15 +249,15 @@ impl TomlText {
         if workload.overload {
             self.key("overload", true);
         }
-        self.arrival(&path, &workload.arrival);
+        self.arrival(path, &workload.arrival);
         self.selection(&workload.selection);
         // A trace's population and operations come from its recording.
         if !matches!(workload.arrival, Arrival::Trace { .. }) {
-            self.population(&path, &workload.population);
-            self.operations(&path, &workload.operations);
+            self.population(path, &workload.population);
+            self.operations(path, &workload.operations);
         }
         if let Some(polling) = &workload.polling {
-            self.polling(&path, polling);
+            self.polling(path, polling);
         }
         if let Some(listening) = workload.listening {
             self.table(format_args!("{path}.listening"));
@@ -246,7 +269,7 @@ impl TomlText {
             self.slo(&format!("{path}.slo.{operation}"), slo);
         }
         for fault in &workload.faults {
-            self.fault(&path, fault);
+            self.fault(path, fault);
         }
     }
 

@@ -292,6 +292,10 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     ] {
         measures.record(column, value);
     }
+    if let Some(trace) = run.scenario.trace() {
+        measures.record(Measurement::TraceUsers, Some(trace.users.len() as f64));
+        measures.record(Measurement::TraceRooms, Some(trace.rooms.len() as f64));
+    }
     measures
 }
 

@@ -38,10 +38,12 @@ const DIGITS: usize = 9;
 
 /// Columns that were added to the end of released tables. They follow the extra columns, because
 /// scripts may read those by position.
-const APPENDED_COLUMNS: [(TableId, &str); 5] = [
+const APPENDED_COLUMNS: [(TableId, &str); 7] = [
     (TableId::Actors, "ops_per_s_95"),
     (TableId::Actors, "heartbeat_95_ms"),
     (TableId::Actors, "p99_95_ms"),
+    (TableId::Configurations, "fault"),
+    (TableId::Configurations, "variant"),
     (TableId::Efficiency, "memory_mb"),
     (TableId::Summary, "remark"),
 ];

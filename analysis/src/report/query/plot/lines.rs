@@ -62,7 +62,9 @@ impl<'a> Lines<'a> {
             if dimension.kind == DimensionKind::Subject {
                 subjects.push(dimension);
                 other_dimensions.push(dimension);
-            } else if dimension.follows_from(&subjects, &selection.rows) {
+            } else if dimension.kind != DimensionKind::OfWorkload
+                && dimension.follows_from(&subjects, &selection.rows)
+            {
                 implied.push(dimension);
             } else if let Some(along) = along
                 && are_confounded_labels(along, dimension, &selection.rows)

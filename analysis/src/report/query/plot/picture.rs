@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
+use crate::lists::join_non_empty;
 use crate::lists::text_if;
 use crate::plots::{Custom, Heading, PNG_SCALE, Plot};
 use crate::report::document::Text;
@@ -66,6 +67,7 @@ impl<'a> Picture<'a> {
         let mut messages = selection.warnings();
         messages.extend(annotations.notes.iter().map(Text::terminal));
         let scope = selection.scope(annotations.operation);
+        let scope = join_non_empty([scope, annotations.essentials.join("; ")], "; ");
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
             subtitle: layout.subtitle.clone().unwrap_or(scope),

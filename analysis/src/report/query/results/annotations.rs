@@ -16,7 +16,7 @@ use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::invalid_reason_in_words;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::pluralize;
+use crate::report::wording::phrases::{capitalized, pluralize};
 use crate::report::wording::trials;
 
 /// The settings that a caption names, if all rows share their value.
@@ -67,8 +67,12 @@ impl Results<'_> {
         }
 
         let described_runs = if valid.is_empty() { &invalid } else { &valid };
+        let faults = implied_faults(&groups);
+        let mut caption = vec![common_subject(&groups)];
+        caption.extend(faults.iter().map(|fault| capitalized(fault) + "."));
         Annotations {
-            caption: Text::plain(common_subject(&groups)),
+            caption: Text::plain(join_non_empty(caption, " ")),
+            essentials: faults,
             named_dimensions: SUBJECT.map(Key::name).to_vec(),
             trials: trials_caption,
             scope: Text::default(),
@@ -123,6 +127,20 @@ fn common_subject(groups: &[&Group<'_>]) -> String {
     });
     let common = join_non_empty(common, ", ");
     text_if(!common.is_empty(), format!("All with {common}."))
+}
+
+/// Names the faults, unless they vary within a workload and so have a column or a legend.
+fn implied_faults(groups: &[&Group<'_>]) -> Vec<String> {
+    if Key::varying(groups).contains(&Key::Of(Setting::Fault)) {
+        return Vec::new();
+    }
+    let rows = || groups.iter().map(|group| group.config());
+    let differs_by_workload = Setting::Fault.varies(rows());
+    let with_faults = rows().filter(|row| Setting::Fault.differs_from_default(row));
+    distinct(with_faults.map(|row| {
+        let workload = text_if(differs_by_workload, format!(" in {}", row.workload));
+        format!("fault{workload}: {}", Setting::Fault.amount(row))
+    }))
 }
 
 fn operation(groups: &[&Group<'_>]) -> Op {

@@ -65,6 +65,7 @@ impl Results<'_> {
             kind: match key {
                 Key::Workload | Key::Of(Setting::System) => DimensionKind::Subject,
                 Key::Of(Setting::Clients | Setting::Rate) => DimensionKind::Load,
+                _ if key.is_derived() => DimensionKind::OfWorkload,
                 Key::Of(_) => DimensionKind::Plain,
             },
             setting: key.setting(),
@@ -157,6 +158,7 @@ fn prose(setting: Setting, group: &Group<'_>) -> String {
             | Setting::LeaderSite
             | Setting::ClientSite
             | Setting::Placement
+            | Setting::Fault
             | Setting::Ids
             | Setting::SlowSyncTime,
             _,

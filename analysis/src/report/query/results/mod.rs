@@ -19,6 +19,7 @@ use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
+use crate::report::wording::election_timeouts;
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
@@ -137,6 +138,12 @@ impl Dataset for Results<'_> {
             changed.push(Setting::Rate);
         }
         are_comparable(&entry.group, &base.group, &changed)
+    }
+
+    fn election_timeouts(&self, rows: &[Row]) -> Option<String> {
+        let mut groups: Vec<_> = rows.iter().map(|row| &*self.entries[*row].group).collect();
+        groups.retain(|group| group.has_faults() || group.has_elections());
+        election_timeouts::phrase(&groups)
     }
 
     fn is_null_system(&self, row: Row) -> bool {

@@ -12,6 +12,7 @@ use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
+use crate::report::wording::election_timeouts;
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
 use crate::stats::{self, Estimate};
@@ -346,7 +347,7 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
 /// Ends a sentence with the load of a group.
 fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
     let mut omitted = context.constant(group, &[Setting::Clients, Setting::Rate]);
-    omitted.push(Setting::ElectionTimeout);
+    omitted.extend([Setting::ElectionTimeout, Setting::Fault]);
     ended_with_load(context, text, group, &omitted)
 }
 
@@ -430,7 +431,8 @@ fn comparison_sentence(
     let text = if only_systems_differ {
         with_load(context, &text, first)
     } else {
-        text + "."
+        let timeouts = election_timeouts::note(groups);
+        text + "." + &timeouts.map_or(String::new(), |note| format!(" {note}"))
     };
     text + &wait.unwrap_or_default()
 }

@@ -89,6 +89,8 @@ pub(crate) fn sizes_of<'c, 'a>(
     let mut groups = context
         .select(|group| differ_only_in_replicas(group, main) && !group.valid_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
+    // Without `suite.toml`, two configurations can agree in every known setting.
+    groups.dedup_by_key(|group| group.config().replicas);
     if groups.len() < 2 {
         return None;
     }
@@ -172,7 +174,8 @@ pub(crate) struct SizeComparison<'c, 'a> {
 
 /// Whether two groups ran on the same cluster under the same conditions, whatever their load.
 fn is_same_cluster(one: &Group<'_>, other: &Group<'_>) -> bool {
-    let mut conditions = Setting::except_system_and_replicas().filter(|setting| !setting.is_load());
+    let mut conditions = Setting::except_system_and_replicas()
+        .filter(|setting| !setting.is_load() && *setting != Setting::Variant);
     one.config().replicas == other.config().replicas
         && one.runs[0].pool() == other.runs[0].pool()
         && one.config().system == other.config().system

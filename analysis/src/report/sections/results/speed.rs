@@ -144,5 +144,8 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     );
     let mut load = phrases::load(context, reads, &[]);
     load.insert(0, phrases::replicas(context, reads));
+    // The workloads may differ in more than their mix.
+    let names = [reads, sends].map(|group| group.config().workload.as_str());
+    load.insert(0, names.join(" vs "));
     Some(ended_comparison(&text, &load, &[comparison]))
 }

@@ -161,7 +161,12 @@ impl Pair<'_, '_> {
             .nth(row.replicas)
             .map_or(row.replicas.to_string(), str::to_owned);
         let mut words = vec![format!("{size} replica{}", text_if(row.replicas != 1, "s"))];
-        words.extend(phrases::load_with(context, &self.after, &[], setting_id));
+        words.extend(phrases::load_with(
+            context,
+            &self.after,
+            &[Setting::Fault, Setting::Variant],
+            setting_id,
+        ));
         format!("{} ({})", row.workload, words.join(", "))
     }
 }

@@ -1,7 +1,7 @@
 //! The labelled facts that explain the table of a summary.
 
 use strum::Display;
-use telegraft_formats::results::{LatencyUs, LogStorage, SettingValue};
+use telegraft_formats::results::{ArrivalModel, LatencyUs, LogStorage, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
@@ -11,6 +11,7 @@ use crate::groups::key::Key;
 use crate::input::op::ALL;
 use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::number::sig3;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::ratio_to_ceiling;
@@ -140,7 +141,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         let shared = subject.into_iter().filter(|key| {
             !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
         });
-        common.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
+        common.splice(..0, shared.map(|key| shared_phrase(key, groups[0])));
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
             common.insert(0, groups[0].config().system.to_string());
         }
@@ -156,6 +157,17 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         (true, exceptions) => exceptions,
         (false, None) => Some(common.join(", ")),
         (false, Some(exceptions)) => Some(format!("{} ({exceptions})", common.join(", "))),
+    }
+}
+
+/// Names a value that all rows share. The rate of a replay is a mean, and so is rounded.
+fn shared_phrase(key: Key, group: &Group<'_>) -> String {
+    let row = group.config();
+    match (key, row.target_rate_per_s) {
+        (Key::Of(Setting::Rate), Some(rate)) if row.arrival == ArrivalModel::Trace => {
+            format!("a replay at a mean of {} ops/s", sig3(rate))
+        }
+        _ => varied::phrase(key, group),
     }
 }
 

@@ -5,7 +5,7 @@ use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, SettingValue
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
-use crate::groups::differences::differ_only_in_replicas;
+use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::group::{Group, pooled};
 use crate::groups::id;
 use crate::input::op::delivery;
@@ -190,7 +190,8 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 }
 
 /// Returns for each workload the main configuration, and those that differ only in the number of
-/// replicas or in the system. If only `null` was measured, returns its groups.
+/// replicas, the fault and the variant, or in the system. If only `null` was measured, returns its
+/// groups.
 fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let main = context.main_groups();
     if main.is_empty() {
@@ -198,7 +199,8 @@ fn main_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     }
     let curve = |main: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        let similar = groups.filter(|group| differ_only_in_replicas(group, main));
+        let columns = [Setting::Replicas, Setting::Fault, Setting::Variant];
+        let similar = groups.filter(|group| differ_only_in_settings(group, main, &columns));
         similar
             .chain(systems::other_systems(context, main))
             .collect()
@@ -230,7 +232,8 @@ fn is_repeated_in_other_directory(group: &Group<'_>, all: &[&Group<'_>]) -> bool
             && other.config().workload == group.config().workload
             && system_and_replicas_label(other.config())
                 == system_and_replicas_label(group.config())
-            && other.settings == group.settings
+            && changed(&other.settings, &group.settings)
+                .all(|(aspect, ..)| aspect.is(Setting::is_derived))
     })
 }
 

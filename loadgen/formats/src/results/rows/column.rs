@@ -47,6 +47,8 @@ pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Measured(Measurement::GapBeforeFaultMs),
     Column::Measured(Measurement::NewLeaderMs),
     Column::Setting(Setting::Loss),
+    Column::Measured(Measurement::TraceUsers),
+    Column::Measured(Measurement::TraceRooms),
 ];
 
 impl Column {

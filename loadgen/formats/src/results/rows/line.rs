@@ -1,6 +1,7 @@
 //! A whole line of `runs.csv`: a [`RunRow`], and the added settings and measured columns that
 //! `column.rs` lists.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::LazyLock;
@@ -30,6 +31,8 @@ const CELL_CHARS: usize = 32_767;
 pub struct RunLine {
     row: RunRow,
     pub(in crate::results) added: Added,
+    /// The values of the settings that have no column.
+    pub(in crate::results) derived: BTreeMap<Setting, String>,
     /// The measured values that the row has no fields for.
     pub measures: Measures,
 }
@@ -44,6 +47,7 @@ impl RunLine {
         RunLine {
             row,
             added,
+            derived: BTreeMap::new(),
             measures: Measures::default(),
         }
     }
@@ -51,6 +55,13 @@ impl RunLine {
     /// Gives the line these measured values.
     pub fn with(self, measures: Measures) -> RunLine {
         RunLine { measures, ..self }
+    }
+
+    /// Sets the value of a [derived](Setting::is_derived) setting.
+    #[doc(hidden)]
+    pub fn set_derived(&mut self, setting: Setting, value: String) {
+        assert!(setting.is_derived(), "{setting:?} has a column");
+        self.derived.insert(setting, value);
     }
 
     /// Returns the columns of the added settings with their texts; none for an empty cell.

@@ -48,6 +48,10 @@ pub enum Measurement {
     /// The longest time from a fault of the leader until another replica said that it leads, in
     /// milliseconds. The pause between two polls is 10 ms plus 2 % of that time.
     NewLeaderMs,
+    /// The number of users in a replayed recording.
+    TraceUsers,
+    /// The number of rooms in a replayed recording.
+    TraceRooms,
 }
 
 /// Combines the values of two generators that shared a load.
@@ -75,6 +79,8 @@ impl Measurement {
             Measurement::FlushesPerOp => ("flushes_per_op", HIGHEST),
             Measurement::GapBeforeFaultMs => ("gap_before_fault_ms", HIGHEST),
             Measurement::NewLeaderMs => ("new_leader_ms", HIGHEST),
+            Measurement::TraceUsers => ("trace_users", HIGHEST),
+            Measurement::TraceRooms => ("trace_rooms", HIGHEST),
         }
     }
 

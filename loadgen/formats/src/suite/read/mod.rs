@@ -33,7 +33,8 @@ pub(super) const KEYS: [&str; 14] = [
 ];
 
 /// The default of `max_errors` for a workload without faults.
-pub(super) const DEFAULT_MAX_ERRORS: f64 = 0.01;
+#[doc(hidden)]
+pub const DEFAULT_MAX_ERRORS: f64 = 0.01;
 
 /// The default of `message_bytes` for a trace: the size of messages that the recording has no size
 /// for.

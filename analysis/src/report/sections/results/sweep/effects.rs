@@ -13,10 +13,11 @@ use crate::groups::pairing::{difference, share_directory};
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{Number, sig3};
-use crate::report::document::{Table, TableId};
+use crate::report::document::{Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
+use crate::report::wording::election_timeouts;
 use crate::report::wording::varied::phrase;
 
 /// A comparison, with the configurations on both sides.
@@ -25,6 +26,17 @@ struct Effect<'c> {
     metric: Metric,
     baseline: &'c Group<'c>,
     changed: &'c Group<'c>,
+}
+
+impl<'c> Effect<'c> {
+    /// Returns both sides, if their election timeouts affect the metric.
+    fn sides_with_elections(&self) -> Vec<&'c Group<'c>> {
+        if election_timeouts::affect(self.metric) {
+            vec![self.baseline, self.changed]
+        } else {
+            Vec::new()
+        }
+    }
 }
 
 fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
@@ -120,6 +132,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let view = View::new(&results, command_paths(context));
     let mut commands = Vec::new();
     let mut comparisons = Vec::new();
+    let mut with_elections = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
@@ -131,12 +144,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let relative = view.relative_to(setting.name(), &baseline(same_baseline[0]));
             commands.push(relative.table_command(&layout));
         }
+        with_elections.extend(effects.iter().flat_map(Effect::sides_with_elections));
         comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
     }
-    Table {
-        command: commands.join("\n"),
-        ..effects::table(&comparisons)
-    }
+    let mut table = effects::table(&comparisons);
+    table.command = commands.join("\n");
+    table
+        .notes
+        .extend(election_timeouts::note(&with_elections).map(Text::plain));
+    table
 }
 
 /// Describes the effect of a setting. Returns `None` if a sweep varies other settings too.
@@ -169,9 +185,11 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
         _ => format!("per-trial difference: {verdict}"),
     };
     let remarks = join_non_empty([label.clone(), verdict], "; ");
-    effects::if_short(format!(
+    let finding = effects::if_short(format!(
         "The {metric} is {before} {unit} with {from} and {after} {unit} with {to} ({remarks})."
-    ))
+    ))?;
+    let timeouts = election_timeouts::note(&effect.sides_with_elections());
+    Some(join_non_empty([finding, timeouts.unwrap_or_default()], " "))
 }
 
 fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {

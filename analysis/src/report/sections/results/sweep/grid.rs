@@ -16,9 +16,13 @@ use crate::report::wording::varied::{Varied, distinguishing, phrase};
 /// columns.
 pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     let value_count = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
-    let column_setting = context
-        .swept()
-        .min_by_key(|varied| (value_count(varied), Reverse(varied.setting)));
+    let column_setting = context.swept().min_by_key(|varied| {
+        (
+            varied.setting.is_derived(),
+            value_count(varied),
+            Reverse(varied.setting),
+        )
+    });
     if !context.is_sweep() {
         return None;
     }

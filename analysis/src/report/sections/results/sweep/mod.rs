@@ -77,6 +77,10 @@ fn results(context: &Context<'_>) -> Option<Table> {
     let mut keys = Key::varying(&groups);
     keys.retain(|key| groups.iter().all(|group| key.value(group).is_some()));
     keys.sort_by_key(|key| *key == main);
+    // The table appends the derived settings itself, after the cells that are a row's key.
+    if !keys.iter().all(|key| key.is_derived()) {
+        keys.retain(|key| !key.is_derived());
+    }
     let layout = TableLayout {
         rows: keys.iter().map(|key| key.name().to_owned()).collect(),
         metrics: distinct(metrics).into_iter().map(Metric::name).collect(),
