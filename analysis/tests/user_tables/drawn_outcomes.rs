@@ -165,7 +165,13 @@ fn check(text: &str, columns: &str, requests: &[Request], scenarios: [&str; 2]) 
             "{notes}"
         );
 
-        own.retain(|request| request.outcome == 0 && !request.is_write);
+        own.retain(|request| !request.is_write);
+        let has_failure_curve = own
+            .iter()
+            .any(|request| request.outcome > 0 && request.has_latency);
+        if has_failure_curve {
+            own.retain(|request| request.outcome == 0);
+        }
         let expected_end = percent(&own, |request| request.has_latency);
         let ends: BTreeMap<String, f64> = points(&query, cdf())
             .iter()

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::query::{PlotLayout, Query};
+use telegraft_analysis::report::query::{PlotLayout, Query, TableLayout};
 use telegraft_formats::run_table::{Choices, RowKind};
 
-use crate::query::{svg, table};
+use crate::query::{points, svg, table};
 
 pub(super) fn logs(paths: Vec<PathBuf>, columns: &str) -> Query {
     let mut choices: Choices = columns.parse().unwrap();
@@ -75,6 +75,30 @@ fn the_right_columns_decide() {
             "",
             "0 100",
         ),
+        ("success", "true true true false", "label=success", "25"),
+        ("status", "ok ok ok timeout", "label=status", "25"),
+        ("status,ok", "200,1 200,1 200,1 503,0", "label=status", "25"),
+        (
+            "failure,status",
+            "no,200 no,200 yes,200 yes,503",
+            "label=failure",
+            "0 50",
+        ),
+        (
+            "status,ok",
+            "healthy,1 crashed,1 crashed,0",
+            "label=status",
+            "0 50",
+        ),
+        ("error", "success success refused timeout", "", "50"),
+        ("exit_code,error", "0, 0, 0, 101,panic", "", "25"),
+        ("url,status", "/a,200 /a,200 /a,200 /b,404", "", "0 100"),
+        (
+            "code,text,ok",
+            "200,OK,1 200,OK,1 200,OK,0 201,Created,1",
+            "",
+            "25",
+        ),
         ("op,status", "get,200 get,200 get,200 put,503", "", "0 100"),
         ("kind,status", "get,200 get,200 put,201 put,503", "", "0 50"),
     ] {
@@ -122,10 +146,68 @@ fn a_file_without_the_outcome_column_has_no_error_rate() {
     let paths = ["a.csv", "b.csv"].map(|name| dir.path().join(name));
     fs::write(&paths[0], "latency_ms,done\n4,1\n4,0\n").unwrap();
     fs::write(&paths[1], "latency_ms\n4\n4\n").unwrap();
-    assert_eq!(
-        error_rates(&logs(paths.to_vec(), "successes=done")),
-        "50 null"
+    for columns in ["successes=done", "errors=done"] {
+        let query = logs(paths.to_vec(), columns);
+        let mut rates: Vec<String> = table(&query, "", "", "error-rate")
+            .iter()
+            .map(|row| {
+                format!(
+                    "{} {}",
+                    row["label_file"].as_str().unwrap(),
+                    row["errors_percent"]
+                )
+            })
+            .collect();
+        rates.sort();
+        assert_eq!(rates, ["a 50", "a 50", "b null"]);
+    }
+}
+
+#[test]
+fn a_doubtful_error_rate_is_refused_with_advice() {
+    let dir = tempfile::tempdir().unwrap();
+    let layout = TableLayout {
+        metrics: vec!["error-rate".to_owned()],
+        ..TableLayout::default()
+    };
+    for (log, advice) in [
+        (
+            "status,exception,latency_ms\n200,,4\n200,,4\n200,bad body,4\n",
+            "errors=NAME",
+        ),
+        (
+            "outcome,latency_ms\nok,4\nok,4\nrefused,4\n",
+            "successes=\"outcome\"",
+        ),
+    ] {
+        let error = write_log(dir.path(), log, "")
+            .table(&layout)
+            .err()
+            .unwrap()
+            .to_string();
+        assert!(error.contains(advice), "{error}");
+    }
+}
+
+#[test]
+fn a_cdf_counts_the_failures_that_have_no_curve() {
+    let dir = tempfile::tempdir().unwrap();
+    let end = |query: &Query| points(query, cdf()).last().unwrap()["y"].as_f64().unwrap();
+    let mut query = write_log(dir.path(), "latency_ms,error\n1,\n2,\n3,\n,boom\n", "");
+    assert_eq!(end(&query), 75.0);
+    let notes = query.plot(&cdf()).unwrap().messages.concat();
+    assert!(
+        notes.contains(r#"1 request of 4, where "error" has an error"#),
+        "{notes}"
     );
+    query.filters = vec!["error=no".parse().unwrap()];
+    assert_eq!(end(&query), 100.0);
+
+    let log = "read_latency_ms,write_latency_ms,ok\n1,,1\n2,,1\n,3,1\n,-1,1\n,,0\n";
+    let query = write_log(dir.path(), log, "");
+    assert_eq!(end(&query), 100.0);
+    let notes = query.plot(&cdf()).unwrap().messages.concat();
+    assert!(notes.contains(r#"of "write_latency_ms" omit"#), "{notes}");
 }
 
 #[test]

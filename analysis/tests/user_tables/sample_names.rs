@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::Query;
 use telegraft_formats::settings::sites::Form;
 use telegraft_formats::settings::{Kind, Setting, Topic, Value};
@@ -116,4 +117,41 @@ fn a_number_has_its_setting_unless_the_command_asks_for_the_file() {
         table(&query, "file_number", "", "mean")[1]["label_file_number"],
         3
     );
+}
+
+#[test]
+fn programs_get_a_claimed_number_under_both_keys() {
+    let dir = tempfile::tempdir().unwrap();
+    let query = write_samples(dir.path(), &[Setting::Batch]);
+    assert_eq!(table(&query, "", "", "mean")[1]["label_file_number"], 3);
+
+    let report = ForeignReport::of_tables(&query.paths, &query.choices.unwrap()).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&report.json()).unwrap();
+    let row = &json["tables"]["summary"]["rows"][1];
+    assert_eq!([&row["label_batch"], &row["label_file_number"]], ["3", "3"]);
+}
+
+fn write_named(dir: &Path, names: [&str; 2]) -> Query {
+    let paths = names.map(|name| dir.join(format!("{name}.csv")));
+    for path in &paths {
+        fs::write(path, "latency_ms\n4\n").unwrap();
+    }
+    logs(paths.to_vec(), "")
+}
+
+#[test]
+fn a_command_that_names_the_file_gets_its_whole_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let query = write_named(dir.path(), ["x-3-chat-batch-1-t1", "x-5-chat-batch-8-t1"]);
+    assert_eq!(
+        table(&query, "file", "", "mean")[1]["label_file"],
+        "x-5-chat-batch-8"
+    );
+}
+
+#[test]
+fn named_nodes_are_the_replicas() {
+    let dir = tempfile::tempdir().unwrap();
+    let query = write_named(dir.path(), ["threads-8-nodes-3-t1", "threads-8-nodes-5-t1"]);
+    assert_eq!(table(&query, "replicas", "", "mean")[1]["replicas"], 5);
 }

@@ -27,6 +27,11 @@ pub(crate) trait Dataset {
         None
     }
 
+    /// Returns the dimensions that CSV and JSON have as second keys of others.
+    fn dimension_aliases(&self) -> Vec<Dimension> {
+        Vec::new()
+    }
+
     /// Names the dimension that restricts the metrics, such as `role`, if the query uses one.
     fn metrics_limited_by(&self) -> Option<&'static str> {
         None
@@ -46,6 +51,16 @@ pub(crate) trait Dataset {
 
     /// Names the election timeouts of some rows, if they may differ.
     fn election_timeouts(&self, _rows: &[Row]) -> Option<String> {
+        None
+    }
+
+    /// Groups the rows that differ only in the outcome of their requests.
+    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
+        rows.iter().map(|row| vec![*row]).collect()
+    }
+
+    /// Says why the input lacks a metric, if the user can change that.
+    fn missing_metric_advice(&self, _name: &str) -> Option<String> {
         None
     }
 

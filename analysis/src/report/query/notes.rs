@@ -31,7 +31,9 @@ impl Selection<'_> {
 
     /// Returns what the commands print on stderr.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.dataset.warnings(&self.rows_with_references());
+        let mut rows = self.rows_with_references();
+        rows.extend(&self.undrawn_rows);
+        let mut warnings = self.dataset.warnings(&rows);
         warnings.extend_from_slice(&self.left_out);
         warnings
     }

@@ -21,6 +21,8 @@ pub(crate) struct Selection<'a> {
     pub(super) dataset: &'a dyn Dataset,
     pub(super) dimensions: &'a [Dimension],
     pub(super) rows: Vec<Row>,
+    /// Rows without a latency. A CDF cannot draw them, but its warnings count their failures.
+    pub(super) undrawn_rows: Vec<Row>,
     pub(super) filters: Vec<Filter>,
     pub(super) references: Option<References<'a>>,
     pub(super) without_intervals: bool,
@@ -64,6 +66,7 @@ impl<'a> Selection<'a> {
             dataset,
             dimensions,
             rows: (0..dataset.row_count()).collect(),
+            undrawn_rows: Vec::new(),
             filters: query.filters.clone(),
             references: None,
             without_intervals: query.without_intervals,
@@ -214,7 +217,13 @@ impl<'a> Selection<'a> {
                 "{name:?} is not measured by {dimension}. Leave out {dimension}, or choose from: {}",
                 self.metric_names().join(", ")
             )),
-            None => unknown_name_error("metric", name, self.metric_names()),
+            None => {
+                let error = unknown_name_error("metric", name, self.metric_names());
+                match self.dataset.missing_metric_advice(name) {
+                    Some(advice) => QueryError::Conflict(format!("{error}. {advice}")),
+                    None => error,
+                }
+            }
         }
     }
 

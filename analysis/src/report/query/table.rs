@@ -173,6 +173,7 @@ pub(super) fn build(
             );
         }
     }
+    builder.add_setting_aliases(&lines);
     Ok(builder.finish())
 }
 
@@ -218,6 +219,21 @@ impl Builder<'_> {
             },
             cells,
         );
+    }
+
+    /// Adds the second keys of settings for programs, if each line has one value.
+    fn add_setting_aliases(&mut self, lines: &[Vec<Row>]) {
+        if !self.is_machine_readable() {
+            return;
+        }
+        for alias in self.selection.dataset.dimension_aliases() {
+            if lines
+                .iter()
+                .all(|line| partition(line, &[&alias]).len() == 1)
+            {
+                self.add_setting(&alias, lines);
+            }
+        }
     }
 
     /// Whether a setting's cell is formatted as a number. A user's label such as 2024 or 0.50 stays

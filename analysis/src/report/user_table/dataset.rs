@@ -7,9 +7,9 @@ use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
 };
-use super::notes;
+use super::{notes, request_notes};
 use crate::groups::metric::parse_percentile;
-use crate::lists::{span, text_if};
+use crate::lists::{grouped_by, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
@@ -209,6 +209,11 @@ impl Dataset for UserDataset<'_> {
         settings.map(|column| self.dimension(column)).collect()
     }
 
+    fn dimension_aliases(&self) -> Vec<Dimension> {
+        let labels = self.table.label_aliases.iter();
+        labels.map(|label| self.dimension(label)).collect()
+    }
+
     fn metrics(&self) -> Vec<MetricInfo> {
         let mut metrics: Vec<_> = self.measures.iter().map(|(info, _)| info.clone()).collect();
         metrics.extend(
@@ -287,6 +292,28 @@ impl Dataset for UserDataset<'_> {
             .into_iter()
             .map(|value| measure.units.value(value))
             .collect()
+    }
+
+    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
+        let mut settings = columns(self.table, Meaning::is_setting);
+        settings.retain(|column| column.basis != Basis::Outcome);
+        grouped_by(rows.to_vec(), |row| {
+            let first = self.table.configurations[*row][0];
+            settings
+                .iter()
+                .map(|column| &column.texts[first])
+                .collect::<Vec<_>>()
+        })
+    }
+
+    fn missing_metric_advice(&self, name: &str) -> Option<String> {
+        if !same_name(name, &error_rate_info(self.table).name) {
+            return None;
+        }
+        let advice =
+            request_notes::unknown_outcome_warning(self.table, self.table.requests.as_ref()?)
+                .or_else(|| request_notes::no_failure_note(self.table))?;
+        Some(advice.terminal())
     }
 
     fn latency_name(&self) -> String {

@@ -55,7 +55,8 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
     );
     if total.without_latency > 0 {
         text += &format!(
-            " The mean and percentiles omit {} without a latency, so the tail may be understated.",
+            " The mean and percentiles{} omit {} without a latency, so the tail may be understated.",
+            incomplete_latencies(table),
             pluralize(total.without_latency, "request")
         );
     }
@@ -80,7 +81,20 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
     Some(Text::warning(text).then(Text::parse(OUTCOME_OPTIONS)))
 }
 
-/// States where failures were looked for, if a log has none.
+/// For example ` of "write_ms"`, if only some latency columns have failures.
+fn incomplete_latencies(table: &RunTable) -> String {
+    let (incomplete, complete): (Vec<&Column>, Vec<&Column>) = table
+        .columns
+        .iter()
+        .filter(|column| !column.latencies.is_empty())
+        .partition(|column| column.latencies.iter().any(|row| row.failed() > 0));
+    text_if(
+        !incomplete.is_empty() && !complete.is_empty(),
+        format!(" of {}", names(&incomplete)),
+    )
+}
+
+/// States where failures were looked for, if no column shows any.
 pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
     let requests = table.requests.as_ref()?;
     let outcomes: Vec<&Column> = requests
@@ -88,7 +102,7 @@ pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
         .iter()
         .map(|failures| &table.columns[failures.position])
         .collect();
-    if outcomes.is_empty() && RowCounts::total(&requests.rows).failed == 0 {
+    if outcomes.is_empty() {
         Some(Text::parse(
             "No column is read as the outcome. To name one, add `--columns errors=NAME` or `successes=NAME`.",
         ))
@@ -106,7 +120,7 @@ pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
     }
 }
 
-fn unknown_outcome_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
+pub(super) fn unknown_outcome_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
     if requests.failures.is_empty() || requests.rows.iter().all(|row| row.error_percent.is_some()) {
         return None;
     }
@@ -130,6 +144,9 @@ fn unknown_outcome_warning(table: &RunTable, requests: &Requests) -> Option<Text
 
 /// For example `"status" is "429" or "503"`. Empty without values.
 fn condition(column: &Column, values: &[String]) -> String {
+    if column.is_flag && !values.is_empty() {
+        return format!("{:?} has an error", column.name);
+    }
     let short = values.iter().map(|value| shortened(value, MAX_LIST_CHARS));
     text_if(
         !values.is_empty(),

@@ -209,6 +209,11 @@ impl<'t> Builder<'t> {
     }
 
     fn finish(mut self) -> Table {
+        for label in &self.source.label_aliases {
+            let name = setting_name(label);
+            let column = Column::owned_text(format!("label_{name}"), name).data_only();
+            self.add(column, |rows| Cell::text(&label.texts[rows[0]]));
+        }
         self.table.command = command(self.view, self.metrics);
         self.table.without_empty_columns()
     }

@@ -69,7 +69,7 @@ pub struct Column {
     /// Whether a long-form file has a cell for each metric of a run, and only the first is kept.
     pub(super) is_partial: bool,
     /// Whether its cells are reduced to `yes` and `no`, as the error messages of requests are.
-    pub(super) is_flag: bool,
+    pub is_flag: bool,
 }
 
 impl Column {

@@ -1,9 +1,11 @@
 //! Decides which requests of a log failed. Every table, plot and warning uses this decision.
 
+use std::iter::zip;
+
 use super::column::{Basis, Column, groups};
 use super::files::Source;
 use super::names::is_missing;
-use super::outcome_cells::Outcome;
+use super::outcome_cells::{Notation, Outcome};
 use super::outcome_columns::OutcomeColumn;
 use super::outcome_labels;
 use super::survey::ValueCounts;
@@ -77,11 +79,12 @@ pub(super) fn decide(
     }
     outcome_labels::mark(columns, tallies, rows);
 
-    // An unknown column may hold the failures, so a log without any outcome gets no rate of 0 %.
-    let has_outcomes = !verdicts.is_empty() || rows.iter().any(|row| row.failed > 0);
-    if has_outcomes {
-        set_error_rates(columns, rows, &open_rows);
+    if rows.iter().all(|row| row.failed == 0)
+        && !can_show_success(outcome_columns, columns, tallies)
+    {
+        return Vec::new();
     }
+    set_error_rates(columns, rows, &open_rows);
     let all_rows: Vec<usize> = (0..rows.len()).collect();
     verdicts
         .iter()
@@ -91,6 +94,20 @@ pub(super) fn decide(
             unknown_values: verdicts.values(Outcome::Unknown, columns, &open_rows),
         })
         .collect()
+}
+
+/// Whether a log without known failures gets a rate of 0 %. An unknown column may hold the
+/// failures, also beside a status of 200.
+fn can_show_success(
+    outcomes: &[OutcomeColumn],
+    columns: &[Column],
+    tallies: &[ValueCounts],
+) -> bool {
+    let has_doubt =
+        zip(columns, tallies).any(|(label, tally)| outcome_labels::may_hold_failures(label, tally));
+    outcomes
+        .iter()
+        .any(|outcome| outcome.notation != Notation::Status || !has_doubt)
 }
 
 fn read_verdicts(
@@ -115,8 +132,7 @@ fn read_verdicts(
         {
             let has_cell =
                 column.is_from_path || sources[line.source].positions.contains(&position);
-            // A file without a column of errors has none.
-            outcomes.push((has_cell || outcome == Outcome::Succeeded).then_some(outcome));
+            outcomes.push(has_cell.then_some(outcome));
         }
         all.push(Verdicts { position, outcomes });
     }

@@ -81,11 +81,11 @@ pub(super) struct Source<'a> {
     blank_row: Vec<String>,
 }
 
-/// Reads the headers. Returns the files, and the columns that any of them has.
+/// Reads the headers. Returns the files, the columns that any of them has, and what the paths say.
 pub(super) fn open<'a>(
     paths: &'a [PathBuf],
     choices: &'a Choices,
-) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
+) -> Result<(Vec<Source<'a>>, Vec<Column>, paths::PathColumns), Refusal> {
     let mut sources = Vec::new();
     let mut columns = Vec::new();
     let mut seen = HashSet::new();
@@ -145,25 +145,32 @@ pub(super) fn open<'a>(
     let wanted: Vec<&str> = chosen_names
         .chain(&choices.settings)
         .map(String::as_str)
-        .filter(|name| position_of(&columns, name).is_none())
+        .filter(|name| {
+            !columns
+                .iter()
+                .any(|column| paths::answers_to(&column.name, name))
+        })
         .collect();
-    let from_paths = paths::columns(paths, &wanted);
+    let mut from_paths = paths::read(paths, &wanted);
     for (at, source) in sources.iter_mut().enumerate() {
         source.blank_row = vec![String::new(); columns.len()];
-        source
-            .blank_row
-            .extend(from_paths.iter().map(|column| column.values[at].clone()));
+        source.blank_row.extend(
+            from_paths
+                .columns
+                .iter()
+                .map(|column| column.values[at].clone()),
+        );
     }
-    for paths::PathColumn { mut name, .. } in from_paths {
-        while position_of(&columns, &name).is_some() {
+    for paths::PathColumn { name, .. } in &mut from_paths.columns {
+        while position_of(&columns, name).is_some() {
             name.insert_str(0, PATH_PREFIX);
         }
         columns.push(Column {
             is_from_path: true,
-            ..Column::new(name)
+            ..Column::new(name.clone())
         });
     }
-    Ok((sources, columns))
+    Ok((sources, columns, from_paths))
 }
 
 /// Opens a file, and moves `line` to its header.

@@ -233,7 +233,9 @@ pub(super) fn is_counter(column: &Column) -> bool {
 /// Marks a label from the paths as dependent if the settings in the files already determine it.
 pub(super) fn mark_dependent_path_labels(columns: &mut [Column]) {
     let in_files = columns.iter().filter(|column| {
-        column.meaning.is_setting() && !column.is_from_path && column.basis != Basis::Dependent
+        column.meaning.is_setting()
+            && !column.is_from_path
+            && !matches!(column.basis, Basis::Dependent | Basis::Outcome)
     });
     let configurations = groups(columns[0].texts.len(), in_files);
     for column in columns.iter_mut().filter(|column| column.is_from_path) {

@@ -6,6 +6,9 @@ use super::names::{Meaning, RATIO_WORDS, is_missing, list_contains};
 const SUCCESS_WORDS: &str = "success successful ok passed valid";
 const FAILURE_WORDS: &str = "fail failed error crashed timeout";
 
+/// Words in the header of an outcome.
+pub(super) const OUTCOME_NAMES: &str = "status code outcome success ok";
+
 /// What a cell says. If several columns disagree, the greatest value holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outcome {
@@ -44,8 +47,8 @@ impl Notation {
     /// Reads a cell without regard to the other cells of its column.
     pub(super) fn read(self, cell: &str) -> Outcome {
         let text = cell.trim_end_matches(".0").to_lowercase();
-        let is_true = list_contains("true t yes y", &text);
-        let is_false = list_contains("false f no n 0", &text);
+        let is_true = is_word_or_initial("true yes", &text);
+        let is_false = is_word_or_initial("false no 0", &text);
         match (self, text.parse::<u16>()) {
             _ if list_contains(FAILURE_WORDS, &text) => Outcome::Failed,
             _ if is_success_word(&text) => Outcome::Succeeded,
@@ -82,6 +85,12 @@ impl Column {
     }
 }
 
+fn is_word_or_initial(words: &str, text: &str) -> bool {
+    words
+        .split(' ')
+        .any(|word| text == word || text == &word[..1])
+}
+
 pub(super) fn is_success_word(text: &str) -> bool {
     list_contains(SUCCESS_WORDS, &text.to_lowercase())
 }
@@ -100,12 +109,12 @@ pub(super) fn is_status_code(text: &str) -> bool {
     )
 }
 
-/// Whether a column has HTTP statuses, and no other numbers.
+/// Whether a column has HTTP statuses, and no other numbers. 0 and 101 alone may be exit codes.
 pub(super) fn has_http_statuses(column: &Column) -> bool {
     let mut numbers = column
         .texts
         .iter()
         .filter(|text| text.parse::<f64>().is_ok());
     numbers.clone().all(|text| is_status_code(text))
-        && numbers.any(|text| Notation::Status.read(text) != Outcome::Unknown)
+        && numbers.any(|text| text.parse().is_ok_and(|code: f64| code >= 200.0))
 }

@@ -1,22 +1,24 @@
 //! Decides which columns of a request log say whether a request failed.
 //!
-//! 1. If `--columns` names errors or successes, only these columns decide. A column with any other
-//!    chosen meaning never decides.
+//! 1. If `--columns` names errors or successes, only these columns decide. A chosen label is no
+//!    outcome, unless it can be nothing else: `label=success` only asks for rows.
 //! 2. Otherwise the columns decide that are named like successes, errors or a status. Successes
 //!    overrule HTTP statuses, because a client may expect a 404.
 //! 3. Under another name, a word such as `timeout` may be a scenario, and needs more evidence.
 
-use super::MAX_TRIALS;
 use super::choices::Choices;
-use super::column::{Basis, Column};
+use super::column::Column;
 use super::names::{Meaning, is_missing};
-use super::outcome_cells::{Notation, Outcome, has_http_statuses, is_status_code, means_no_error};
+use super::outcome_cells::{
+    Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_status_code, means_no_error,
+};
 use super::survey::ValueCounts;
+use super::{MAX_TRIALS, long_form};
 
 /// A column with the outcome of each request.
 pub(super) struct OutcomeColumn {
     pub(super) position: usize,
-    notation: Notation,
+    pub(super) notation: Notation,
     is_chosen: bool,
     /// False if other columns overrule this one.
     pub(super) decides: bool,
@@ -29,7 +31,7 @@ pub(super) fn find(
     choices: &Choices,
 ) -> Vec<OutcomeColumn> {
     let mut found: Vec<OutcomeColumn> = (0..columns.len())
-        .filter_map(|position| candidate(position, &columns[position], choices))
+        .filter_map(|position| candidate(position, &columns[position], &tallies[position], choices))
         .collect();
     let has_chosen = found.iter().any(|outcome| outcome.is_chosen);
     let has_named = found
@@ -73,24 +75,30 @@ pub(super) fn find(
     found
 }
 
-fn candidate(position: usize, column: &Column, choices: &Choices) -> Option<OutcomeColumn> {
-    let notation = match choices.explicit_meaning(&column.name) {
+fn candidate(
+    position: usize,
+    column: &Column,
+    tally: &ValueCounts,
+    choices: &Choices,
+) -> Option<OutcomeColumn> {
+    let chosen_meaning = choices.explicit_meaning(&column.name);
+    let notation = match chosen_meaning {
         Some(Meaning::Errors) => Notation::Errors,
         Some(Meaning::Successes) => Notation::Successes,
-        Some(_) => return None,
-        None if column.is_from_path => return None,
-        None => Notation::by_name(column),
+        None | Some(Meaning::Label) if !column.is_from_path => Notation::by_name(column),
+        _ => return None,
     };
     let outcome = OutcomeColumn {
         position,
         notation,
-        is_chosen: column.basis == Basis::Chosen,
+        is_chosen: chosen_meaning.is_some_and(Meaning::is_outcome),
         decides: true,
     };
     let is_candidate = match notation {
         _ if outcome.is_chosen => true,
-        Notation::Errors => choices.meaning(&column.name) == Some(Meaning::Errors),
         Notation::Successes if choices.leaves_out(Meaning::Successes) => false,
+        _ if chosen_meaning == Some(Meaning::Label) => outcome.is_unmistakable(column, tally),
+        Notation::Errors => choices.meaning(&column.name) == Some(Meaning::Errors),
         _ if !column.is_unknown() || column.texts.len() > MAX_TRIALS => false,
         _ if notation.finds(Outcome::Failed, column) => true,
         _ => outcome.is_named(column) && notation.finds(Outcome::Succeeded, column),
@@ -104,10 +112,21 @@ impl OutcomeColumn {
         match self.notation {
             Notation::Successes | Notation::Errors => true,
             Notation::Status if has_http_statuses(column) => true,
-            _ => column
-                .words()
-                .without(&["status code outcome result"])
-                .is_empty(),
+            _ => {
+                long_form::is_value(&column.name)
+                    || column.words().without(&[OUTCOME_NAMES]).is_empty()
+            }
+        }
+    }
+
+    /// Whether the column cannot be a scenario. An experiment may plan a `failure` or a `status`,
+    /// but no success and no HTTP status.
+    fn is_unmistakable(&self, column: &Column, tally: &ValueCounts) -> bool {
+        let is_readable = !self.notation.finds(Outcome::Unknown, column);
+        match self.notation {
+            Notation::Successes => is_readable,
+            Notation::Status if has_http_statuses(column) => true,
+            _ => is_readable && self.is_named(column) && !tally.looks_planned(),
         }
     }
 

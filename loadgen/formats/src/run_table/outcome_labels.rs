@@ -1,8 +1,9 @@
 //! Finds the guessed labels of a request log that only describe the outcome, such as an error
 //! message. They keep their rows, but must not split the denominator of an error rate.
 //!
-//! Such a label has a value that occurs only in failures. So has a scenario in which every request
-//! fails, but a scenario is planned, or tells successful requests apart too.
+//! Such a label spells out a status, or has a value that occurs only in failures. So has a scenario
+//! in which every request fails. But a scenario is planned, or tells successful requests apart too,
+//! or is a plain name that the log has before the outcome.
 
 use super::column::{Basis, Column, groups};
 use super::failures::RowCounts;
@@ -27,7 +28,10 @@ pub(super) fn mark(columns: &mut [Column], tallies: &[ValueCounts], rows: &[RowC
         let label = &columns[at];
         let group_by = |keys: &[usize]| groups(rows.len(), keys.iter().map(|key| &columns[*key]));
         let same_outcome = group_by(&[&settings[..], &outcomes].concat());
-        if label.varies_in(&group_by(&settings))
+        let precedes_outcome = outcomes.first().is_some_and(|outcome| at < *outcome);
+        let names_request = precedes_outcome && has_plain_names(label);
+        if !names_request
+            && label.varies_in(&group_by(&settings))
             && describes_outcome(label, &tallies[at], rows, same_outcome)
         {
             columns[at].basis = Basis::Outcome;
@@ -37,6 +41,11 @@ pub(super) fn mark(columns: &mut [Column], tallies: &[ValueCounts], rows: &[RowC
     }
 }
 
+/// Whether a guessed label may hold failures under an unknown name, as `exception` does.
+pub(super) fn may_hold_failures(label: &Column, tally: &ValueCounts) -> bool {
+    label.basis == Basis::Guessed && has_neutral_value(label) && !tally.is_balanced()
+}
+
 fn is_suspect(label: &Column, rows: &[RowCounts]) -> bool {
     // `label` and `op` are our own names for what tells requests apart.
     let is_named_setting =
@@ -44,7 +53,19 @@ fn is_suspect(label: &Column, rows: &[RowCounts]) -> bool {
     label.basis == Basis::Guessed
         && !label.is_from_path
         && !is_named_setting
-        && counts_by_value(label, rows).any(|counts| counts.all_failed())
+        && (has_failure_value(label, rows) || label.texts.iter().any(|text| is_success_word(text)))
+}
+
+/// Whether a value occurs only in failures.
+fn has_failure_value(label: &Column, rows: &[RowCounts]) -> bool {
+    counts_by_value(label, rows).any(|counts| counts.all_failed())
+}
+
+/// Whether the values are names such as `raft` or `/rooms`, which say nothing about a response.
+fn has_plain_names(label: &Column) -> bool {
+    label.has_text()
+        && !has_neutral_value(label)
+        && !label.texts.iter().any(|text| is_message(text))
 }
 
 /// `same_outcome` groups the rows that agree in all settings and outcomes.
@@ -62,7 +83,10 @@ fn describes_outcome(
     }
     let splits_successes = label.varies_in(&same_outcome);
     let has_message = label.texts.iter().any(|text| is_message(text));
-    if splits_successes {
+    if !has_failure_value(label, rows) {
+        // For example `OK` and `Created`, if only assertions fail.
+        follows_from_outcome
+    } else if splits_successes {
         // For example the server that responded, which a failure leaves empty.
         determines_outcome && (has_neutral_value(label) || has_message) && !tally.looks_planned()
     } else if !determines_outcome && !follows_from_outcome {

@@ -33,30 +33,73 @@ impl PathColumn {
     }
 }
 
-/// Returns the columns in which the paths differ. No two paths get the same values. `wanted` has
-/// the names that the command uses, and that no header has.
-pub(super) fn columns(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
-    let mut columns = differences(paths, true);
-    let mut lacking: Vec<String> = wanted
-        .iter()
-        .map(|name| normal_name(name).trim_start_matches("label_").to_owned())
-        .collect();
-    lacking.retain(|name| columns.iter().all(|column| column.name != *name));
-    let settings: BTreeSet<Setting> = lacking
-        .iter()
-        .filter_map(|name| run_names::setting_named(name))
-        .collect();
-    if !settings.is_empty() {
-        let mut rests = paths.to_vec();
-        columns = settings
-            .into_iter()
-            .filter_map(|setting| extract_bench_setting(&mut rests, setting))
-            .collect();
-        columns.extend(differences(&rests, true));
-    } else if lacking.iter().any(|name| name.starts_with(FILE_COLUMN)) {
-        columns = differences(paths, false);
-    }
+/// What the paths say.
+pub(super) struct PathColumns {
+    /// The columns in which the paths differ. No two paths get the same values.
+    pub(super) columns: Vec<PathColumn>,
+    /// The columns that the paths would also have if no setting of `bench` claimed its number.
+    pub(super) aliases: Vec<PathColumn>,
+}
 
+/// Reads the paths. `wanted` has the names that the command uses, and that no header has.
+pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> PathColumns {
+    let unclaimed = or_full_paths(differences(paths, false), paths);
+    let claimed = or_full_paths(with_bench_settings(paths, wanted), paths);
+    let wants_claim = wanted
+        .iter()
+        .any(|name| has(&claimed, name) && !has(&unclaimed, name));
+    let wants_file = wanted
+        .iter()
+        .any(|name| column_name(name).starts_with(FILE_COLUMN));
+    let (columns, mut aliases) = if wants_claim {
+        (claimed, Vec::new())
+    } else if wants_file {
+        (unclaimed, Vec::new())
+    } else {
+        (claimed, unclaimed)
+    };
+    aliases.retain(|alias| !has(&columns, &alias.name));
+    PathColumns { columns, aliases }
+}
+
+fn has(columns: &[PathColumn], wanted: &str) -> bool {
+    columns
+        .iter()
+        .any(|column| answers_to(&column.name, wanted))
+}
+
+/// Whether a name in a command selects a column: by its name, its key, or as `replicas` selects
+/// `nodes`.
+pub(super) fn answers_to(column: &str, wanted: &str) -> bool {
+    let wanted = column_name(wanted);
+    let meaning = Words::split(column).meaning();
+    column_name(column) == wanted
+        || meaning.is_some_and(|meaning| meaning.is_setting() && meaning.to_string() == wanted)
+}
+
+fn column_name(key: &str) -> String {
+    normal_name(key).trim_start_matches("label_").to_owned()
+}
+
+/// Each setting of `bench` claims its number. A wanted one also claims a word, such as `none`.
+fn with_bench_settings(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
+    let numbers = differences(paths, true);
+    let lacking: BTreeSet<Setting> = wanted
+        .iter()
+        .filter(|name| !has(&numbers, name))
+        .filter_map(|name| run_names::setting_named(&column_name(name)))
+        .collect();
+    let mut rests = paths.to_vec();
+    let mut columns: Vec<PathColumn> = lacking
+        .into_iter()
+        .filter_map(|setting| extract_bench_setting(&mut rests, setting))
+        .collect();
+    columns.extend(differences(&rests, true));
+    columns
+}
+
+/// Falls back to the full paths, if the columns do not tell all paths apart.
+fn or_full_paths(columns: Vec<PathColumn>, paths: &[PathBuf]) -> Vec<PathColumn> {
     let row = |at: usize| columns.iter().map(|column| &column.values[at]).collect();
     let distinct_rows: HashSet<Vec<&String>> = (0..paths.len()).map(row).collect();
     if distinct_rows.len() < paths.len() {
@@ -311,7 +354,7 @@ mod tests {
             ("a.csv a.tsv", "file=a.csv,a.tsv"),
         ] {
             let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
-            let found = columns(&paths, &[]).into_iter();
+            let found = read(&paths, &[]).columns.into_iter();
             let found: Vec<_> = found
                 .map(|column| format!("{}={}", column.name, column.values.join(",")))
                 .collect();

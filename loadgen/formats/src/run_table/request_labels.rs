@@ -6,7 +6,7 @@ use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::names::{Meaning, RATIO_WORDS, is_missing};
-use super::outcome_cells::{Notation, Outcome, is_status_code, means_no_error};
+use super::outcome_cells::{Notation, OUTCOME_NAMES, Outcome, is_status_code, means_no_error};
 use super::outcome_columns::OutcomeColumn;
 use super::survey::ValueCounts;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
@@ -81,7 +81,11 @@ fn resembles_outcome(column: &Column, meaning_by_name: Option<Meaning>) -> bool 
 fn can_be_flag(column: &Column) -> bool {
     let has_success = column.texts.iter().any(|text| means_no_error(text));
     let would_pool = column.varies() && may_be_outcome(column) && !has_success;
-    !would_pool && !column.words().has(RATIO_WORDS)
+    let would_fail_a_success = column
+        .texts
+        .iter()
+        .any(|text| Notation::Errors.read(text) == Outcome::Succeeded && !means_no_error(text));
+    !would_pool && !would_fail_a_success && !column.words().has(RATIO_WORDS)
 }
 
 /// Whether `--where` asks for a cell that `yes` or `no` would replace.
@@ -103,7 +107,7 @@ fn may_be_outcome(column: &Column) -> bool {
     if count > MAX_TRIALS {
         return false;
     }
-    column.words().has("status code outcome success ok")
+    column.words().has(OUTCOME_NAMES)
         || has_error_numbers(column)
         || values.all(|text| is_status_code(text))
 }

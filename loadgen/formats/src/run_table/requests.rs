@@ -66,7 +66,8 @@ impl Group {
         // A blank request belongs to this column only if all other requests do. Otherwise it may
         // be a write, and this the column of the reads.
         let covers_all = values_ms.len() + marks + self.blank == self.counts.requests;
-        let failed = if covers_all {
+        let is_in_use = values_ms.len() + marks > 0 || self.latencies.len() == 1;
+        let failed = if covers_all && is_in_use {
             marks + self.blank
         } else {
             marks

@@ -30,11 +30,18 @@ pub(crate) fn draw(
         ));
     }
     let dataset = selection.dataset;
-    let mut points: HashMap<Row, _> = selection
+    let mut distributions: HashMap<Row, Distribution> = selection
         .rows
         .iter()
-        .filter_map(|row| Some((*row, curve_points(&dataset.distribution(*row)?))))
+        .filter_map(|row| Some((*row, dataset.distribution(*row)?)))
         .collect();
+    add_undrawn_failures(&mut distributions, &dataset.outcome_groups(&selection.rows));
+    let mut points: HashMap<Row, _> = distributions
+        .iter()
+        .map(|(row, distribution)| (*row, curve_points(distribution)))
+        .collect();
+    let is_undrawn = |row: &Row| points.get(row).is_some_and(Vec::is_empty);
+    selection.undrawn_rows = selection.rows.iter().copied().filter(is_undrawn).collect();
     points.retain(|_, points| !points.is_empty());
     if points.is_empty() {
         return Err(QueryError::Conflict(
@@ -90,6 +97,30 @@ pub(crate) fn draw(
     picture.write(&json_points(&input), |custom| {
         cumulative::draw_custom(&heading, &input, custom)
     })
+}
+
+/// If no outcome gets a second curve, each curve stands for its whole configuration. It then counts
+/// the failures of the outcomes without a latency too.
+fn add_undrawn_failures(distributions: &mut HashMap<Row, Distribution>, groups: &[Vec<Row>]) {
+    let mut failed_by_curve = HashMap::new();
+    for group in groups {
+        let parts = group
+            .iter()
+            .filter_map(|row| distributions.get_key_value(row));
+        let failed: u64 = parts.clone().map(|(_, part)| part.failed).sum();
+        let mut drawn = parts.filter(|(_, part)| !part.buckets.is_empty());
+        if let Some((row, _)) = drawn.next() {
+            failed_by_curve.insert(*row, failed);
+        }
+        if drawn.next().is_some() {
+            return;
+        }
+    }
+    for (row, failed) in failed_by_curve {
+        distributions
+            .entry(row)
+            .and_modify(|curve| curve.failed = failed);
+    }
 }
 
 /// Gives the share of latencies of 0 in each curve that has some.
