@@ -1,5 +1,5 @@
 -- Makes wrk send the same message of 128 bytes again and again. The argument is the author's id.
-local message
+-- Without a function `request`, wrk runs no Lua during the load.
 
 function init(args)
     wrk.method = "POST"
@@ -8,9 +8,4 @@ function init(args)
     -- system does not remember keys.
     wrk.headers["Idempotency-Key"] = "1/1"
     wrk.body = string.format('{"author":%s,"body":"%s"}', args[1], string.rep("b", 128))
-    message = wrk.format()
-end
-
-function request()
-    return message
 end
