@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::Request;
+use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::http::response;
 use hyper_util::rt::TokioIo;
@@ -66,10 +67,9 @@ impl Pool {
             match sender.try_send_request(request).await {
                 Ok(answer) => {
                     let (head, body) = answer.into_parts();
-                    let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
-                    let body = body.map_err(ExchangeError::Broken)?;
+                    let body = read_body(body).await.map_err(ExchangeError::Broken)?;
                     self.put(server.address(), sender);
-                    return Ok((head, body.to_bytes()));
+                    return Ok((head, body));
                 }
                 Err(mut error) => match error.take_message() {
                     // The server closed the idle connection before the request was sent, so a retry is safe.
@@ -102,6 +102,21 @@ impl Pool {
     }
 }
 
+/// Reads a whole body. Most arrive in one frame, for which `collect` would allocate a list.
+async fn read_body(body: Incoming) -> Result<Bytes, Box<dyn std::error::Error + Send + Sync>> {
+    let mut body = Limited::new(body, MAX_ANSWER_BYTES);
+    let mut parts = Vec::new();
+    while let Some(frame) = body.frame().await {
+        // Trailers have no data.
+        let data = frame?.into_data().unwrap_or_default();
+        if parts.is_empty() && body.is_end_stream() {
+            return Ok(data);
+        }
+        parts.push(data);
+    }
+    Ok(parts.concat().into())
+}
+
 async fn connect(server: &Server) -> io::Result<Sender> {
     let shaken = http1::handshake(TokioIo::new(server.dial().await?)).await;
     let (sender, connection) = shaken.map_err(io::Error::other)?;
@@ -118,16 +133,19 @@ mod tests {
 
     use super::*;
 
-    /// Answers one request on each of two connections, and closes it without saying so.
+    /// Answers one request on each of two connections, and closes it without saying so. The second
+    /// body has several frames.
     async fn serve_two(listener: TcpListener) {
-        for _ in 0..2 {
+        for answer in [
+            "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok",
+            "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\no\r\n1\r\nk\r\n0\r\na: b\r\n\r\n",
+        ] {
             let (mut stream, _) = listener.accept().await.unwrap();
             let mut request = Vec::new();
             while !request.ends_with(b"\r\n\r\n") {
                 request.push(stream.read_u8().await.unwrap());
             }
-            let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-            stream.write_all(answer).await.unwrap();
+            stream.write_all(answer.as_bytes()).await.unwrap();
         }
     }
 

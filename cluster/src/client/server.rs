@@ -98,7 +98,7 @@ impl Server {
     pub fn request(&self, path: &str) -> Request<Full<Bytes>> {
         let mut request = Request::new(Full::default());
         *request.uri_mut() =
-            Uri::try_from(format!("{}{path}", self.prefix)).expect("the paths are ours");
+            Uri::try_from([&self.prefix, path].concat()).expect("the paths are ours");
         let headers = request.headers_mut();
         headers.insert(HOST, self.host.clone());
         if let Some(authorization) = &self.authorization {

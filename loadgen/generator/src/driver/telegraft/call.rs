@@ -301,6 +301,11 @@ impl Caller {
                     .map(|response| self.reply_from_frame(replica, response)),
                 Err(error) => Err(error),
             },
+            // `with_timeout` would hold and copy an unboxed future twice.
+            None if self.delay.is_zero() => {
+                let sending = Box::pin(self.send_over_http(request, replica));
+                retry.with_timeout(sending).await
+            }
             // This future is large. Without the box, every operation would copy it.
             socket_operation => {
                 Box::pin(retry.with_timeout(async {
@@ -368,8 +373,7 @@ impl Caller {
         let (method, mut http_request) = match request.action {
             Action::Send(room_id) => (
                 &Method::POST,
-                self.routes
-                    .request(replica, &format!("/v1/rooms/{room_id}/messages")),
+                self.routes.request(replica, &send_path(room_id)),
             ),
             Action::Other(method, path) => (method, self.routes.request(replica, path)),
         };
@@ -379,10 +383,9 @@ impl Caller {
             *http_request.body_mut() = Full::new(body.clone());
         }
         if let Some(key) = request.key {
-            let key = HeaderValue::try_from(format!("{}/{}", key.session_id, key.sequence));
             http_request
                 .headers_mut()
-                .insert(IDEMPOTENCY, key.expect("digits and a slash are visible"));
+                .insert(IDEMPOTENCY, key_header(key));
         }
         let (head, body) = self
             .connections
@@ -391,6 +394,23 @@ impl Caller {
         let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
         Ok(self.reply(replica, head.status.as_u16(), leader, body))
     }
+}
+
+/// Returns the path of a send. `concat` allocates once, and is faster than `format!`.
+fn send_path(room_id: u64) -> String {
+    let mut digits = itoa::Buffer::new();
+    ["/v1/rooms/", digits.format(room_id), "/messages"].concat()
+}
+
+fn key_header(key: SessionKey) -> HeaderValue {
+    let mut session = itoa::Buffer::new();
+    let mut sequence = itoa::Buffer::new();
+    let parts = [
+        session.format(key.session_id),
+        "/",
+        sequence.format(key.sequence),
+    ];
+    HeaderValue::try_from(parts.concat()).expect("digits and a slash are visible")
 }
 
 /// A replica's response, independent of the transport.
