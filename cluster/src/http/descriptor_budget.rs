@@ -52,7 +52,11 @@ impl DescriptorBudget {
         let limit = file_limit.min(MAX_FILE_LIMIT) as usize;
         let reserve = (limit / 2).clamp(MIN_RESERVE, SERVER_RESERVE as usize);
         let left = limit.saturating_sub(reserve).max(MIN_CLIENTS);
-        if left < max_clients {
+        if limit < MIN_RESERVE + MIN_CLIENTS {
+            tracing::warn!(
+                "the limit of {limit} descriptors is too low for the log and the peers, so this replica may exit: raise ulimit -Hn to 256 or more"
+            );
+        } else if left < max_clients {
             tracing::warn!("the limit of {limit} descriptors leaves {left} connections");
         }
         let total = left + reserve / FORWARDING_DIVISOR;

@@ -52,9 +52,15 @@ impl Forwarder {
         transport: Arc<dyn Transport>,
         descriptors: Arc<DescriptorBudget>,
     ) -> Self {
+        let scheme = transport.scheme();
+        let handshakes = if scheme == "https://" { 2 } else { 1 };
         Forwarder {
-            scheme: transport.scheme(),
-            pool: LinkPool::new(connect_timeout, transport, descriptors),
+            scheme,
+            pool: LinkPool::new(
+                connect_timeout.saturating_mul(handshakes),
+                transport,
+                descriptors,
+            ),
         }
     }
 

@@ -35,7 +35,8 @@ pub struct HttpOptions {
     /// The most open connections. Further ones get 503 and are closed. The process's limit of open files can lower this
     /// bound. The default allows for ten thousand idle connections.
     pub max_connections: usize,
-    /// How long connecting to the leader may take, when a request is forwarded.
+    /// How long connecting to the leader may take, when a request is forwarded. TLS doubles it, for
+    /// its own handshake.
     pub connect_timeout: Duration,
     /// How long stopping may take. This is a bit longer than `deadline`, so that open requests are
     /// answered.

@@ -22,10 +22,15 @@ const LATENCY: Duration = Duration::from_millis(400);
 struct Network {
     leader: SimServer,
     handshake: Duration,
+    scheme: &'static str,
     dials: AtomicUsize,
 }
 
 impl Transport for Network {
+    fn scheme(&self) -> &'static str {
+        self.scheme
+    }
+
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             self.dials.fetch_add(1, Ordering::Relaxed);
@@ -44,13 +49,18 @@ struct Rig {
 
 impl Rig {
     fn new(handshake: Duration, file_limit: u64) -> Rig {
+        Rig::with_scheme("http://", handshake, file_limit)
+    }
+
+    fn with_scheme(scheme: &'static str, handshake: Duration, file_limit: u64) -> Rig {
         let leader = Fake::new();
         let network = Arc::new(Network {
             leader: SimServer::new(Arc::clone(&leader), Arc::new(TcpTransport)),
             handshake,
+            scheme,
             dials: AtomicUsize::new(0),
         });
-        let follower = Fake::follower_of(Some("http://first".to_owned()));
+        let follower = Fake::follower_of(Some(format!("{scheme}first")));
         let to_leader = Arc::clone(&network);
         let server = SimServer::with_file_limit(Arc::clone(&follower), to_leader, file_limit);
         Rig {
@@ -194,4 +204,12 @@ async fn a_full_budget_delays_replacements_and_refuses_writes_within_their_deadl
     assert_eq!(rig.leader.take_writes().len(), MAX_LINKS);
     rig.set_latency(LATENCY);
     assert_eq!(timeout(clients.timeout, rig.write("")).await, Ok(201));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_connection_with_tls_has_time_for_both_handshakes() {
+    for (scheme, status) in [("http://", 503), ("https://", 201)] {
+        let rig = Rig::with_scheme(scheme, 1_800 * MS, 1024);
+        assert_eq!(rig.write("").await, status, "{scheme}");
+    }
 }
