@@ -6,16 +6,12 @@ use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::FaultTarget;
 
 use super::group::Group;
-use crate::input::run::Run;
+use crate::input::run::{Run, hits_leader};
 
 /// Returns the events that begin a fault. Only these name the role of their replica.
 pub(crate) fn injected(run: &Run) -> impl Iterator<Item = &EventRow> {
     let faults = run.events.iter().filter(|row| row.event.is_fault());
     faults.filter(|row| row.detail.parse::<FaultTarget>().is_ok())
-}
-
-pub(crate) fn hits_leader(fault: &EventRow) -> bool {
-    fault.detail.parse() == Ok(FaultTarget::Leader)
 }
 
 /// Returns how long a pause or a partition lasted, if it ended during the run.
@@ -30,9 +26,14 @@ pub(crate) fn duration_s(run: &Run, fault: &EventRow) -> Option<f64> {
     Some(end.at_s - fault.at_s)
 }
 
-/// Whether the only fault hit the leader, and left a majority.
+/// Whether the only fault hit the leader, and left a majority. A pause or a partition that ended
+/// without an election is no failover.
 pub(crate) fn is_one_failover(run: &Run) -> bool {
-    injected(run).count() == 1 && injected(run).all(hits_leader) && !lost_quorum(run)
+    let [fault] = injected(run).collect::<Vec<_>>()[..] else {
+        return false;
+    };
+    let has_leader_returned = duration_s(run, fault).is_some() && !run.lost_leader();
+    hits_leader(fault) && !has_leader_returned && !lost_quorum(run)
 }
 
 /// Whether a valid trial lost its quorum. The schedule of faults then decides the outage.

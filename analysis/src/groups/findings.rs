@@ -101,8 +101,9 @@ pub(crate) fn effect_metrics<'g>(
     setting: Setting,
 ) -> Vec<(Metric, Vec<&'g Group<'g>>)> {
     let mut leading = curve[0].leading_metric();
-    let has_no_outage = |group: &&Group<'_>| group.pooled(ALL, Metric::Outage).known().is_none();
-    if leading == Metric::Outage && curve.iter().all(has_no_outage) {
+    // An outage of 0 ms has no ratio.
+    let has_outage = |group: &&&Group<'_>| group.pooled(ALL, Metric::Outage).known().is_some();
+    if leading == Metric::Outage && curve.iter().filter(has_outage).count() < 2 {
         leading = curve[0].load_metric();
     }
     let mut points = curve.to_vec();

@@ -364,12 +364,14 @@ fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
     Some(TrialValue::from_histogram(Arc::new(responses), at))
 }
 
-/// Returns a counter's growth per second, as the mean over the replicas. Returns `None` if it is
-/// unknown for one of them.
+/// Returns a counter's growth per second, as the mean over the replicas that no fault hit. The
+/// samples of the others cover only a part of the run. Returns `None` if a rate is unknown.
 pub(crate) fn replica_rate(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
-    let replicas = run.cluster.as_ref()?.replicas.values();
-    let scraped = replicas.filter(|replica| replica.seconds > 0);
-    let rates = scraped.map(|replica| counter(replica).map(Rate::per_s));
+    let faults = run.events.iter().filter(|row| row.event.is_fault());
+    let faulty: Vec<u64> = faults.map(|row| row.replica).collect();
+    let replicas = run.cluster.as_ref()?.replicas.iter();
+    let scraped = replicas.filter(|(id, replica)| replica.seconds > 0 && !faulty.contains(id));
+    let rates = scraped.map(|(_, replica)| counter(replica).map(Rate::per_s));
     mean(&rates.collect::<Option<Vec<f64>>>()?)
 }
 

@@ -5,12 +5,17 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{EventKind, EventRow, PositionRow, ReplicaRole};
+use telegraft_formats::results::{
+    EventKind, EventRow, PositionRow, Problem, ReplicaRole, Row as _,
+};
 
 use super::cluster::LagSample;
 use super::run::Run;
 
 const POLL_INTERVAL_MS: u64 = PositionRow::POLL_INTERVAL_MS;
+
+/// Positions that end this long before their run are incomplete.
+const MAX_UNPOLLED_S: f64 = 1.0;
 
 /// The faults during which a replica does not respond.
 const STOPS: [EventKind; 3] = [EventKind::Kill, EventKind::Pause, EventKind::Restart];
@@ -89,6 +94,20 @@ fn is_among(event: &EventRow, kinds: &[EventKind]) -> bool {
 }
 
 impl Run {
+    /// Drops positions that end before the run does, as in a truncated file.
+    pub(super) fn drop_incomplete_positions(&mut self) -> Option<Problem> {
+        let last_s = self.positions.last()?.at_ms as f64 / 1e3;
+        if last_s + MAX_UNPOLLED_S >= self.config().duration_s {
+            return None;
+        }
+        self.positions.clear();
+        let reason = format!(
+            "the rows of {} end early, at {last_s} s: they are not used",
+            self.name
+        );
+        Some(Problem::of_file(PositionRow::FILE, reason))
+    }
+
     /// Returns the lag of all replicas but the leader, over time. A run without positions has the
     /// samples of `cluster.csv`.
     pub(crate) fn lag_samples(&self) -> Vec<LagSample> {

@@ -47,7 +47,7 @@ pub(crate) const JITTER_MS: f64 = 50.0;
 pub(crate) struct Outage {
     /// It is 0 if the fault caused no outage.
     pub(crate) ms: f64,
-    /// Whether writes never succeeded again. The time is then only a lower bound.
+    /// Whether writes did not resume in the run. The time is then only a lower bound.
     pub(crate) is_unended: bool,
     /// The longest gap between writes after the fault, even if it is an ordinary one.
     pub(crate) gap_ms: f64,
@@ -199,8 +199,11 @@ impl Run {
     /// Moves the `leader` event after a single fault of the leader to the time of `new_leader_ms`.
     /// The event comes from a poll once a second, but that column from much faster polls.
     pub(super) fn refine_new_leader_time(&mut self) {
-        let hits_leader = |event: &&EventRow| event.detail.parse() == Ok(FaultTarget::Leader);
-        let faults: Vec<&EventRow> = self.events.iter().filter(hits_leader).collect();
+        let faults: Vec<&EventRow> = self
+            .events
+            .iter()
+            .filter(|event| hits_leader(event))
+            .collect();
         let [fault] = faults[..] else { return };
         let Some(ms) = self.config().measures.value(Measurement::NewLeaderMs) else {
             return;
@@ -217,22 +220,43 @@ impl Run {
     pub(crate) fn outage(&self) -> Option<Outage> {
         let gaps = self.rows.iter().filter_map(|row| row.failover_ms);
         let ms = gaps.reduce(f64::max)?;
-        let is_unended = self
-            .events
-            .iter()
-            .any(|event| event.event.as_str() == LAST_WRITE || self.begins_final_outage(event, ms));
-        let stops_leader = |event: &EventRow| {
-            event.detail.parse() == Ok(FaultTarget::Leader) && event.event != EventKind::Restart
-        };
+        let is_unended = self.events.iter().any(|event| {
+            event.event.as_str() == LAST_WRITE
+                || self.begins_final_outage(event, ms)
+                || self.is_lifted_during_outage(event, ms)
+        });
         // A stall before the fault must not hide the loss of a leader.
         let is_ordinary = !is_unended
-            && !self.events.iter().any(stops_leader)
+            && !self.lost_leader()
             && ms <= OUTAGE_FACTOR * self.ordinary_gap_ms() + JITTER_MS;
         Some(Outage {
             ms: if is_ordinary { 0.0 } else { ms },
             is_unended,
             gap_ms: ms,
         })
+    }
+
+    /// Whether the leader was killed, or was replaced after a pause or a partition.
+    pub(crate) fn lost_leader(&self) -> bool {
+        let new_leader_ms = self.config().measures.value(Measurement::NewLeaderMs);
+        let has_new_leader = new_leader_ms.is_some() || self.leader_changes() > 0;
+        let mut faults = self.events.iter().filter(|event| hits_leader(event));
+        faults.any(|fault| match fault.event.known() {
+            Some(EventKind::Restart) => false,
+            Some(EventKind::Pause | EventKind::Partition) => has_new_leader,
+            _ => true,
+        })
+    }
+
+    /// Whether `event` begins a fault of the leader that was lifted at the end of the run, before
+    /// writes resumed.
+    fn is_lifted_during_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
+        let end_s = self.config().duration_s;
+        let is_lifted = self.events.iter().any(|later| {
+            let ends_fault = later.event == EventKind::Resume || later.event == EventKind::Mend;
+            ends_fault && later.replica == event.replica && later.at_s >= end_s
+        });
+        hits_leader(event) && is_lifted && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
     }
 
     /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This
@@ -530,6 +554,10 @@ impl Run {
         }
         sum
     }
+}
+
+pub(crate) fn hits_leader(fault: &EventRow) -> bool {
+    fault.detail.parse() == Ok(FaultTarget::Leader)
 }
 
 /// The shards of a merged run.

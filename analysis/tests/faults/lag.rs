@@ -183,6 +183,17 @@ fn a_replica_that_is_still_behind_gets_a_lower_bound() {
     }
 }
 
+#[test]
+fn truncated_positions_are_reported_and_not_used() {
+    let dir = PAUSE.results();
+    let path = dir.path().join("positions.csv");
+    let text = fs::read_to_string(&path).unwrap();
+    let beginning: String = text.split_inclusive('\n').take(30).collect();
+    fs::write(path, beginning).unwrap();
+    assert_eq!(catch_up_row(&dir).get("catch_up_ms"), Some(&Value::Null));
+    assert!(json(dir.path()).to_string().contains("end early"));
+}
+
 /// Adds the scrapes of a leader and of a follower that lags.
 fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64) {
     let rows = [(1, "leader", 0), (2, "follower", lag)].map(|(replica, role, lag)| ClusterRow {

@@ -8,7 +8,7 @@ use std::path::Path;
 use serde_json::Value;
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    EventRow, FailureKind, FailureRow, LAST_WRITE, ResultDir, RunRow,
+    ClusterRow, EventRow, FailureKind, FailureRow, LAST_WRITE, ResultDir, RunRow,
 };
 use tempfile::TempDir;
 
@@ -339,6 +339,43 @@ fn append_event(dir: &Path, cells: &str) {
     let path = dir.join("events.csv");
     let events = fs::read_to_string(&path).unwrap();
     fs::write(path, format!("{events}1,{FIRST_RUN},{cells}\n")).unwrap();
+}
+
+#[test]
+fn a_short_pause_of_the_leader_is_no_failover() {
+    let dir = with_fault("pause", "leader", &[run(3, 100, 120)]);
+    append_event(dir.path(), "2.02,resume,1,");
+    let row = &json(dir.path())["tables"]["failover"]["rows"][0];
+    assert_eq!(row["outages"], 0);
+    assert!(!paper(dir.path())("conclusions").contains("Writes resume"));
+}
+
+#[test]
+fn an_outage_that_the_end_of_the_run_cut_short_is_a_lower_bound() {
+    for (gap_ms, is_lower_bound) in [(8_010, true), (6_000, false)] {
+        let dir = with_fault("pause", "leader", &[run(3, 1, gap_ms)]);
+        append_event(dir.path(), "10.001,resume,1,");
+        let flags = table(&query(dir.path()), "", "", "failover")[0]["flags"].to_string();
+        assert_eq!(flags.contains("lower bound"), is_lower_bound);
+    }
+}
+
+#[test]
+fn the_burst_of_a_restarted_replica_is_no_cost_per_operation() {
+    let dir = with_fault("kill", "follower", &[run(3, 1, 1)]);
+    let rows = [(1, 900.0), (2, 100.0), (3, 100.0)].map(|(replica, per_s)| ClusterRow {
+        schema_version: 1,
+        run_id: FIRST_RUN.to_owned(),
+        replica,
+        role: "follower".into(),
+        fdatasyncs_per_s: Some(per_s),
+        ..ClusterRow::default()
+    });
+    let results = ResultDir::open(dir.path()).unwrap();
+    results.append_cluster(&rows).unwrap();
+    let row = &table(&query(dir.path()), "", "", "throughput fsyncs-per-op")[0];
+    let per_s = row["fsyncs_per_op"].as_f64().unwrap() * row["ops_per_s"].as_f64().unwrap();
+    assert!((per_s - 100.0).abs() < 0.01, "{row}");
 }
 
 #[test]

@@ -138,6 +138,9 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 PositionRow::POLL_INTERVAL_MS
             );
         }
+        if !run.has_complete_lag() {
+            caption += " A killed or paused replica has no samples.";
+        }
         if follower_count > MAX_LINES {
             caption += &format!(
                 " Of {follower_count} followers, the plot has the {MAX_LINES} that lagged most."

@@ -9,7 +9,7 @@ use super::{disturbed, own_program, precision};
 use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
 use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
-use crate::input::run::Run;
+use crate::input::run::{Run, hits_leader};
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
@@ -193,7 +193,7 @@ fn has_unplanned_election(run: &Run) -> bool {
     if faults::lost_quorum(run) {
         return false;
     }
-    let planned = faults::injected(run).filter(|fault| faults::hits_leader(fault));
+    let planned = faults::injected(run).filter(|fault| hits_leader(fault));
     // Without events.csv, the number of faults is unknown.
     let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
     // A lost host interrupts its run, and the loss of its replicas explains an election.
@@ -263,7 +263,7 @@ fn no_failover(runs: &[Run]) -> Option<String> {
         return None;
     }
     Some(format!(
-        "In a run of {}, no write succeeded after the fault. There was no failover, or the run was too short.",
+        "In a run of {}, writes did not resume in the measured time. There was no failover, or the run was too short.",
         listed(&systems, "and")
     ))
 }

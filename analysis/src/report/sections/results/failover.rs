@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::election_timeouts;
@@ -21,7 +21,7 @@ const CAPTION: &str =
     "The longest time without a successful write after a fault, measured at the clients.";
 
 /// Follows the caption if writes continued in a trial.
-const OUTAGES_CAPTION: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault. \
+const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader had to be replaced, or in which this time clearly exceeded the gaps before the fault. \
     The other trials count as 0 ms.";
 
 /// Follows the caption if the time until a new leader was measured.
@@ -32,8 +32,7 @@ const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until 
 const LONGER_THAN_ELECTION: f64 = 1.5;
 
 /// Follows the caption if writes never resumed in a trial.
-const BOUNDS_CAPTION: &str =
-    " A time with > is a lower bound: in the *unrecovered* trials, writes never resumed.";
+const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecovered* trials, writes did not resume in the measured time.";
 
 /// Follows the caption if the timeouts are known.
 const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
@@ -205,7 +204,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ]
     .concat();
     let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
-    for group in groups {
+    for &group in &groups {
         let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
         let mut range = cells::range(&trial_outages_ms);
@@ -237,7 +236,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .only_if(has_trials_without_outage && !trial_outages_ms.is_empty()),
         ]);
     }
-    table.without_empty_columns()
+    // Outages of 0 ms have no confidence interval, but users' documents may name its column.
+    let most_trials = groups.iter().map(|group| group.valid_runs.len()).max();
+    let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
+    table.without_columns(|column, cells| {
+        are_unknown(cells) && !(keeps_interval && column.key == "failover_95_ms")
+    })
 }
 
 /// Names the faults of each workload. The table has their outages.
