@@ -14,7 +14,9 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
     let part = "[[also]]\nname = 'shares'\ncpus = 0.05";
-    let suite = suite_of_sends(&format!("warmup = '200ms'\nduration = '1s'\n{part}"));
+    let suite = suite_of_sends(&format!(
+        "built_in = 'replicas'\nwarmup = '200ms'\nduration = '1s'\n{part}"
+    ));
     // Only a built-in experiment is interpreted, so this is a small version of `replicas`.
     let suite = file(dir.path(), "replicas.toml", &suite.replace("[1]", "[1, 3]"));
     let out = path_in(dir.path(), "out");

@@ -296,6 +296,21 @@ async fn a_paused_leader_is_replaced_and_catches_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn replacing_the_leader_is_an_outage_and_not_the_cost_of_a_new_replica() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let replace = "action = \"replace\"\nto = \"leader\"";
+    let (_, results) = bench(dir.path(), &suite(CLOSED, replace)).await;
+    assert!(outage(&results) >= 100);
+    let report = results.text("report.md");
+    assert!(
+        !report.contains("While a new replica catches up"),
+        "{report}"
+    );
+}
+
+#[tokio::test]
 async fn a_leader_that_is_cut_off_is_replaced_and_catches_up() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

@@ -66,6 +66,9 @@ async fn check_recovery(certs: Option<&str>) {
     cluster.local.kill(leader).await.expect("it runs");
     cluster.wait_for_leader_except(&[leader]).await;
     cluster.local.restart(leader).await.expect("it starts");
+    let url = cluster.replica(leader).url;
+    let (_, address) = url.split_once("://").expect("a URL");
+    until("it listens", async || TcpStream::connect(address).ok()).await;
     follower_recovers(&cluster, certs, "a leader change").await;
 }
 

@@ -30,7 +30,7 @@ pub(crate) struct LagSample {
     pub(crate) lag_entries: u64,
     /// The committed entries that it had not applied; none without a leader.
     pub(crate) stale_entries: Option<u64>,
-    /// The age of the oldest such entry; none if the samples are too far apart to show it.
+    /// How long it has lacked such an entry; none if the samples are too far apart to show it.
     pub(crate) stale_ms: Option<u64>,
 }
 

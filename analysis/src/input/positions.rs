@@ -42,6 +42,8 @@ struct LastSeen<'r> {
     position: &'r PositionRow,
     /// A restarted replica applies its log again, which does not lower this index.
     highest_applied: u64,
+    /// A new replica has lacked its entries only since then.
+    first_poll: u64,
 }
 
 /// The highest index that any replica has applied, over time. Usually that replica is the leader.
@@ -135,6 +137,7 @@ impl Run {
                 let seen = LastSeen {
                     position,
                     highest_applied: applied_before.max(position.applied_index),
+                    first_poll: before.map_or(poll_of(position), |seen| seen.first_poll),
                 };
                 last_seen.insert(position.replica, seen);
                 // A partitioned leader may not know its successor, which has a higher term.
@@ -157,12 +160,13 @@ impl Run {
                 let is_known = is_stopped || poll_of(seen.position) == poll;
                 if is_known && replica != leader.replica {
                     let applied = seen.highest_applied;
+                    let polled_ms = (poll - seen.first_poll) * POLL_INTERVAL_MS;
                     samples.push(LagSample {
                         second: now_ms / 1000,
                         replica,
                         lag_entries: leader.last_index.saturating_sub(seen.position.last_index),
                         stale_entries: Some(progress.applied_in(poll) - applied),
-                        stale_ms: Some(progress.age_ms(applied, poll)),
+                        stale_ms: Some(progress.age_ms(applied, poll).min(polled_ms)),
                     });
                 }
             }

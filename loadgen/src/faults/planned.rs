@@ -38,7 +38,7 @@ pub(crate) struct Injected {
     /// The cluster's resource usage in the measurement window.
     pub(crate) usage: ResourceUsage,
     /// For each fault, the time from its start to the next fault or to the window's end.
-    /// The list is empty if any fault changes the membership.
+    /// The list is empty if the faults are only maintenance.
     pub(crate) fault_periods: Vec<Range<Instant>>,
     /// The longest time from a fault of the leader until another replica led; `None` unless every
     /// such fault led to a new leader.
@@ -116,9 +116,7 @@ pub(crate) async fn inject(
     };
     let mut fault_starts = Vec::new();
     let mut notes = Vec::new();
-    // A membership change is measured by response times and not by the outage, so such a run has no
-    // `fault_periods`.
-    let changes_members = faults.iter().any(|fault| fault.action.changes_members());
+    let measures_outage = !is_maintenance(faults);
     let begins =
         (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
     let mut edges: BTreeSet<(Instant, FaultEdge)> = begins.collect();
@@ -164,7 +162,7 @@ pub(crate) async fn inject(
             }
         }
         let began = Instant::now();
-        if !changes_members {
+        if measures_outage {
             fault_starts.push(began);
         }
         if let Some(lasts) = fault.lasts {
@@ -222,6 +220,17 @@ pub(crate) async fn inject(
         positions,
         notes,
     })
+}
+
+/// Whether the faults change the membership, and otherwise only restart followers. Such a run is
+/// measured by its response times, and not by an outage.
+fn is_maintenance(faults: &[Fault]) -> bool {
+    let is_task = |fault: &Fault| match fault.action {
+        FaultAction::Add => true,
+        FaultAction::Replace | FaultAction::Restart => fault.to == FaultTarget::Follower,
+        _ => false,
+    };
+    faults.iter().any(|fault| fault.action.changes_members()) && faults.iter().all(is_task)
 }
 
 /// The state of [`inject`].

@@ -169,7 +169,11 @@ impl Selection<'_> {
 
 /// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`
 fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) -> Text {
-    let mut note = capitalized(&values[0].flag.to_string());
+    let mut note = match values[0].flag {
+        // An operation that failed ranks as the slowest, however early it failed.
+        Flag::BeyondTimeout => "Failed or beyond the timeout".to_owned(),
+        flag => capitalized(&flag.to_string()),
+    };
     let metrics = distinct(values.iter().map(|value| value.metric));
     if metrics.len() < metric_count {
         note += &format!(" ({})", metrics.join(", "));

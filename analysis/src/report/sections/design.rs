@@ -40,7 +40,14 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         match presentation(aspect, &context.groups) {
             Presentation::Column if aspect.is(Setting::is_derived) => derived.push(aspect),
             Presentation::Column => aspects.push(aspect),
-            Presentation::Caption(value) => common.push(format!("{} {value}", aspect.title())),
+            Presentation::Caption(value) => {
+                let clusters = context.select(|group| !group.is_null_system());
+                let is_lacking = clusters
+                    .iter()
+                    .any(|group| aspect.value(group.config()) == NOTHING);
+                let scope = text_if(is_lacking, " (where applicable)");
+                common.push(format!("{} {value}{scope}", aspect.title()));
+            }
             Presentation::Omitted => {}
         }
     }

@@ -182,7 +182,7 @@ pub struct ClusterFacts {
 
 impl ClusterFacts {
     /// Returns for each fault the time from its start to the next fault or to the window's end.
-    /// The list is empty if any fault changes the membership.
+    /// The list is empty if the faults are only maintenance.
     pub(super) fn fault_periods(&self) -> &[Range<Instant>] {
         match &self.injected {
             Some(injected) => &injected.fault_periods,

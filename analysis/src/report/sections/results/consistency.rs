@@ -137,7 +137,7 @@ fn caption(groups: &[&Group<'_>]) -> String {
     if has_polled {
         caption += &format!(
             " Runs with faults are sampled every {} ms. A stopped replica counts with its last position, \
-             and milliseconds are the age of the oldest stale entry.",
+             and milliseconds are how long a replica was seen to lack an entry.",
             PositionRow::POLL_INTERVAL_MS
         );
     }

@@ -204,6 +204,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
     let mut restarts = Vec::new();
     for (_, run) in runs_with_new_replicas(context) {
+        // An election or another outage is not the cost of a new replica.
+        if run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0) {
+            continue;
+        }
         let ratio =
             |task| Some(measure_phase(run, Some(task))?.p99_ms / measure_phase(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
