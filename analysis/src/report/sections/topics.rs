@@ -376,7 +376,7 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
         if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
             let name = context.data.subject.name();
             section.paragraph(Text::plain(format!(
-                "The runs of {name} do not answer this question. Those of other systems follow."
+                "There is no separate finding for {name}. The results of all systems follow."
             )));
         }
         (topic.content)(context, &mut section);

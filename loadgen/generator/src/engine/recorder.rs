@@ -481,15 +481,23 @@ impl Recorder {
         );
     }
 
+    /// Notes an operation for the search for outages. Its times count from the start of the window.
+    fn record_wait(&mut self, kind: Kind, due: Duration, done: Duration, outcome: Ending) {
+        if kind == Kind::Send {
+            self.writes.insert(due, done, outcome);
+        } else if !self.is_open_loop() {
+            self.writes.insert_other(due, done, outcome);
+        }
+    }
+
     /// Advances to the second in which an operation ended, and adds a success to the throughput.
     fn record_completion(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
         let done_offset = times.done - window.from;
         if done_offset.as_secs() > self.second as u64 {
             self.advance_to(window.second_at(done_offset));
         }
-        if kind == Kind::Send && times.done >= window.from {
-            self.writes
-                .insert(times.due - window.from, done_offset, outcome);
+        if times.done >= window.from {
+            self.record_wait(kind, times.due - window.from, done_offset, outcome);
         }
         if outcome != Ending::Ok {
             return;
@@ -574,13 +582,15 @@ impl Recorder {
         if let Some(backlog) = &mut self.backlog {
             backlog.record_shed(kind, due);
         }
-        if kind == Kind::Send {
-            // Skip the waiting time of an operation that no client took: the operations ahead of it
-            // cover the same period, and there may be millions of such operations.
-            let until = if tries.attempts == 0 { due } else { now };
-            self.writes
-                .insert(due - window.from, until - window.from, Ending::Unknown);
-        }
+        // Skip the waiting time of an operation that no client took: the operations ahead of it
+        // cover the same period, and there may be millions of such operations.
+        let until = if tries.attempts == 0 { due } else { now };
+        self.record_wait(
+            kind,
+            due - window.from,
+            until - window.from,
+            Ending::Unknown,
+        );
         let waited_into_window = !self.is_open_loop() && window.overlaps(due, now);
         if window.contains(due) || waited_into_window {
             self.advance_to(window.second_at(now - window.from));

@@ -1,5 +1,6 @@
 //! Records when writes waited and when they succeeded, to find outages. A period in which no write
-//! is due is not an outage.
+//! is due is not an outage. But the client of a closed loop cannot write while it waits in a read,
+//! so that wait counts too, until any operation succeeds.
 
 use std::time::Duration;
 
@@ -17,13 +18,22 @@ pub struct Writes {
     /// The milliseconds in which a thread's last outcome was a failure. Within a millisecond, the
     /// order between threads is unknown, so the success of another thread does not clear it.
     failed: Bitmap,
+    /// Like `succeeded`, for the other operations of a closed loop.
+    #[serde(default)]
+    other_succeeded: Bitmap,
+    /// Like `waiting`, for those operations.
+    #[serde(default)]
+    other_waiting: Bitmap,
+}
+
+fn millisecond(time: Duration) -> u32 {
+    u32::try_from(time.as_millis()).expect("runs are bounded")
 }
 
 impl Writes {
     /// Notes a write. Its times count from the start of the window.
     pub(super) fn insert(&mut self, due: Duration, done: Duration, outcome: Ending) {
-        let [due, done] =
-            [due, done].map(|time| u32::try_from(time.as_millis()).expect("runs are bounded"));
+        let [due, done] = [due, done].map(millisecond);
         self.waiting.insert_all(due..done);
         if outcome == Ending::Ok {
             self.succeeded.insert(done);
@@ -33,11 +43,22 @@ impl Writes {
         }
     }
 
+    /// Notes another operation of a closed loop.
+    pub(super) fn insert_other(&mut self, due: Duration, done: Duration, outcome: Ending) {
+        let [due, done] = [due, done].map(millisecond);
+        self.other_waiting.insert_all(due..done);
+        if outcome == Ending::Ok {
+            self.other_succeeded.insert(done);
+        }
+    }
+
     /// Adds the writes of another thread.
     pub fn add(&mut self, other: &Writes) {
         self.succeeded.union_with(&other.succeeded);
         self.waiting.union_with(&other.waiting);
         self.failed.union_with(&other.failed);
+        self.other_succeeded.union_with(&other.other_succeeded);
+        self.other_waiting.union_with(&other.other_waiting);
     }
 
     /// Returns the last millisecond in which a write succeeded.
@@ -45,13 +66,20 @@ impl Writes {
         self.succeeded.last()
     }
 
+    fn has_writes(&self) -> bool {
+        self.last().is_some() || self.failed.last().is_some()
+    }
+
     /// If writes still waited or failed after the last success, returns the millisecond of that
     /// success, or 0 if there was none.
     #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
         let last_success = self.last().unwrap_or(0);
-        let last_unserved = self.waiting.last().max(self.failed.last())?;
-        if last_unserved >= last_success {
+        let mut last_unserved = self.waiting.last().max(self.failed.last());
+        if self.has_writes() && self.other_waiting.last() >= self.other_succeeded.last() {
+            last_unserved = last_unserved.max(self.other_waiting.last());
+        }
+        if last_unserved? >= last_success {
             Some(last_success)
         } else {
             None
@@ -62,7 +90,8 @@ impl Writes {
     /// write is due. It lasts until any write succeeds, or until `until` if none does. All times
     /// are in milliseconds.
     pub fn longest_gap(&self, from: u64, until: u64) -> u64 {
-        self.longest_gap_ending_by(from, until, until.max(self.last().unwrap_or(0)))
+        let last_success = self.last().max(self.other_succeeded.last());
+        self.longest_gap_ending_by(from, until, until.max(last_success.unwrap_or(0)))
     }
 
     /// Returns the longest gap before the millisecond `fault`. A gap that lasts beyond the fault is
@@ -73,20 +102,27 @@ impl Writes {
     }
 
     fn longest_gap_ending_by(&self, from: u64, until: u64, end: u64) -> u64 {
+        if !self.has_writes() {
+            return 0;
+        }
         let is_marked = |set: &Bitmap, ms: u64| u32::try_from(ms).is_ok_and(|ms| set.contains(ms));
         let mut outage_start = None;
+        let mut is_write_pending = false;
         let mut longest = 0;
         for ms in from..=end {
-            if is_marked(&self.succeeded, ms) {
+            let is_unblocked = !is_write_pending && is_marked(&self.other_succeeded, ms);
+            if is_marked(&self.succeeded, ms) || is_unblocked {
                 // A write that succeeded within its first millisecond counts as a gap of 1.
                 let gap = match outage_start {
                     Some(start) => ms - start,
                     None => 1,
                 };
                 outage_start = None;
+                is_write_pending = false;
                 longest = longest.max(gap);
             }
-            if ms < until && (is_marked(&self.waiting, ms) || is_marked(&self.failed, ms)) {
+            is_write_pending |= is_marked(&self.waiting, ms) || is_marked(&self.failed, ms);
+            if ms < until && (is_write_pending || is_marked(&self.other_waiting, ms)) {
                 outage_start.get_or_insert(ms);
             }
         }
@@ -128,6 +164,29 @@ mod tests {
         assert_eq!(writes.longest_gap(2_000, 9_000), 2);
         assert_eq!(writes.longest_gap(4_000, 9_000), 0);
         assert_eq!(writes.stopped_at(), None);
+    }
+
+    #[test]
+    fn clients_that_are_blocked_in_reads_have_an_outage() {
+        let ms = Duration::from_millis;
+        let mut blocked = writes(&[(980, 990, Ending::Ok), (1_880, 1_895, Ending::Ok)]);
+        blocked.insert_other(ms(990), ms(1_880), Ending::Ok);
+        blocked.insert_other(ms(1_895), ms(1_900), Ending::Ok);
+        assert_eq!(blocked.longest_gap(1_000, 4_000), 880);
+        assert_eq!(blocked.stopped_at(), None);
+        blocked.insert_other(ms(1_900), ms(6_000), Ending::Unknown);
+        assert_eq!(blocked.longest_gap(1_000, 4_000), 2_100);
+        assert_eq!(blocked.stopped_at(), Some(1_895));
+    }
+
+    #[test]
+    fn successful_reads_neither_begin_nor_end_an_outage() {
+        let ms = Duration::from_millis;
+        let mut writes = writes(&[(1_000, 1_700, Ending::Ok)]);
+        for due in (0..4_000).step_by(5) {
+            writes.insert_other(ms(due), ms(due + 5), Ending::Ok);
+        }
+        assert_eq!(writes.longest_gap(1_000, 4_000), 700);
     }
 
     #[test]

@@ -263,6 +263,9 @@ pub(crate) fn misses(
     misses
 }
 
+/// A run that completes this share of its load despite a fault was not overloaded before it.
+const KEPT_UP_SHARE: f64 = 0.99;
+
 /// Whether an open loop kept completing less than it offered. Only the time before the first fault
 /// is judged, because a fault causes a backlog too.
 pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
@@ -272,6 +275,10 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let first_fault = facts.fault_periods().first().map(|period| period.start);
     let mut window = measured.window;
     if let Some(first_fault) = first_fault {
+        let total = sum_of_kinds(&measured.collected.total);
+        if total.completed >= KEPT_UP_SHARE * total.due() as f64 {
+            return false;
+        }
         window.to = window.to.min(first_fault);
     }
     let is_evenly_spaced = matches!(

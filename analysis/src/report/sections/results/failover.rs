@@ -18,7 +18,7 @@ use crate::report::wording::varied::label_among;
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str =
-    "The longest time without a successful write after a fault, measured at the clients.";
+    "The longest time after a fault in which clients waited and no write succeeded.";
 
 /// Follows the caption if writes continued in a trial.
 const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader had to be replaced, or in which this time clearly exceeded the gaps before the fault. \
@@ -26,7 +26,7 @@ const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader h
 
 /// Follows the caption if the time until a new leader was measured.
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
-    writes have resumed.";
+    writes have resumed. A trial with several faults counts with its longest such time.";
 
 /// A sentence mentions the new leader if the outage lasted this many times as long as the election.
 const LONGER_THAN_ELECTION: f64 = 1.5;

@@ -152,7 +152,7 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     for same_fault in &kinds {
         let faults = failover::faults(same_fault[0]);
         let mut note = if failover::is_outage(same_fault[0]) {
-            format!("Write outage: the longest gap between writes after {faults}")
+            format!("Write outage: the longest wait for any write to succeed after {faults}")
         } else {
             format!("After {faults}, writes continued without an outage")
         };
