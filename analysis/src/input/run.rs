@@ -239,11 +239,16 @@ impl Run {
     /// Whether the leader was killed, or was replaced after a pause or a partition.
     pub(crate) fn lost_leader(&self) -> bool {
         let new_leader_ms = self.config().measures.value(Measurement::NewLeaderMs);
-        let has_new_leader = new_leader_ms.is_some() || self.leader_changes() > 0;
+        let last_election = self
+            .events
+            .iter()
+            .rfind(|event| event.event == EventKind::Leader);
         let mut faults = self.events.iter().filter(|event| hits_leader(event));
         faults.any(|fault| match fault.event.known() {
             Some(EventKind::Restart) => false,
-            Some(EventKind::Pause | EventKind::Partition) => has_new_leader,
+            Some(EventKind::Pause | EventKind::Partition) => {
+                new_leader_ms.is_some() || last_election.is_some_and(|new| new.at_s > fault.at_s)
+            }
             _ => true,
         })
     }
@@ -256,7 +261,13 @@ impl Run {
             let ends_fault = later.event == EventKind::Resume || later.event == EventKind::Mend;
             ends_fault && later.replica == event.replica && later.at_s >= end_s
         });
-        hits_leader(event) && is_lifted && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
+        // Otherwise the longest outage may be that of another fault.
+        let is_only_one = self
+            .events
+            .iter()
+            .filter(|row| hits_leader(row))
+            .eq([event]);
+        is_only_one && is_lifted && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
     }
 
     /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This

@@ -71,24 +71,23 @@ impl Writes {
     }
 
     /// If writes still waited or failed after the last success, returns the millisecond of that
-    /// success, or 0 if there was none.
+    /// success, or 0 if there was none. If only reads still waited, any success counts.
     #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
         let last_success = self.last().unwrap_or(0);
-        let mut last_unserved = self.waiting.last().max(self.failed.last());
-        if self.has_writes() && self.other_waiting.last() >= self.other_succeeded.last() {
-            last_unserved = last_unserved.max(self.other_waiting.last());
+        if self.waiting.last().max(self.failed.last()) >= Some(last_success) {
+            return Some(last_success);
         }
-        if last_unserved? >= last_success {
-            Some(last_success)
-        } else {
-            None
+        let last_progress = last_success.max(self.other_succeeded.last().unwrap_or(0));
+        if self.has_writes() && self.other_waiting.last() >= Some(last_progress) {
+            return Some(last_progress);
         }
+        None
     }
 
     /// Returns the longest outage that begins between `from` and `until`. An outage begins when a
-    /// write is due. It lasts until any write succeeds, or until `until` if none does. All times
-    /// are in milliseconds.
+    /// write is due. It lasts until any write succeeds, or until `until` if none does. A closed
+    /// loop's wait in reads is an outage too. All times are in milliseconds.
     pub fn longest_gap(&self, from: u64, until: u64) -> u64 {
         let last_success = self.last().max(self.other_succeeded.last());
         self.longest_gap_ending_by(from, until, until.max(last_success.unwrap_or(0)))
@@ -176,7 +175,7 @@ mod tests {
         assert_eq!(blocked.stopped_at(), None);
         blocked.insert_other(ms(1_900), ms(6_000), Ending::Unknown);
         assert_eq!(blocked.longest_gap(1_000, 4_000), 2_100);
-        assert_eq!(blocked.stopped_at(), Some(1_895));
+        assert_eq!(blocked.stopped_at(), Some(1_900));
     }
 
     #[test]

@@ -363,7 +363,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         let range = span(group.per_trial(|run| Some(run.outage()?.gap_ms)), sig3)?;
         let text = format!("After {fault} in a cluster of {cluster}, writes continued");
         return Some(format!(
-            "{} The longest gap between writes was {range} ms per trial.",
+            "{} The longest stall was {range} ms per trial.",
             with_load(context, &text, group)
         ));
     }

@@ -14,7 +14,7 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Send latency during maintenance tasks. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
+Send latency during maintenance tasks, in the first valid trial. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
 relative to the windows without a task, before the cluster grew.";
 
 fn columns() -> [Column; 10] {
@@ -172,7 +172,9 @@ fn runs_with_new_replicas<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a
 /// Response times during maintenance tasks.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = runs_with_new_replicas(context);
-    let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
+    // The notes must count only the trials that the table shows.
+    let shown: Vec<Group<'_>> = all.iter().map(|(_, run)| Group::new(vec![run])).collect();
+    let groups: Vec<&Group<'_>> = shown.iter().collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
     for (group, run) in all {
         let without_task = measure_phase(run, None);
@@ -198,14 +200,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
 }
 
+/// An election or another outage is not the cost of a new replica.
+fn has_outage(run: &Run) -> bool {
+    run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0)
+}
+
 /// Names the highest cost of a new replica and the longest restart. None if no cluster got a new
 /// replica.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
     let mut restarts = Vec::new();
     for (_, run) in runs_with_new_replicas(context) {
-        // An election or another outage is not the cost of a new replica.
-        if run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0) {
+        if has_outage(run) {
             continue;
         }
         let ratio =
@@ -238,6 +244,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             count(entries),
             group.system()
         );
+        if group.valid_runs.len() > 1 {
+ text += ", in the first valid trial";
+}
         let mut times = Vec::new();
         for (task, phrase) in [
             (Task::Restart, "a restarted follower is ready after"),
@@ -250,6 +259,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         }
         if !times.is_empty() {
             text += &format!(": {}", listed(&times, "and"));
+        }
+        if has_outage(run) {
+            return Some(Text::plain(text + ". The latencies include a write outage."));
         }
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
             if let Some(result) = measure_phase(run, Some(task)) {
