@@ -20,6 +20,8 @@ operations.send = {}
 const TRANSFER_MS: f64 = 8.0;
 /// The sends of 300 ms: one poll at each end of a fault, and the delays of a busy machine.
 const TOLERANCE_ENTRIES: f64 = 15.0;
+/// The leader may have 512 KiB in flight, which the socket of a paused replica still receives.
+const WINDOW_ENTRIES: f64 = 66.0;
 
 async fn run_in(dir: &Path, arguments: &str) -> Ended {
     let arguments: Vec<&str> = arguments.split_whitespace().collect();
@@ -108,7 +110,13 @@ async fn check(action: &str, end: &str, target: &str) {
         "lag {lag}, but it missed {missed}"
     );
     // The link had to carry all sends since the fault. Its buffers may hold some during the fault.
-    let transfer_ms = (sends_until(to_ms + catch_up_ms) - 2.0 * TOLERANCE_ENTRIES) * TRANSFER_MS;
+    let buffered = if action == "pause" {
+        WINDOW_ENTRIES
+    } else {
+        TOLERANCE_ENTRIES
+    };
+    let transfer_ms =
+        (sends_until(to_ms + catch_up_ms) - buffered - TOLERANCE_ENTRIES) * TRANSFER_MS;
     assert!(
         catch_up_ms >= transfer_ms,
         "{catch_up_ms} ms, but the link needs {transfer_ms}"
