@@ -116,6 +116,7 @@ fn pages() -> Vec<(PathBuf, String)> {
         "ARCHITECTURE.md",
         "CONTRIBUTING.md",
         "results/README.md",
+        "scripts/README.md",
         "workloads/README.md",
     ];
     let pages = docs.chain(others.map(|page| project.join(page)));
