@@ -50,8 +50,10 @@ fn script(shell: Shell) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{ErrorKind, Write as _};
+    use std::io::Write as _;
     use std::process::{Command, Stdio};
+
+    use telegraft_test_support::has_program;
 
     use super::*;
 
@@ -62,6 +64,9 @@ mod tests {
 
     #[test]
     fn bash_completes_commands_and_options() {
+        if !has_program("bash") {
+            return;
+        }
         // A user has typed `telegraft fi` and `telegraft bench --trial`.
         let test = r#"
             complete_last() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
@@ -71,10 +76,7 @@ mod tests {
         "#;
         let mut command = Command::new("bash");
         command.args(["--norc", "-s"]).stdin(Stdio::piped());
-        let mut bash = match command.stdout(Stdio::piped()).spawn() {
-            Err(error) if error.kind() == ErrorKind::NotFound => return,
-            started => started.expect("bash starts"),
-        };
+        let mut bash = command.stdout(Stdio::piped()).spawn().expect("bash starts");
         let mut stdin = bash.stdin.take().expect("it is piped");
         stdin
             .write_all(script(Shell::Bash).as_bytes())

@@ -32,6 +32,7 @@ use hdrhistogram::Histogram;
 use server::Server;
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::workload::Step;
+use telegraft_test_support::skip;
 
 use crate::fit::{ks_distance, ks_p_value};
 
@@ -137,7 +138,7 @@ fn assert_begun_in_time(seconds: u64) {
         "operations begin late:\n{}",
         reports.join("\n")
     );
-    println!("other processes use the machine, so the lag of operations was not tested");
+    skip("the background load is too high to test the lag of operations");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use telegraft_test_support::has_program;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot};
@@ -203,6 +204,9 @@ async fn a_baseline_needs_no_temporary_directory() {
 /// GitHub's checkout has only the tested commit, and no `origin/main`.
 #[test]
 fn the_recipe_for_ci_finds_main_from_a_shallow_checkout() {
+    if !has_program("git") {
+        return;
+    }
     let manual = include_str!("../../docs/compare.md");
     let (_, section) = manual.split_once("## In CI").expect("it has the recipe");
     let recipe = section.split("```").nth(1).expect("it has a block");

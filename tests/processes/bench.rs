@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use telegraft_test_support::has_program;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot};
@@ -258,6 +259,9 @@ async fn a_missed_slo_has_its_own_exit_code_and_is_reported_with_its_margin() {
 
 #[tokio::test]
 async fn a_terminal_shows_progress_bars() {
+    if !has_program("script") {
+        return;
+    }
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
     let suite = file(dir.path(), "mine.toml", SUITE);

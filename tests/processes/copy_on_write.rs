@@ -6,7 +6,9 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use rustix::process::geteuid;
 use telegraft_cluster::local::{LocalCluster, LocalOptions};
+use telegraft_test_support::{has_program, skip};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, post};
@@ -39,7 +41,7 @@ impl Image {
         let file = File::create(&image).and_then(|file| file.set_len(IMAGE_BYTES));
         file.expect("a sparse file");
         fs::create_dir(&place).expect("a directory to mount on");
-        run("mkfs.btrfs", &[&image])?;
+        run("mkfs.btrfs", &[&image]).expect("the image is formatted");
         run("mount", &["-o".as_ref(), "loop".as_ref(), &image, &place])?;
         Ok(Image(place))
     }
@@ -76,11 +78,17 @@ impl Drop for Image {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: CI runs it"]
 async fn replicas_on_a_full_btrfs_keep_running_and_refuse_writes_until_there_is_room() {
+    if !geteuid().is_root() {
+        return skip("mounting an image needs root");
+    }
+    if !has_program("mkfs.btrfs") || !has_program("mount") {
+        return;
+    }
     let slot = slot().await;
     let outer = TempDir::new().expect("a directory for the image");
     let image = match Image::mount(outer.path()) {
         Ok(image) => image,
-        Err(missing) => return println!("SKIPPED: {missing}"),
+        Err(missing) => return skip(format!("btrfs cannot be mounted: {missing}")),
     };
     let dir = TempDir::new_in(&image.0).expect("a directory for the cluster");
     let local = LocalCluster::start(LocalOptions {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 use serde_json::json;
+use telegraft_test_support::skip;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent, post};
@@ -37,7 +38,9 @@ impl SmallDisk {
         match mount("tmpfs", path, "tmpfs", MountFlags::empty(), &*size) {
             Ok(()) => Some(SmallDisk(path.to_owned())),
             Err(error) => {
-                eprintln!("SKIPPED: a full disk needs the right to mount a tmpfs: {error}");
+                skip(format!(
+                    "a full disk needs the right to mount a tmpfs: {error}"
+                ));
                 None
             }
         }

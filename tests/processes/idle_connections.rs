@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use telegraft_cluster::descriptors;
 use telegraft_cluster::local::anonymous_memory_bytes;
+use telegraft_test_support::skip;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
@@ -23,8 +24,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 #[ignore = "slow: CI runs it"]
 async fn ten_thousand_idle_connections_do_not_stop_other_clients() {
     if descriptors::raise() < CONNECTIONS as u64 + SPARE {
-        println!("SKIPPED: {CONNECTIONS} connections need more descriptors than are allowed");
-        return;
+        return skip(format!(
+            "{CONNECTIONS} connections need more descriptors than are allowed"
+        ));
     }
     let cluster = Cluster::start(1).await;
     let chat = Chat::new(cluster.urls()).await;

@@ -13,6 +13,7 @@ use telegraft_formats::systems::System;
 use telegraft_loadgen::jobs::find_max::FoundMax;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::SearchResult;
+use telegraft_test_support::has_program;
 
 const REFERENCE: &str = include_str!("../../docs/json.md");
 
@@ -181,8 +182,7 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
 
 #[test]
 fn the_examples_with_jq_work() {
-    if Command::new("jq").arg("--version").output().is_err() {
-        println!("there is no jq");
+    if !has_program("jq") {
         return;
     }
     let document = export::json(&[sample("troubled")]).expect("a sample");

@@ -7,6 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 use telegraft_formats::results::ResultDir;
+use telegraft_test_support::skip;
 use tempfile::TempDir;
 
 use crate::check::history;
@@ -19,6 +20,7 @@ use crate::runs::{Results, Running, file, path_in, run, suite_of_sends};
 const WINDOWS_DRIVE: &str = r#"
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -73,9 +75,8 @@ async fn bench(dir: &Path, program: &mut Command) {
 async fn replicas_start_on_a_windows_drive() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
-    if let Some(preloaded) = Preloaded::compile(WINDOWS_DRIVE, dir.path()) {
-        bench(dir.path(), &mut Command::new(preloaded.binary)).await;
-    }
+    let preloaded = Preloaded::compile(WINDOWS_DRIVE, dir.path());
+    bench(dir.path(), &mut Command::new(preloaded.binary)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,14 +86,13 @@ async fn replicas_start_under_an_emulator() {
     // The dynamic loader stands in for the emulator: the kernel takes it for the process's program.
     let maps = fs::read_to_string("/proc/self/maps").expect("/proc exists");
     let Some(loader) = maps.split_whitespace().find(|it| it.contains("/ld-linux")) else {
-        return println!("SKIPPED: the tests have no dynamic loader of glibc");
+        return skip("the tests have no dynamic loader of glibc");
     };
     let source = format!("#define PROGRAM {BINARY:?}\n{EMULATOR}");
-    if let Some(preloaded) = Preloaded::compile(&source, dir.path()) {
-        let mut emulated = Command::new(loader);
-        emulated.env("LD_PRELOAD", preloaded.library).arg(BINARY);
-        bench(dir.path(), &mut emulated).await;
-    }
+    let preloaded = Preloaded::compile(&source, dir.path());
+    let mut emulated = Command::new(loader);
+    emulated.env("LD_PRELOAD", preloaded.library).arg(BINARY);
+    bench(dir.path(), &mut emulated).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

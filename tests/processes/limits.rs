@@ -10,6 +10,7 @@ use std::thread::{self, JoinHandle};
 
 use rustix::process::Signal;
 use rustix::thread::{CpuSet, sched_getaffinity};
+use telegraft_test_support::{has_program, skip};
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, Port, all_slots, until};
@@ -124,7 +125,9 @@ fn start_on_processor(processor: usize, arguments: &[&str]) -> Running {
 #[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_a_generator_with_too_few_processors_is_named() {
     if thread::available_parallelism().map_or(1, usize::from) == 1 {
-        println!("skipped: the generator and its server need a processor each");
+        return skip("the generator and its server need a CPU each");
+    }
+    if !has_program("setpriv") {
         return;
     }
     let all = sched_getaffinity(None).expect("Linux has it");

@@ -13,11 +13,12 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use rustix::process::Signal;
+use rustix::process::{Signal, geteuid};
 use telegraft_cluster::local::{
     LinkCounts, LinkCut, LinkFault, Links, LocalCluster, can_count_cuts, can_use_namespaces,
 };
 use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict};
+use telegraft_test_support::{has_program, skip};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load};
@@ -29,16 +30,21 @@ use crate::runs::{Running, path_in, processes_in, run, telegraft};
 const HISTORY: &str = "results/history/telegraft-3-stress-s1.jsonl";
 
 fn has_namespaces() -> bool {
-    available_or_skipped(can_use_namespaces())
+    // Without root, the programs are of no use, so a missing one must not fail the test.
+    if !geteuid().is_root() {
+        skip("network namespaces need root");
+        return false;
+    }
+    has_program("ip") && available_or_skipped(can_use_namespaces())
 }
 
 fn has_counters() -> bool {
-    available_or_skipped(can_count_cuts())
+    has_program("nft") && available_or_skipped(can_count_cuts())
 }
 
 fn available_or_skipped(check: Result<(), impl std::fmt::Display>) -> bool {
     if let Err(missing) = &check {
-        println!("SKIPPED: {missing}");
+        skip(missing);
     }
     check.is_ok()
 }
@@ -123,14 +129,12 @@ async fn links_between_namespaces_are_cut_and_mended_and_nothing_remains() {
     let chat = Chat::new(cluster.urls()).await;
     let load = Load::start(&chat, 3).await;
     load.wait_for_more(30).await;
-    let counted = can_count_cuts();
-    assert_eq!(cluster.local.counts_cuts(), counted.is_ok());
+    let counted = has_counters();
+    assert_eq!(cluster.local.counts_cuts(), counted);
     let mut cuts = vec![LinkCut::Silent];
-    match &counted {
-        Ok(()) => cuts.push(LinkCut::Reset),
-        Err(missing) => println!("SKIPPED: resets, and counts of stopped packets: {missing}"),
+    if counted {
+        cuts.push(LinkCut::Reset);
     }
-    let counted = counted.is_ok();
     assert_eq!(counts(&cluster), LinkCounts::default(), "nothing was cut");
     for cut in cuts {
         let leader = cluster.leader().await;

@@ -81,20 +81,25 @@ pub(crate) struct Preloaded {
 }
 
 impl Preloaded {
-    /// Compiles the library into `dir`. Returns `None` without a C compiler, or if programs in that
-    /// directory must not be run.
-    pub(crate) fn compile(source: &str, dir: &Path) -> Option<Preloaded> {
+    /// Compiles the library into `dir`. Building the project needs a C compiler too, so this
+    /// never skips a test.
+    pub(crate) fn compile(source: &str, dir: &Path) -> Preloaded {
         let [code, library, wrapper] =
             ["library.c", "library.so", "telegraft"].map(|name| dir.join(name));
         fs::write(&code, format!("#define _GNU_SOURCE\n{source}")).expect("it is written");
         let compiled = Command::new("cc")
+            // Without these, a misspelt function would compile, in a call or in a definition.
+            .arg("-Werror=implicit-function-declaration")
+            .arg("-Werror=missing-prototypes")
             .args(["-shared", "-fPIC", "-o"])
             .args([&library, &code])
-            .output();
-        if !compiled.is_ok_and(|output| output.status.success()) {
-            println!("SKIPPED: cc is missing or cannot compile the library to preload");
-            return None;
-        }
+            .output()
+            .expect("cc runs");
+        assert!(
+            compiled.status.success(),
+            "the library to preload does not compile:\n{}",
+            String::from_utf8_lossy(&compiled.stderr)
+        );
         let triggers = dir.join("trigger");
         // A replica's command line begins with `node --id N`, so `$3` is its id.
         let script = format!(
@@ -103,16 +108,11 @@ impl Preloaded {
             triggers.display()
         );
         install(file(dir, "wrapper.sh", &script), &wrapper);
-        let runs = Command::new(&wrapper).arg("--version").output();
-        if !runs.is_ok_and(|output| output.status.success()) {
-            println!("SKIPPED: programs in {} may not be run", dir.display());
-            return None;
-        }
-        Some(Preloaded {
+        Preloaded {
             binary: wrapper,
             library,
             triggers,
-        })
+        }
     }
 
     /// The trigger file of a replica.

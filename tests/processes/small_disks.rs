@@ -3,6 +3,7 @@
 use std::fs;
 
 use telegraft_cluster::local::{DiskLimit, can_mount};
+use telegraft_test_support::skip;
 
 use crate::chat::{Chat, post};
 use crate::harness::Cluster;
@@ -17,8 +18,7 @@ const MAX_MESSAGES: u64 = 3 * SEGMENT_BYTES / TEXT_BYTES as u64;
 #[tokio::test(flavor = "multi_thread")]
 async fn filled_disks_refuse_writes_until_they_are_freed_and_are_unmounted_at_the_end() {
     if let Err(missing) = can_mount() {
-        println!("SKIPPED: {missing}");
-        return;
+        return skip(missing);
     }
     let mut cluster = Cluster::start_with(3, |options| {
         options.disk = Some(DiskLimit { bytes: DISK_BYTES });

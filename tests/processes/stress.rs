@@ -9,6 +9,7 @@ use rustix::process::Signal;
 use telegraft_cluster::local::can_mount;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict};
 use telegraft_history::{CheckOptions, check_file};
+use telegraft_test_support::has_program;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};
@@ -275,6 +276,9 @@ async fn impossible_arguments_are_refused_before_anything_starts() {
 
 #[tokio::test]
 async fn a_full_disk_needs_the_right_to_mount_one() {
+    if !has_program("setpriv") {
+        return;
+    }
     // Run the command without the right to mount, even if the tests have it.
     let without = |arguments: &[&str]| {
         if can_mount().is_err() {

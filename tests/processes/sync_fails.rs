@@ -10,9 +10,9 @@ use crate::harness::{Cluster, options, slot, until};
 use crate::preload::{FAILING_FDATASYNC, Preloaded};
 
 /// Starts a cluster on such disks.
-async fn start(replicas: usize, programs: &TempDir) -> Option<(Cluster, Preloaded)> {
+async fn start(replicas: usize, programs: &TempDir) -> (Cluster, Preloaded) {
     let slot = slot().await;
-    let program = Preloaded::compile(FAILING_FDATASYNC, programs.path())?;
+    let program = Preloaded::compile(FAILING_FDATASYNC, programs.path());
     let dir = TempDir::new().expect("a directory for the cluster");
     let options = LocalOptions {
         binary: program.binary.clone(),
@@ -20,7 +20,7 @@ async fn start(replicas: usize, programs: &TempDir) -> Option<(Cluster, Preloade
     };
     let local = LocalCluster::start(options).await;
     let local = local.expect("the cluster starts");
-    Some((Cluster { local, dir, slot }, program))
+    (Cluster { local, dir, slot }, program)
 }
 
 /// After a failed sync, the replica stops with a reason and does not acknowledge the write. After a
@@ -28,9 +28,7 @@ async fn start(replicas: usize, programs: &TempDir) -> Option<(Cluster, Preloade
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_sync_stops_the_process_and_is_never_retried() {
     let programs = TempDir::new().expect("a directory");
-    let Some((mut cluster, program)) = start(1, &programs).await else {
-        return;
-    };
+    let (mut cluster, program) = start(1, &programs).await;
     let chat = Chat::new(cluster.urls()).await;
     let load = Load::start(&chat, 2).await;
     load.wait_for_more(50).await;
@@ -63,9 +61,7 @@ async fn a_failed_sync_stops_the_process_and_is_never_retried() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_whose_sync_fails_stops_and_is_replaced() {
     let programs = TempDir::new().expect("a directory");
-    let Some((mut cluster, program)) = start(3, &programs).await else {
-        return;
-    };
+    let (mut cluster, program) = start(3, &programs).await;
     let chat = Chat::new(cluster.urls()).await;
     let load = Load::start(&chat, 4).await;
     load.wait_for_more(50).await;

@@ -26,13 +26,13 @@ struct Hanging {
 }
 
 impl Hanging {
-    async fn start(replicas: usize, programs: &Path) -> Option<Hanging> {
+    async fn start(replicas: usize, programs: &Path) -> Hanging {
         Hanging::with(HANGING_FDATASYNC, replicas, programs).await
     }
 
-    async fn with(library: &str, replicas: usize, programs: &Path) -> Option<Hanging> {
+    async fn with(library: &str, replicas: usize, programs: &Path) -> Hanging {
         let slot = slot().await;
-        let program = Preloaded::compile(library, programs)?;
+        let program = Preloaded::compile(library, programs);
         let dir = TempDir::new().expect("a directory for the cluster");
         let options = LocalOptions {
             binary: program.binary.clone(),
@@ -40,10 +40,10 @@ impl Hanging {
         };
         let local = LocalCluster::start(options).await;
         let local = local.expect("the cluster starts");
-        Some(Hanging {
+        Hanging {
             cluster: Cluster { local, dir, slot },
             program,
-        })
+        }
     }
 
     /// Makes the replica's next fdatasync hang.
@@ -125,9 +125,7 @@ const CONSISTENCIES: [&str; 3] = ["linearizable", "lease", "local"];
 #[ignore = "slow: CI runs it"]
 async fn one_hanging_disk_of_three_delays_neither_requests_nor_a_stop() {
     let programs = TempDir::new().expect("a directory");
-    let Some(mut hanging) = Hanging::start(3, programs.path()).await else {
-        return;
-    };
+    let mut hanging = Hanging::start(3, programs.path()).await;
     let chat = Chat::new(hanging.cluster.urls()).await;
     let load = Load::start(&chat, 4).await;
     load.wait_for_more(20).await;
@@ -188,9 +186,7 @@ async fn one_hanging_disk_of_three_delays_neither_requests_nor_a_stop() {
 #[tokio::test(flavor = "multi_thread")]
 async fn hanging_disks_of_a_majority_block_writes_but_neither_reads_nor_heartbeats() {
     let programs = TempDir::new().expect("a directory");
-    let Some(hanging) = Hanging::start(3, programs.path()).await else {
-        return;
-    };
+    let hanging = Hanging::start(3, programs.path()).await;
     let chat = Chat::new(hanging.cluster.urls()).await;
     let mut session = chat.session().await;
     let mut sent = vec![chat.send(&session.next_key(), "before").await];
@@ -240,9 +236,7 @@ async fn hanging_disks_of_a_majority_block_writes_but_neither_reads_nor_heartbea
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_replica_with_a_hanging_disk_answers_in_time_and_stops() {
     let programs = TempDir::new().expect("a directory");
-    let Some(mut hanging) = Hanging::start(1, programs.path()).await else {
-        return;
-    };
+    let mut hanging = Hanging::start(1, programs.path()).await;
     let chat = Chat::new(hanging.cluster.urls()).await;
     let mut session = chat.session().await;
     let mut sent = vec![chat.send(&session.next_key(), "before").await];
@@ -276,9 +270,7 @@ async fn a_single_replica_with_a_hanging_disk_answers_in_time_and_stops() {
 async fn a_leader_whose_reads_hang_gives_way_to_a_sound_majority() {
     let programs = TempDir::new().expect("a directory");
     let library = format!("{HANGING_FDATASYNC}{HANGING_READS}");
-    let Some(mut hanging) = Hanging::with(&library, 3, programs.path()).await else {
-        return;
-    };
+    let mut hanging = Hanging::with(&library, 3, programs.path()).await;
     let chat = Chat::new(hanging.cluster.urls()).await;
     let mut session = chat.session().await;
     let away = hanging.cluster.follower().await;

@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use rustix::process::Signal;
 use serde_json::json;
 use telegraft_formats::results::AuditResult;
 use telegraft_formats::results::stress::StressVerdict;
+use telegraft_test_support::has_program;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};
@@ -25,13 +25,9 @@ const BENCH: &str =
 /// A directory with `mine.toml`, in which commands run.
 pub(crate) struct Project(TempDir);
 
-/// Whether Python is there. If not, it says that the test is skipped.
+/// Whether Python is installed. If it is not, this reports a skip.
 pub(crate) fn has_python() -> bool {
-    let is_there = Command::new("python3").arg("--version").output().is_ok();
-    if !is_there {
-        eprintln!("SKIPPED: there is no python3");
-    }
-    is_there
+    has_program("python3")
 }
 
 impl Project {

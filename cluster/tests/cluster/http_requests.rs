@@ -1,6 +1,5 @@
 //! Valid requests and their answers.
 
-use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -366,15 +365,13 @@ async fn health_status_digest_and_metrics_describe_a_replica() {
         text.contains("\ntelegraft_http_answers_total{status=\"5xx\"} 1\n"),
         "{text}"
     );
-    if Path::new("/proc/self/stat").exists() {
-        let value = |name| {
-            let mut lines = text.lines();
-            let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-            value.unwrap().parse::<f64>().unwrap()
-        };
-        assert!(value("process_cpu_seconds_total") >= 0.0);
-        assert!(value("process_resident_anonymous_bytes") >= 4096.0);
-    }
+    let value = |name| {
+        let mut lines = text.lines();
+        let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        value.unwrap().parse::<f64>().unwrap()
+    };
+    assert!(value("process_cpu_seconds_total") >= 0.0);
+    assert!(value("process_resident_anonymous_bytes") >= 4096.0);
     assert_described(&metrics, "text/plain; version=0.0.4", "_total");
     assert!(!text.contains("# EOF"), "{text}");
     let request = "GET /metrics HTTP/1.1\r\nhost: a\r\n\

@@ -13,6 +13,7 @@ use telegraft_formats::workload::Kind;
 use telegraft_formats::workload::trace::{Columns, DateOrder, Trace};
 use telegraft_generator::plan::Scenario;
 use telegraft_loadgen::jobs;
+use telegraft_test_support::has_program;
 use tempfile::TempDir;
 
 /// Writes an export, and returns the options that replay it.
@@ -223,8 +224,7 @@ fn convert_as_documented(title: &str, files: &[(&str, &str)]) -> Vec<String> {
 
 #[test]
 fn the_documented_commands_keep_all_messages_and_no_notices() {
-    if Command::new("jq").arg("--version").output().is_err() {
-        println!("there is no jq");
+    if !has_program("jq") {
         return;
     }
     let general = r#"[{"ts": "1772366400.0", "user": "ada", "text": "hi"},

@@ -136,12 +136,10 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
         assert!(row.p50_us.is_some() && row.p50_us <= row.p99_us, "{row:?}");
     }
     assert_eq!(scraped.events, [], "it led from the first");
-    if PathBuf::from("/proc/self/stat").exists() {
-        assert!(
-            row.cpu_cores.is_some() && row.anon_bytes.is_some(),
-            "{row:?}"
-        );
-    }
+    assert!(
+        row.cpu_cores.is_some() && row.anon_bytes.is_some(),
+        "{row:?}"
+    );
 
     drop(stop_http);
     timeout(TIMEOUT, server).await.unwrap().unwrap().unwrap();

@@ -186,6 +186,9 @@ async fn stress_accepts_an_election_in_its_final_reads() {
 #[tokio::test]
 #[ignore = "too slow for CI"]
 async fn manual_each_freedom_alone() {
+    if !has_python() {
+        return;
+    }
     for freedom in FREEDOMS.iter().flat_map(|group| group.split(',')) {
         let _slot = slot().await;
         check_bench(freedom, &["last-send", "audit"]).await;
@@ -196,6 +199,9 @@ async fn manual_each_freedom_alone() {
 #[tokio::test]
 #[ignore = "too slow for CI"]
 async fn manual_each_failure_in_each_phase() {
+    if !has_python() {
+        return;
+    }
     for failure in FAILURES {
         let _slot = slot().await;
         let switches = format!("no-no-op,{failure}");

@@ -46,9 +46,7 @@ async fn a_follower_that_the_majority_needs_is_not_throttled() {
     /// 30 MB. At the 2 MB a second of a spare follower, they take longer than [`LIMIT`].
     const MISSED: usize = 500;
     const LIMIT: Duration = Duration::from_secs(10);
-    let Some(site) = Site::with_hanging_disks().await else {
-        return;
-    };
+    let site = Site::with_hanging_disks().await;
     let ([first, hanging, mut behind], mut room) = site.cluster(&[]).await;
     behind.kill();
     room.send_long(&first, MISSED).await;

@@ -9,9 +9,7 @@ use super::site::Site;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_whose_log_is_behind_its_received_checkpoint_is_refused() {
     const KEPT: usize = 20;
-    let Some(site) = Site::with_hanging_disks().await else {
-        return;
-    };
+    let site = Site::with_hanging_disks().await;
     let options = [SHORT_SEGMENTS, &format!("--retain-messages={KEPT}")];
     let ([first], mut room) = site.cluster(&options).await;
     room.send_long(&first, 2 * KEPT).await;

@@ -13,9 +13,7 @@ const TWO_ELECTIONS: Duration = Duration::from_millis(2500);
 /// lead without that message.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restored_replica_does_not_vote_until_it_is_refilled() {
-    let Some(site) = Site::with_hanging_disks().await else {
-        return;
-    };
+    let site = Site::with_hanging_disks().await;
     let ([mut first, mut restored, mut third], mut room) = site.cluster(&[SHORT_SEGMENTS]).await;
     restored.stop().await;
     let copy = restored.files();

@@ -32,13 +32,13 @@ impl Site {
         }
     }
 
-    /// A site whose disks can [hang](Self::hang). Returns `None` without a C compiler.
-    pub(super) async fn with_hanging_disks() -> Option<Site> {
+    /// A site whose disks can [hang](Self::hang).
+    pub(super) async fn with_hanging_disks() -> Site {
         let mut site = Site::new().await;
-        let preloaded = Preloaded::compile(HANGING_FDATASYNC, site.dir.path())?;
+        let preloaded = Preloaded::compile(HANGING_FDATASYNC, site.dir.path());
         site.program.clone_from(&preloaded.binary);
         site.preloaded = Some(preloaded);
-        Some(site)
+        site
     }
 
     /// A site whose replicas have a hard limit of open files.

@@ -23,9 +23,7 @@ async fn status_shows_the_term_of_each_member() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn status_shows_a_hanging_disk() {
-    let Some(site) = Site::with_hanging_disks().await else {
-        return;
-    };
+    let site = Site::with_hanging_disks().await;
     let ([first], mut room) = site.cluster(&[]).await;
     let hanging = site.grow("add-learner", 2, &first).await;
     site.hang(&hanging, ".log");
@@ -37,9 +35,7 @@ async fn status_shows_a_hanging_disk() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn digest_leaves_out_a_member_that_has_applied_nothing() {
-    let Some(site) = Site::with_hanging_disks().await else {
-        return;
-    };
+    let site = Site::with_hanging_disks().await;
     let ([first], mut room) = site.cluster(&[]).await;
     let second = site.grow("add", 2, &first).await;
     room.send(&first, "something to compare").await;

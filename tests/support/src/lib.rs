@@ -2,6 +2,8 @@
 
 mod fixtures;
 mod golden;
+mod skips;
 
 pub use fixtures::{copy_results, ensure_column, set_cell, set_cells};
 pub use golden::{assert_golden, is_updating_golden_files};
+pub use skips::{has_program, skip};

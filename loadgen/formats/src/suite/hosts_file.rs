@@ -236,6 +236,8 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_test_support::has_program;
+
     use super::*;
 
     fn load_text(text: &str) -> Result<HostList, String> {
@@ -278,6 +280,9 @@ mod tests {
 
     #[test]
     fn the_users_configuration_gives_ssh_no_command_forwarding_or_master() {
+        if !has_program("ssh") {
+            return;
+        }
         let config = tempfile::NamedTempFile::new().unwrap();
         let text = "RemoteCommand tmux\nControlMaster auto\nControlPath /shared\n\
                     PermitLocalCommand yes\nLocalForward 8888 localhost:8888\n";
@@ -289,9 +294,7 @@ mod tests {
         let words = launcher[1..]
             .iter()
             .map(|word| word.replace("{host}", "h1"));
-        let Ok(output) = ssh.args(words).arg("sh").output() else {
-            return telegraft_cluster::say!("SKIPPED: there is no ssh");
-        };
+        let output = ssh.args(words).arg("sh").output().unwrap();
         assert!(output.status.success(), "{output:?}");
         let settings = String::from_utf8(output.stdout).unwrap();
         assert!(!settings.contains("localforward"), "{settings}");

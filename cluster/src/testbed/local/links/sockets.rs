@@ -104,6 +104,8 @@ fn search(table: &str, local: SocketAddr, remote: SocketAddr) -> io::Result<Opti
 mod tests {
     use std::net::{Ipv4Addr, TcpListener, TcpStream};
 
+    use telegraft_test_support::skip;
+
     use super::*;
 
     #[test]
@@ -118,7 +120,7 @@ mod tests {
         assert_eq!(listed, own);
         match ask(local, remote) {
             Ok(Some(answered)) => assert_eq!(Some(answered), own),
-            other => eprintln!("this kernel has no sock_diag: {other:?}"),
+            other => skip(format!("this kernel has no sock_diag: {other:?}")),
         }
     }
 }

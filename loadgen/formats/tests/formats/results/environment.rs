@@ -1,5 +1,7 @@
 //! Tests probing the machine for `environment.json`.
 
+use telegraft_test_support::skip;
+
 use super::*;
 
 #[test]
@@ -67,5 +69,6 @@ fn the_file_system_type_is_detected() {
         assert_eq!(found, kind);
     } else {
         assert!(!found.is_empty());
+        skip(format!("the probe's name for {kind} is not checked"));
     }
 }
