@@ -80,7 +80,7 @@ struct Loading<'a> {
 impl<'a> Loading<'a> {
     fn new(path: &'a Path, options: &'a CheckOptions<'a>) -> Self {
         Loading {
-            loader: Loader::new(),
+            loader: Loader::default(),
             path,
             options,
         }
@@ -171,7 +171,7 @@ fn judge(
             }
         })?;
     let appeared = |send: &&crate::store::Send| {
-        send.ending == SendOutcome::Unknown && places.seen[send.message as usize]
+        send.ending == SendOutcome::Unknown && places.seen[send.message]
     };
     let operations = COUNTERS.iter().zip(store.outcomes);
     let operations = operations.map(|(&(kind, consistency), outcomes)| Operations {
@@ -189,18 +189,11 @@ fn judge(
     for (_, fault) in begun.filter(|(_, fault)| !fault.is_end()) {
         *faults.entry(fault.f.clone()).or_insert(0) += 1;
     }
-    let lines = store.clock.lines();
     Ok(Verdict {
         violations,
         violated,
-        lines: lines.into(),
-        span_ns: match lines {
-            0 => 0,
-            lines => {
-                let (first, last) = (store.clock.line(1), store.clock.line(lines));
-                store.clock.time(last) - store.clock.time(first)
-            }
-        },
+        lines: store.clock.lines().len() as u64,
+        span_ns: store.clock.end_ns() - store.clock.start_ns(),
         operations,
         rooms: store.rooms.len() as u64,
         acknowledged: store.outcomes[0].ok,

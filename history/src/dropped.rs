@@ -7,7 +7,8 @@
 
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{Inbox, InboxValue, NONE, Read, SendOutcome, Skip, Store};
+use crate::store::{Inbox, InboxValue, Read, SendOutcome, Skip, Store};
+use crate::typed_index::{IndexVec, LineNumber, Rank, RoomIndex};
 use crate::violations::Violations;
 
 pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Violations) {
@@ -24,23 +25,20 @@ pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Violations) 
     for skip in &store.skips {
         log.judge(store, skip, found);
     }
-    for read in &mut store.reads {
+    for read in store.reads.iter_mut() {
         if read.after == 0 && read.count == 0 {
             log.move_empty_page(read);
         }
     }
     for inbox in store.inboxes.iter_mut().filter(|inbox| inbox.after == 0) {
         let shown = &store.inbox_values[inbox.values_at..][..inbox.count as usize];
-        log.move_inbox(inbox, shown, &store.users[inbox.user as usize].rooms);
+        log.move_inbox(inbox, shown, &store.users[inbox.user].rooms);
     }
 }
 
 fn describe_skip(store: &Store, skip: &Skip) -> String {
     let end = match skip.room {
-        Some(room) => format!(
-            "seq {} of room {}",
-            skip.through, store.rooms[room as usize]
-        ),
+        Some(room) => format!("seq {} of room {}", skip.through, store.rooms[room]),
         None => format!("log index {}", skip.through),
     };
     format!("A response says that the messages up to {end} are dropped")
@@ -52,17 +50,17 @@ struct LogBounds<'a> {
     places: &'a Places,
     kept: u64,
     /// The number of sends to each room that did not fail.
-    sent: Vec<u64>,
+    sent: IndexVec<RoomIndex, u64>,
     /// The ranks of events (their positions in time order), each with the most entries that can be committed by then.
-    committed: Vec<(u32, u64)>,
+    committed: Vec<(Rank, u64)>,
 }
 
 impl<'a> LogBounds<'a> {
     fn new(store: &Store, places: &'a Places, kept: u64) -> Self {
-        let mut sent = vec![0; store.rooms.len()];
+        let mut sent = IndexVec::from(vec![0; store.rooms.len()]);
         let mut committed = Vec::new();
         for send in &store.sends {
-            sent[send.room as usize] += u64::from(send.ending != SendOutcome::Failed);
+            sent[send.room] += u64::from(send.ending != SendOutcome::Failed);
             if send.ending == SendOutcome::Acknowledged {
                 committed.push((store.clock.rank(send.invoke), send.log_index - 1));
             }
@@ -102,13 +100,13 @@ impl<'a> LogBounds<'a> {
         });
         let (index, line) = match skip.room {
             // The room cannot have reached the skipped seq at this applied index, so no message is newer.
-            Some(room) if skip.through > self.max_seq_at(room, applied) => (applied, NONE),
+            Some(room) if skip.through > self.max_seq_at(room, applied) => (applied, None),
             Some(room) => self.last_acknowledged(room, skip.through),
-            None => (skip.through, NONE),
+            None => (skip.through, None),
         };
         let newer = self.max_count_between(index, applied);
         if newer < self.kept {
-            found.add(Rule::Lost, &[line, invoke, complete], || {
+            found.add(Rule::Lost, &[line, Some(invoke), Some(complete)], || {
                 let (claim, kept) = (describe_skip(store, skip), self.kept);
                 format!("{claim}. The cluster must keep {kept}, and has at most {newer} left.")
             });
@@ -124,9 +122,9 @@ impl<'a> LogBounds<'a> {
 
     /// Moves an inbox's `after` to just before its first message with a known log index, if the cluster may have
     /// dropped the earlier messages.
-    fn move_inbox(&self, inbox: &mut Inbox, shown: &[InboxValue], rooms: &[u32]) {
+    fn move_inbox(&self, inbox: &mut Inbox, shown: &[InboxValue], rooms: &[RoomIndex]) {
         let first = (0..).zip(shown).find_map(|(unknown, value)| {
-            let slot = self.places.rooms[value.room as usize].slot(value.seq)?;
+            let slot = self.places.rooms[value.room].slot(value.seq)?;
             Some((unknown, slot.log_index.checked_sub(1)?))
         });
         let (unknown, after) = first.unwrap_or((inbox.count, inbox.cursor));
@@ -139,31 +137,34 @@ impl<'a> LogBounds<'a> {
     }
 
     /// Whether the state at `applied` may lack all messages of these rooms up to a log index.
-    fn may_drop(&self, rooms: &[u32], through: u64, applied: u64) -> bool {
+    fn may_drop(&self, rooms: &[RoomIndex], through: u64, applied: u64) -> bool {
         let newest = rooms.iter().map(|&room| {
-            let seq = self.places.rooms[room as usize].applied_at(through);
+            let seq = self.places.rooms[room].applied_at(through);
             self.last_acknowledged(room, seq).0
         });
         self.max_count_between(newest.max().unwrap_or(0), applied) >= self.kept
     }
 
     /// The log index and the line of a room's last acknowledged message up to a seq.
-    fn last_acknowledged(&self, room: u32, seq: u64) -> (u64, u32) {
-        let slots = self.places.rooms[room as usize].slots.iter();
-        let last = slots.take(seq as usize).rfind(|slot| slot.log_index > 0);
-        last.map_or((0, NONE), |slot| (slot.log_index, slot.line))
+    fn last_acknowledged(&self, room: RoomIndex, seq: u64) -> (u64, Option<LineNumber>) {
+        let slots = self.places.rooms[room].slots.iter();
+        let last = slots
+            .take(seq as usize)
+            .flatten()
+            .rfind(|slot| slot.log_index > 0);
+        last.map_or((0, None), |slot| (slot.log_index, Some(slot.line)))
     }
 
     /// The highest seq that a room can have at a log index.
-    fn max_seq_at(&self, number: u32, index: u64) -> u64 {
-        let room = &self.places.rooms[number as usize];
+    fn max_seq_at(&self, number: RoomIndex, index: u64) -> u64 {
+        let room = &self.places.rooms[number];
         let next = room.first_applied(room.applied_at(index), u64::MAX);
-        next.map_or(self.sent[number as usize], |(seq, _)| seq - 1)
+        next.map_or(self.sent[number], |(seq, _)| seq - 1)
     }
 
     /// The most messages that the log can have above the index `after` and up to `through`.
     fn max_count_between(&self, after: u64, through: u64) -> u64 {
-        let of_rooms = (0..).zip(&self.places.rooms).map(|(number, room)| {
+        let of_rooms = self.places.rooms.enumerate().map(|(number, room)| {
             let last = self.max_seq_at(number, through);
             last.saturating_sub(room.applied_at(after))
         });

@@ -6,7 +6,8 @@ use crate::limits::MAX_LINE_BYTES;
 use crate::line::{Event, Extras, Line, parse_whole_line};
 use crate::mistake::Mistake;
 use crate::op::{Completion, EventType, Op};
-use crate::store::{NONE, Owner, Store};
+use crate::store::{Owner, Store};
+use crate::typed_index::LineNumber;
 use crate::verdict::{Excerpt, Violation};
 use crate::violations::Finding;
 
@@ -48,7 +49,7 @@ pub(crate) fn explain(
         violations.push(Violation {
             rule: raw.rule.name().to_owned(),
             text,
-            lines: raw.lines.iter().map(|&line| line as usize).collect(),
+            lines: raw.lines.iter().map(|&line| line.get() as usize).collect(),
             excerpt,
         });
     }
@@ -56,13 +57,13 @@ pub(crate) fn explain(
 }
 
 /// Returns the line of the last fault that began before the first of `lines`.
-fn fault_before(store: &Store, lines: &[u32]) -> Option<u32> {
+fn fault_before(store: &Store, lines: &[LineNumber]) -> Option<LineNumber> {
     store.faults_begun_before(*lines.first()?).next_back()
 }
 
 /// Returns the fault lines between the first and the last of `lines`, which are in order. If there are more than
 /// [`MAX_FAULTS`], returns only the last fault, and the last restart or else the first fault.
-fn faults_between(store: &Store, lines: &[u32]) -> Vec<u32> {
+fn faults_between(store: &Store, lines: &[LineNumber]) -> Vec<LineNumber> {
     let (Some(&first), Some(&last)) = (lines.first(), lines.last()) else {
         return Vec::new();
     };
@@ -75,7 +76,7 @@ fn faults_between(store: &Store, lines: &[u32]) -> Vec<u32> {
     let begun = || between.iter().filter(|(_, fault)| !fault.is_end());
     let restart = begun().rfind(|(_, fault)| fault.restarts());
     let shown = [restart.or(begun().next()), begun().next_back()];
-    let mut shown: Vec<u32> = shown.into_iter().flatten().map(|(line, _)| *line).collect();
+    let mut shown: Vec<LineNumber> = shown.into_iter().flatten().map(|(line, _)| *line).collect();
     shown.dedup();
     shown
 }
@@ -84,14 +85,14 @@ fn faults_between(store: &Store, lines: &[u32]) -> Vec<u32> {
 fn read_line(
     store: &Store,
     source: &mut (impl Read + Seek),
-    line: u32,
+    line: LineNumber,
 ) -> io::Result<(Line, Extras)> {
     let block = store.offsets.partition_point(|&(first, _)| first <= line);
     let (first, offset) = store.offsets[block - 1];
     source.seek(SeekFrom::Start(offset))?;
     let mut reader = BufReader::new(source.by_ref());
     let mut bytes = Vec::new();
-    for _ in first..=line {
+    for _ in first.get()..=line.get() {
         bytes.clear();
         let most = MAX_LINE_BYTES as u64 + 1;
         reader.by_ref().take(most).read_until(b'\n', &mut bytes)?;
@@ -100,18 +101,18 @@ fn read_line(
         bytes.pop();
     }
     parse_whole_line(&bytes).map_err(|why| {
-        let text = format!("line {line} has changed since it was read: {why}");
+        let text = format!("line {} has changed since it was read: {why}", line.get());
         io::Error::new(io::ErrorKind::InvalidData, text)
     })
 }
 
 /// Describes the line with this number.
-fn describe(store: &Store, number: u32, (line, extras): (Line, Extras)) -> Excerpt {
+fn describe(store: &Store, number: LineNumber, (line, extras): (Line, Extras)) -> Excerpt {
     let (process, kind, text) = match line.event {
         Event::Invoke { process, op } => {
             let mut text = describe_op(&op);
             if let Owner::Send(send) = store.owner(number)
-                && store.sends[send as usize].complete == NONE
+                && store.sends[send].complete.is_none()
             {
                 text.push_str("; no response is recorded");
             }
@@ -157,11 +158,11 @@ fn describe(store: &Store, number: u32, (line, extras): (Line, Extras)) -> Excer
             (None, EventType::Ok, text)
         }
     };
-    let start = store.clock.time(store.clock.line(1));
+    let start = store.clock.start_ns();
     // The first line has the lowest time.
     let at_ns = i64::try_from(line.time_ns.saturating_sub(start)).unwrap_or(i64::MAX);
     Excerpt {
-        line: number as usize,
+        line: number.get() as usize,
         at_ns,
         process,
         kind,

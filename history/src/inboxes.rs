@@ -5,7 +5,8 @@ use std::collections::HashMap;
 
 use crate::places::{Places, Slot};
 use crate::rule::Rule;
-use crate::store::{Inbox, NONE, Store};
+use crate::store::{Inbox, Store};
+use crate::typed_index::{LineNumber, MessageIndex, RoomIndex};
 use crate::violations::Violations;
 
 /// Records the room and seq at which each inbox shows each message.
@@ -19,7 +20,7 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Viol
 }
 
 /// The first and last seq that an inbox shows of each room.
-pub(crate) type Sections = HashMap<u32, (u64, u64)>;
+pub(crate) type Sections = HashMap<RoomIndex, (u64, u64)>;
 
 /// Checks every inbox against the known seqs and log indexes of the messages.
 pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
@@ -35,7 +36,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
 
 /// Checks the inbox's cursor and length.
 fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Violations) {
-    let user = store.users[inbox.user as usize].name;
+    let user = store.users[inbox.user].name;
     let Inbox {
         after,
         cursor,
@@ -65,13 +66,13 @@ fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Violations)
 
 /// Checks the order of the log indexes, as far as they are known.
 fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Violations) {
-    let user = store.users[inbox.user as usize].name;
-    let mut last: Option<(u64, u32)> = None;
+    let user = store.users[inbox.user].name;
+    let mut last: Option<(u64, LineNumber)> = None;
     for value in store.shown_in_inbox(inbox) {
         let Some(slot) = slot_of(places, value.room, value.seq, value.message) else {
             continue;
         };
-        let (index, room) = (slot.log_index, store.rooms[value.room as usize]);
+        let (index, room) = (slot.log_index, store.rooms[value.room]);
         if index == 0 {
             continue;
         }
@@ -116,9 +117,9 @@ fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Vi
 /// has a gap or the user is not a member of the room.
 fn sections_of(store: &Store, inbox: &Inbox, found: &mut Violations, to: &mut Sections) -> bool {
     to.clear();
-    let user = &store.users[inbox.user as usize];
+    let user = &store.users[inbox.user];
     for value in store.shown_in_inbox(inbox) {
-        let (room, seq) = (store.rooms[value.room as usize], value.seq);
+        let (room, seq) = (store.rooms[value.room], value.seq);
         if !user.rooms.contains(&value.room) {
             found.add(Rule::Phantom, &[inbox.complete], || {
                 format!(
@@ -160,15 +161,17 @@ fn check_completeness(
     found: &mut Violations,
     sections: &Sections,
 ) {
-    let user = &store.users[inbox.user as usize];
+    let user = &store.users[inbox.user];
     for &number in &user.rooms {
-        let room = &places.rooms[number as usize];
+        let room = &places.rooms[number];
         let section = sections.get(&number).copied();
         let below = section.and_then(|(first, _)| {
             let below = usize::try_from(first.saturating_sub(1)).ok()?;
             let slots = room.slots.get(..below)?;
-            let at = slots.iter().rposition(|slot| slot.log_index > 0)?;
-            let slot = &slots[at];
+            let at = slots
+                .iter()
+                .rposition(|slot| slot.is_some_and(|slot| slot.log_index > 0))?;
+            let slot = slots[at].as_ref()?;
             (slot.log_index > inbox.after).then_some((at as u64 + 1, slot))
         });
         let from = section.map_or_else(|| room.applied_at(inbox.after), |(_, last)| last);
@@ -184,7 +187,7 @@ fn check_completeness(
                     user.name,
                     inbox.after,
                     inbox.end(),
-                    store.rooms[number as usize],
+                    store.rooms[number],
                     slot.log_index
                 )
             });
@@ -194,7 +197,7 @@ fn check_completeness(
 }
 
 /// Returns the slot at `seq` of a room, if that slot holds `message`.
-fn slot_of(places: &Places, room: u32, seq: u64, message: u32) -> Option<&Slot> {
-    let slot = places.rooms[room as usize].slot(seq)?;
-    (slot.message == message && message != NONE).then_some(slot)
+fn slot_of(places: &Places, room: RoomIndex, seq: u64, message: MessageIndex) -> Option<&Slot> {
+    let slot = places.rooms[room].slot(seq)?;
+    (slot.message == message).then_some(slot)
 }

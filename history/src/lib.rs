@@ -214,6 +214,7 @@ mod source;
 mod store;
 mod svg;
 mod sweep;
+mod typed_index;
 mod unplaced;
 mod verdict;
 mod verdict_text;

@@ -5,12 +5,19 @@ use std::hash::BuildHasherDefault;
 
 use crate::entry::{Entry, EntryEvent, Id, Outcome, PageRequest, Value};
 use crate::error::{Conflict, LineError};
-use crate::numbers::{IdHash, Numbers, check_numbers, last_index};
+use crate::numbers::{IdHash, Numbers, check_numbers, checked_next_index};
 use crate::op::{Consistency, Kind};
 use crate::store::{
-    Clock, Digest, Inbox, InboxValue, Irregular, NONE, Outcomes, Owner, PackedOwner, Read, Send,
+    Clock, Digest, Inbox, InboxValue, Irregular, Outcomes, Owner, PackedOwner, Read, Send,
     SendOutcome, Skip, Store, User, irregular,
 };
+use crate::typed_index::{
+    InboxIndex, IndexVec, LineNumber, MessageIndex, ReplicaIndex, RoomIndex, RoomReadIndex,
+    SendIndex, UserIndex,
+};
+
+/// The most lines of a history: the line after the last one needs a [`LineNumber`] too.
+const MAX_LINES: usize = u32::MAX as usize - 1;
 
 /// A process, and the time of its last event.
 #[derive(Debug)]
@@ -22,10 +29,10 @@ struct Process {
 #[derive(Debug)]
 enum State {
     Idle,
-    /// The process has a send open: the send's index in [`Store::sends`], and the message's id.
-    Send(u32, Id),
+    /// The process has a send open: the send, and the message's id.
+    Send(SendIndex, Id),
     /// The process has a read or an inbox open: the request, and the line that invoked it.
-    Page(PageRequest, u32),
+    Page(PageRequest, LineNumber),
     /// The outcome of the last operation is unknown, so the process has ended.
     Gone,
 }
@@ -34,13 +41,13 @@ enum State {
 #[derive(Debug, Default)]
 pub(crate) struct Loader {
     store: Store,
-    times: Vec<u64>,
+    times: IndexVec<LineNumber, u64>,
     index: Option<u64>,
     processes: HashMap<u64, Process>,
-    messages: HashMap<Id, u32, BuildHasherDefault<IdHash>>,
-    rooms: Numbers,
-    users: Numbers,
-    replicas: Numbers,
+    messages: HashMap<Id, MessageIndex, BuildHasherDefault<IdHash>>,
+    rooms: Numbers<RoomIndex>,
+    users: Numbers<UserIndex>,
+    replicas: Numbers<ReplicaIndex>,
 }
 
 /// The kind and consistency that each element of [`Store::outcomes`] counts.
@@ -59,37 +66,26 @@ fn counter(request: &PageRequest) -> usize {
 }
 
 impl Loader {
-    pub(crate) fn new() -> Self {
-        let store = Store {
-            owners: vec![Owner::Nothing.into()],
-            ..Store::default()
-        };
-        Loader {
-            store,
-            times: vec![0],
-            ..Loader::default()
-        }
-    }
-
     /// Returns the number of the next line, from 1.
     pub(crate) fn next_line(&self) -> usize {
-        self.times.len()
+        self.times.len() + 1
     }
 
     /// Notes that the next lines begin at this byte of the file.
     pub(crate) fn block_at(&mut self, offset: u64) {
-        self.store.offsets.push((self.times.len() as u32, offset));
+        self.store.offsets.push((self.times.next_index(), offset));
     }
 
     /// Adds the next line. The values of a page are taken from the front of `values`.
     pub(crate) fn take(&mut self, entry: Entry, values: &mut &[Value]) -> Result<(), LineError> {
-        let line = u32::try_from(self.times.len())
-            .ok()
-            .filter(|&line| line < NONE)
-            .ok_or(Conflict::TooMany {
-                most: NONE as usize - 1,
+        if self.times.len() >= MAX_LINES {
+            return Err(Conflict::TooMany {
+                most: MAX_LINES,
                 of: "lines",
-            })?;
+            }
+            .into());
+        }
+        let line = self.times.next_index();
         if let (Some(last), Some(index)) = (self.index, entry.index)
             && index != last.wrapping_add(1)
         {
@@ -125,12 +121,13 @@ impl Loader {
                 values,
             )?,
             EntryEvent::Fault(fault) => {
+                let index = checked_next_index(&self.store.faults)?;
                 self.store.faults.push((line, fault));
-                Owner::Fault(last_index(self.store.faults.len())?)
+                Owner::Fault(index)
             }
             EntryEvent::Member { room, user } => {
                 let (room, user) = (self.room(room), self.user(user));
-                let rooms = &mut self.store.users[user as usize].rooms;
+                let rooms = &mut self.store.users[user].rooms;
                 if !rooms.contains(&room) {
                     rooms.push(room);
                 }
@@ -141,13 +138,14 @@ impl Loader {
                 log_index,
                 value,
             } => {
+                let index = checked_next_index(&self.store.digests)?;
                 self.store.digests.push(Digest {
                     log_index,
                     replica,
                     value,
                     line,
                 });
-                Owner::Digest(last_index(self.store.digests.len())?)
+                Owner::Digest(index)
             }
         };
         self.store.owners.push(owner.into());
@@ -174,7 +172,7 @@ impl Loader {
         self.store
     }
 
-    fn room(&mut self, name: u64) -> u32 {
+    fn room(&mut self, name: u64) -> RoomIndex {
         let (room, new) = self.rooms.number(name);
         if new {
             self.store.rooms.push(name);
@@ -183,7 +181,7 @@ impl Loader {
         room
     }
 
-    fn user(&mut self, name: u64) -> u32 {
+    fn user(&mut self, name: u64) -> UserIndex {
         let (user, new) = self.users.number(name);
         if new {
             let rooms = Vec::new();
@@ -192,7 +190,7 @@ impl Loader {
         user
     }
 
-    fn replica(&mut self, name: u64) -> u32 {
+    fn replica(&mut self, name: u64) -> ReplicaIndex {
         let (replica, new) = self.replicas.number(name);
         if new {
             self.store.replicas.push(name);
@@ -200,11 +198,11 @@ impl Loader {
         replica
     }
 
-    fn message(&mut self, id: Id) -> Result<u32, Conflict> {
-        let next = last_index(self.store.sent_by.len() + 1)?;
+    fn message(&mut self, id: Id) -> Result<MessageIndex, Conflict> {
+        let next = checked_next_index(&self.store.sent_by)?;
         let message = *self.messages.entry(id).or_insert(next);
         if message == next {
-            self.store.sent_by.push(NONE);
+            self.store.sent_by.push(None);
         }
         Ok(message)
     }
@@ -235,33 +233,38 @@ impl Loader {
         }
     }
 
-    fn send(&mut self, process: u64, room: u32, id: Id, line: u32) -> Result<u32, Conflict> {
+    fn send(
+        &mut self,
+        process: u64,
+        room: RoomIndex,
+        id: Id,
+        line: LineNumber,
+    ) -> Result<SendIndex, Conflict> {
         let message = self.message(id)?;
-        let sent_by = self.store.sent_by[message as usize];
-        if sent_by != NONE {
-            let line = self.store.sends[sent_by as usize].invoke;
+        if let Some(sent_by) = self.store.sent_by[message] {
+            let line = self.store.sends[sent_by].invoke.get();
             return Err(Conflict::IdSentBefore { line });
         }
-        self.store.sends_to[room as usize] += 1;
+        self.store.sends_to[room] += 1;
+        let send = checked_next_index(&self.store.sends)?;
         self.store.sends.push(Send {
             message,
             room,
             seq: 0,
             log_index: 0,
             invoke: line,
-            complete: NONE,
+            complete: None,
             ending: SendOutcome::Unknown,
-            replica: NONE,
+            replica: None,
         });
-        let send = last_index(self.store.sends.len())?;
-        self.store.sent_by[message as usize] = send;
+        self.store.sent_by[message] = Some(send);
         self.open(process, State::Send(send, id));
         Ok(send)
     }
 
     fn complete(
         &mut self,
-        line: u32,
+        line: LineNumber,
         time_ns: u64,
         (process, kind, room, id): (u64, Kind, Option<u64>, Option<Id>),
         outcome: Outcome,
@@ -317,17 +320,17 @@ impl Loader {
 
     fn complete_send(
         &mut self,
-        number: u32,
-        line: u32,
+        number: SendIndex,
+        line: LineNumber,
         room: Option<u64>,
         outcome: Outcome,
     ) -> Result<Owner, Conflict> {
-        let send = &mut self.store.sends[number as usize];
-        let name = self.store.rooms[send.room as usize];
+        let send = &mut self.store.sends[number];
+        let name = self.store.rooms[send.room];
         if room.is_some_and(|room| room != name) {
             return Err(Conflict::WrongRoom { room: name });
         }
-        send.complete = line;
+        send.complete = Some(line);
         let outcomes = &mut self.store.outcomes[0];
         match outcome {
             Outcome::Sent {
@@ -341,7 +344,7 @@ impl Loader {
                 outcomes.ok += 1;
                 send.ending = SendOutcome::Acknowledged;
                 (send.seq, send.log_index) = (seq, log_index);
-                self.store.sends[number as usize].replica = self.replica(replica);
+                self.store.sends[number].replica = Some(self.replica(replica));
             }
             Outcome::Fail | Outcome::Dropped { .. } => {
                 outcomes.failed += 1;
@@ -356,8 +359,8 @@ impl Loader {
     fn complete_page(
         &mut self,
         request: &PageRequest,
-        invoke: u32,
-        complete: u32,
+        invoke: LineNumber,
+        complete: LineNumber,
         outcome: Outcome,
         page: &mut &[Value],
     ) -> Result<Owner, Conflict> {
@@ -398,20 +401,20 @@ impl Loader {
         } else {
             Owner::Inbox(self.inbox(request, (invoke, complete), values, applied_index, cursor)?)
         };
-        self.store.owners[invoke as usize] = PackedOwner::from(owner);
+        self.store.owners[invoke] = PackedOwner::from(owner);
         Ok(owner)
     }
 
     fn read(
         &mut self,
         request: &PageRequest,
-        (invoke, complete): (u32, u32),
+        (invoke, complete): (LineNumber, LineNumber),
         values: &[Value],
         applied_index: u64,
-    ) -> Result<u32, Conflict> {
+    ) -> Result<RoomReadIndex, Conflict> {
         let room = self.room(request.room_or_user);
         let replica = self.replica(request.replica);
-        let number = last_index(self.store.reads.len() + 1)?;
+        let number = checked_next_index(&self.store.reads)?;
         let mut after = request.after;
         if after == 0
             && self.store.retain_messages.is_some()
@@ -464,11 +467,11 @@ impl Loader {
     fn inbox(
         &mut self,
         request: &PageRequest,
-        (invoke, complete): (u32, u32),
+        (invoke, complete): (LineNumber, LineNumber),
         values: &[Value],
         applied_index: u64,
         cursor: u64,
-    ) -> Result<u32, Conflict> {
+    ) -> Result<InboxIndex, Conflict> {
         let user = self.user(request.room_or_user);
         let replica = self.replica(request.replica);
         let values_at = self.store.inbox_values.len();
@@ -482,6 +485,7 @@ impl Loader {
             self.store.inbox_values.push(value);
             count += 1;
         }
+        let index = checked_next_index(&self.store.inboxes)?;
         self.store.inboxes.push(Inbox {
             user,
             replica,
@@ -495,6 +499,6 @@ impl Loader {
             complete,
             consistency: request.consistency,
         });
-        last_index(self.store.inboxes.len())
+        Ok(index)
     }
 }

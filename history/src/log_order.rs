@@ -6,15 +6,13 @@ use std::collections::HashMap;
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::Store;
+use crate::typed_index::{DigestIndex, LineNumber, SendIndex};
 use crate::violations::Violations;
 
 pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
     for (room, &name) in places.rooms.iter().zip(&store.rooms) {
-        let mut last: Option<(u64, u64, u32)> = None;
-        for (seq, slot) in (1..).zip(&room.slots) {
-            if slot.log_index == 0 {
-                continue;
-            }
+        let mut last: Option<(u64, u64, LineNumber)> = None;
+        for (seq, slot) in room.acknowledged_above(0) {
             if let Some((before, index, line)) = last {
                 let lines = [line, slot.line];
                 if slot.log_index <= index {
@@ -39,8 +37,9 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
         }
     }
     // Sends are acknowledged nearly in the order of the log, so the sort is fast.
-    let mut indexes: Vec<(u64, u32)> = (0..)
-        .zip(&store.sends)
+    let mut indexes: Vec<(u64, SendIndex)> = store
+        .sends
+        .enumerate()
         .filter(|(_, send)| send.log_index > 0)
         .map(|(number, send)| (send.log_index, number))
         .collect();
@@ -50,7 +49,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
             continue;
         };
         if index == other {
-            let lines = [*a, *b].map(|send| store.sends[send as usize].complete);
+            let lines = [*a, *b].map(|send| store.sends[send].ack_line());
             found.add(Rule::OrderConflict, &lines, || {
                 format!("Two messages were acknowledged at log index {index}.")
             });
@@ -62,9 +61,9 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
 /// different replicas. A replica that agrees with itself proves little and does not count, but a
 /// difference is reported.
 pub(crate) fn digests(store: &Store, found: &mut Violations) -> u64 {
-    let mut first: HashMap<u64, usize> = HashMap::new();
+    let mut first: HashMap<u64, DigestIndex> = HashMap::new();
     let mut compared = 0;
-    for (number, digest) in store.digests.iter().enumerate() {
+    for (number, digest) in store.digests.enumerate() {
         let first = &store.digests[*first.entry(digest.log_index).or_insert(number)];
         if first.line == digest.line {
             continue;

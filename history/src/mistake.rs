@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::{Owner, Read, Send, SendOutcome, Store};
+use crate::typed_index::{LineNumber, MessageIndex, Rank, ReplicaIndex, TypedIndex};
 use crate::violations::Finding;
 
 /// A message acknowledged within this many nanoseconds before a fault may not have reached the followers.
@@ -147,10 +148,10 @@ impl Evidence<'_> {
     fn cause_of_loss(&self) -> Option<Mistake> {
         let lost = self
             .acknowledged()
-            .min_by_key(|send| self.at(send.complete))?;
+            .min_by_key(|send| self.at(send.ack_line()))?;
         let last = *self.raw.lines.last()?;
         let later = self.sent_soon_after(lost, last);
-        let is_later = |message: &u32| later.contains(message);
+        let is_later = |message: &MessageIndex| later.contains(message);
         let fresh = || {
             self.store
                 .reads
@@ -162,14 +163,14 @@ impl Evidence<'_> {
         if afterwards.any(|read| self.store.shown(read).iter().any(is_later)) {
             return Some(Mistake::Diverged);
         }
-        let restarted = self.restarted(lost.complete, last);
+        let restarted = self.restarted(lost.ack_line(), last);
         let replicas = self.store.replicas.iter().filter(|name| **name != 0);
         if 2 * restarted.len() > replicas.count() {
             return Some(Mistake::NotStored);
         }
         let time = |line| self.store.clock.time(line);
         let fault = self.store.faults_begun_before(last).next_back()?;
-        let is_old = time(fault) > time(lost.complete) + JUST_BEFORE_NS;
+        let is_old = time(fault) > time(lost.ack_line()) + JUST_BEFORE_NS;
         // A read that shows the message, or a later one, suggests that it was committed.
         let mut shown = fresh().flat_map(|read| self.store.shown(read));
         let was_read = shown.any(|message| *message == lost.message || is_later(message));
@@ -181,14 +182,14 @@ impl Evidence<'_> {
     }
 
     /// Returns the messages that the same replica has acknowledged after the lost one, until the next fault or the line `last`.
-    fn sent_soon_after(&self, lost: &Send, last: u32) -> HashSet<u32> {
+    fn sent_soon_after(&self, lost: &Send, last: LineNumber) -> HashSet<MessageIndex> {
         let store = self.store;
         let mut faults = store.faults.iter().map(|(line, _)| self.at(*line));
-        let next_fault = faults.find(|at| *at > self.at(lost.complete));
-        let soon = self.at(lost.complete)..next_fault.unwrap_or(self.at(last));
+        let next_fault = faults.find(|at| *at > self.at(lost.ack_line()));
+        let soon = self.at(lost.ack_line())..next_fault.unwrap_or(self.at(last));
         (store.sends.iter())
             .filter(|send| send.log_index > lost.log_index && send.replica == lost.replica)
-            .filter(|send| soon.contains(&self.at(send.complete)))
+            .filter(|send| soon.contains(&self.at(send.ack_line())))
             .map(|send| send.message)
             .collect()
     }
@@ -196,7 +197,7 @@ impl Evidence<'_> {
     /// Guesses why a message appears at two seqs.
     fn cause_of_duplicate(&self) -> Option<Mistake> {
         let send = self.sends().next()?;
-        let first = u64::from(self.places.seq_of[send.message as usize]);
+        let first = u64::from(self.places.seq_of[send.message]);
         let (second, page) = self.reads().find_map(|read| {
             let other = self.seqs(read, send.message).find(|seq| *seq != first)?;
             Some((other, read))
@@ -207,14 +208,15 @@ impl Evidence<'_> {
         let has_moved = if second < first {
             room.get(&first) != Some(&send.message)
         } else {
-            let distinct: HashSet<u32> = room.range(..=second).map(|(_, id)| *id).collect();
+            let distinct: HashSet<MessageIndex> =
+                room.range(..=second).map(|(_, id)| *id).collect();
             distinct.len() as u64 == second
         };
         if has_moved {
             return Some(Mistake::Diverged);
         }
         // A replay of the log repeats old messages after a restart. A write that is applied twice needs no restart.
-        let first_shown = self.places.rooms[send.room as usize].slot(first)?.line;
+        let first_shown = self.places.rooms[send.room].slot(first)?.line;
         let has_restarted = |since| !self.restarted(since, page.complete).is_empty();
         // The restart may come before any client has seen the message, and either copy may then be read first. A replay
         // repeats the whole room, so one seq is at least twice the other.
@@ -229,9 +231,9 @@ impl Evidence<'_> {
     }
 
     /// Returns the message at each seq of `page`'s room, according to the same replica's reads with no restart in between.
-    fn room_as_shown(&self, page: &Read) -> BTreeMap<u64, u32> {
+    fn room_as_shown(&self, page: &Read) -> BTreeMap<u64, MessageIndex> {
         let store = self.store;
-        let replica = store.replicas[page.replica as usize];
+        let replica = store.replicas[page.replica];
         let restarts_between = |from: &Read, to: &Read| {
             (self.restarted(from.complete, to.complete)).contains(&replica)
         };
@@ -239,8 +241,9 @@ impl Evidence<'_> {
             .filter(|read| (read.replica, read.room) == (page.replica, page.room))
             .filter(|read| !restarts_between(page, read) && !restarts_between(read, page))
             .collect();
+        let page_position = self.at(page.complete).position();
         // A snapshot can repair a running replica, so prefer the read that is nearest in time to the page.
-        reads.sort_by_key(|read| self.at(read.complete).abs_diff(self.at(page.complete)));
+        reads.sort_by_key(|read| self.at(read.complete).position().abs_diff(page_position));
         let mut room = BTreeMap::new();
         for (seq, message) in reads.into_iter().flat_map(|read| self.numbered(read)) {
             room.entry(seq).or_insert(message);
@@ -261,13 +264,13 @@ impl Evidence<'_> {
         if store.shown(read).contains(&missed.message) {
             return None;
         }
-        if [read.replica, missed.replica]
-            .map(|of| store.replicas[of as usize])
+        if [read.replica, missed.ack_replica()]
+            .map(|of| store.replicas[of])
             .contains(&0)
         {
             return Some(Mistake::UnconfirmedRead);
         }
-        if read.replica == missed.replica {
+        if read.replica == missed.ack_replica() {
             return Some(Mistake::ReadBeforeApply);
         }
         let Some(fault) = store.faults_begun_before(read.invoke).next_back() else {
@@ -277,15 +280,16 @@ impl Evidence<'_> {
         let mut all = all.filter(|send| send.ending == SendOutcome::Acknowledged);
         let before = all
             .clone()
-            .filter(|send| store.clock.before(send.complete, fault));
+            .filter(|send| store.clock.before(send.ack_line(), fault));
         let last = before.rev().take(LAST_ACKNOWLEDGEMENTS);
-        let old_leaders: HashSet<u32> = last.map(|send| send.replica).collect();
+        let old_leaders: HashSet<ReplicaIndex> = last.map(|send| send.ack_replica()).collect();
         let next = all.find(|send| store.clock.before(read.invoke, send.invoke));
-        let leads_next = next.is_some_and(|send| send.replica == read.replica);
+        let leads_next = next.is_some_and(|send| send.ack_replica() == read.replica);
         Some(if old_leaders.len() > 1 {
             // Followers forward sends, so the acknowledgements do not show who led.
             Mistake::UnconfirmedRead
-        } else if old_leaders.contains(&read.replica) && store.clock.before(fault, missed.complete)
+        } else if old_leaders.contains(&read.replica)
+            && store.clock.before(fault, missed.ack_line())
         {
             Mistake::CutOffLeaderReads
         } else if leads_next && store.clock.before(missed.invoke, fault) {
@@ -296,32 +300,32 @@ impl Evidence<'_> {
     }
 
     /// Returns the replicas that were restarted between two lines.
-    fn restarted(&self, from: u32, to: u32) -> HashSet<u64> {
+    fn restarted(&self, from: LineNumber, to: LineNumber) -> HashSet<u64> {
         let between = self.at(from)..self.at(to);
         let faults = self.store.faults.iter();
         faults
             .filter(|(line, fault)| fault.restarts() && between.contains(&self.at(*line)))
             .flat_map(|(_, fault)| match fault.replica {
                 Some(replica) => vec![replica],
-                None => self.store.replicas.clone(),
+                None => self.store.replicas.iter().copied().collect(),
             })
             .collect()
     }
 
     /// Returns the seqs at which a page shows a message.
-    fn seqs(&self, read: &Read, message: u32) -> impl Iterator<Item = u64> {
+    fn seqs(&self, read: &Read, message: MessageIndex) -> impl Iterator<Item = u64> {
         let shown = self.numbered(read);
         shown.filter_map(move |(seq, id)| (id == message).then_some(seq))
     }
 
     /// Returns the messages of a page with their seqs.
-    fn numbered(&self, read: &Read) -> impl Iterator<Item = (u64, u32)> {
+    fn numbered(&self, read: &Read) -> impl Iterator<Item = (u64, MessageIndex)> {
         (read.after.saturating_add(1)..=read.last()).zip(self.store.shown(read).iter().copied())
     }
 
     fn sends(&self) -> impl Iterator<Item = &Send> {
         self.owners().filter_map(|owner| match owner {
-            Owner::Send(number) => Some(&self.store.sends[number as usize]),
+            Owner::Send(number) => Some(&self.store.sends[number]),
             _ => None,
         })
     }
@@ -333,7 +337,7 @@ impl Evidence<'_> {
 
     fn reads(&self) -> impl Iterator<Item = &Read> {
         self.owners().filter_map(|owner| match owner {
-            Owner::Read(number) => Some(&self.store.reads[number as usize]),
+            Owner::Read(number) => Some(&self.store.reads[number]),
             _ => None,
         })
     }
@@ -343,7 +347,7 @@ impl Evidence<'_> {
     }
 
     /// Returns a line's position in the order of events.
-    fn at(&self, line: u32) -> u32 {
+    fn at(&self, line: LineNumber) -> Rank {
         self.store.clock.rank(line)
     }
 }

@@ -6,18 +6,24 @@ use std::hash::Hasher;
 use crate::entry::{EntryEvent, Outcome, Value};
 use crate::error::{Conflict, LineError};
 use crate::store::MAX_OPERATIONS;
+use crate::typed_index::{IndexVec, TypedIndex};
 
-/// Assigns indexes 0, 1, 2, … to the ids of rooms, users or replicas, in the order of their first mention.
-#[derive(Debug, Default)]
-pub(crate) struct Numbers(HashMap<u64, u32>);
+/// Assigns dense indexes to the ids of rooms, users or replicas, in the order of their first mention.
+#[derive(Debug)]
+pub(crate) struct Numbers<I>(HashMap<u64, I>);
 
-impl Numbers {
+impl<I> Default for Numbers<I> {
+    fn default() -> Self {
+        Numbers(HashMap::new())
+    }
+}
+
+impl<I: TypedIndex + Eq> Numbers<I> {
     /// Returns the index of the id `name`, and whether the id is new.
-    pub(crate) fn number(&mut self, name: u64) -> (u32, bool) {
-        // There are fewer names than lines, which are counted in 32 bits.
-        let next = self.0.len() as u32;
-        let number = *self.0.entry(name).or_insert(next);
-        (number, number == next)
+    pub(crate) fn number(&mut self, name: u64) -> (I, bool) {
+        let next = I::from_position(self.0.len());
+        let index = *self.0.entry(name).or_insert(next);
+        (index, index == next)
     }
 }
 
@@ -64,13 +70,13 @@ pub(crate) fn check_numbers(event: &EntryEvent, values: &[Value]) -> Result<(), 
     }
 }
 
-/// Returns the index of the last of `count` items.
-pub(crate) fn last_index(count: usize) -> Result<u32, Conflict> {
-    if count > MAX_OPERATIONS {
+/// Returns the index of the next item, unless there are too many.
+pub(crate) fn checked_next_index<I: TypedIndex, T>(items: &IndexVec<I, T>) -> Result<I, Conflict> {
+    if items.len() >= MAX_OPERATIONS {
         return Err(Conflict::TooMany {
             most: MAX_OPERATIONS,
             of: "operations of a kind",
         });
     }
-    Ok(count as u32 - 1)
+    Ok(items.next_index())
 }

@@ -6,7 +6,8 @@ use std::collections::HashMap;
 use crate::op::Consistency;
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{NONE, Owner, Read, Store};
+use crate::store::{Owner, Read, Store};
+use crate::typed_index::{MessageIndex, RoomIndex, RoomReadIndex};
 use crate::violations::Violations;
 
 /// The most missing messages for which the check works out whether they are lost. Further ones are reported as stale
@@ -16,10 +17,10 @@ const MAX_TRACED: usize = 1000;
 /// Records the seq at which each page shows each message, and reports the pages that are not contiguous.
 pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Violations) {
     for irregular in &store.irregular {
-        let read = &store.reads[irregular.read as usize];
+        let read = &store.reads[irregular.read];
         found.wrong_reads.insert(irregular.read);
         found.add(irregular.rule, &[read.complete], || {
-            let room = store.rooms[read.room as usize];
+            let room = store.rooms[read.room];
             format!("{} The page is from room {room}.", irregular.why)
         });
     }
@@ -33,15 +34,15 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Viol
 
 /// A fresh read that misses an acknowledged message.
 struct Missing {
-    read: u32,
+    read: RoomReadIndex,
     seq: u64,
-    message: u32,
+    message: MessageIndex,
 }
 
 /// Checks every page against the known seqs and log indexes of the messages.
 pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
     let mut missing: Vec<Missing> = Vec::new();
-    for (number, read) in (0..).zip(&store.reads) {
+    for (number, read) in store.reads.enumerate() {
         if read.applied_index < read.min_index {
             found.wrong_reads.insert(number);
             found.add(Rule::AppliedIndex, &[read.complete], || {
@@ -54,16 +55,17 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
         if read.irregular {
             continue;
         }
-        let room = &places.rooms[read.room as usize];
-        let name = store.rooms[read.room as usize];
+        let room = &places.rooms[read.room];
+        let name = store.rooms[read.room];
         let after = usize::try_from(read.after).unwrap_or(usize::MAX);
         let shown = room.slots.get(after..).unwrap_or(&[]).iter();
         let above = (read.after.saturating_add(1)..)
             .zip(shown.zip(store.shown(read)))
-            .find(|(_, (slot, message))| {
+            .filter_map(|(seq, (slot, message))| Some((seq, slot.as_ref()?, message)))
+            .find(|(_, slot, message)| {
                 slot.log_index > read.applied_index && slot.message == **message
             });
-        if let Some((seq, (slot, _))) = above {
+        if let Some((seq, slot, _)) = above {
             found.wrong_reads.insert(number);
             found.add(Rule::AppliedIndex, &[slot.line, read.complete], || {
                 format!(
@@ -77,11 +79,13 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
             continue;
         }
         let last = read.last();
-        let acked = room.first_ack(last);
-        if read.consistency.is_fresh() && acked < store.clock.rank(read.invoke) {
+        if read.consistency.is_fresh()
+            && let Some(acked) = room.first_ack(last)
+            && acked < store.clock.rank(read.invoke)
+        {
             let line = store.clock.line(acked);
             if let Owner::Send(send) = store.owner(line) {
-                let send = &store.sends[send as usize];
+                let send = &store.sends[send];
                 missing.push(Missing {
                     read: number,
                     seq: send.seq,
@@ -111,12 +115,12 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
     if missing.is_empty() {
         return;
     }
-    let mut by_room: HashMap<u32, Vec<u32>> = HashMap::new();
+    let mut by_room: HashMap<RoomIndex, Vec<RoomReadIndex>> = HashMap::new();
     for read in missing {
-        let room = store.reads[read.read as usize].room;
+        let room = store.reads[read.read].room;
         by_room.entry(room).or_default();
     }
-    for (number, read) in (0..).zip(&store.reads) {
+    for (number, read) in store.reads.enumerate() {
         if read.consistency.is_fresh()
             && !read.irregular
             && let Some(reads) = by_room.get_mut(&read.room)
@@ -124,30 +128,28 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
             reads.push(number);
         }
     }
-    let begun = |&number: &u32| store.clock.rank(store.reads[number as usize].invoke);
+    let begun = |&number: &RoomReadIndex| store.clock.rank(store.reads[number].invoke);
     for reads in by_room.values_mut() {
         reads.sort_by_key(begun);
     }
-    let mut is_lost: HashMap<u32, bool> = HashMap::new();
+    let mut is_lost: HashMap<MessageIndex, bool> = HashMap::new();
     for Missing { read, seq, message } in missing {
         let (seq, message) = (*seq, *message);
         if places.moved.contains(&message) {
             // The message exists at another seq, which is already reported as a duplicate.
             continue;
         }
-        let page = &store.reads[*read as usize];
-        let name = store.rooms[page.room as usize];
-        let ack = places.rooms[page.room as usize]
-            .slot(seq)
-            .map_or(NONE, |slot| slot.line);
-        let room: &[u32] = if is_lost.len() < MAX_TRACED {
+        let page = &store.reads[*read];
+        let name = store.rooms[page.room];
+        let ack = places.rooms[page.room].slot(seq).map(|slot| slot.line);
+        let room: &[RoomReadIndex] = if is_lost.len() < MAX_TRACED {
             &by_room[&page.room]
         } else {
             &[]
         };
         let lost = *is_lost.entry(message).or_insert_with(|| {
             let last = room.iter().rev().find_map(|&number| {
-                let read = &store.reads[number as usize];
+                let read = &store.reads[number];
                 let at = seq.checked_sub(read.after.saturating_add(1));
                 let shown = at.and_then(|at| store.shown(read).get(usize::try_from(at).ok()?));
                 match (at, shown) {
@@ -162,14 +164,8 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
             last == Some(false)
         });
         if lost {
-            found.add_once(Rule::Lost, message, &[ack, page.complete], || {
-                let more = places.rooms[page.room as usize]
-                    .slots
-                    .get(usize::try_from(page.last()).unwrap_or(usize::MAX)..)
-                    .unwrap_or(&[])
-                    .iter()
-                    .filter(|slot| slot.log_index > 0)
-                    .count();
+            found.add_once(Rule::Lost, message, &[ack, Some(page.complete)], || {
+                let more = places.rooms[page.room].acknowledged_above(page.last()).count();
                 format!(
                     "A message was acknowledged at seq {seq} of room {name}, but is lost: {} that began \
                      afterwards misses it. ({more} acknowledged messages are above seq {}, where that read \
@@ -179,7 +175,7 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
                 )
             });
         } else {
-            found.add(Rule::StaleRead, &[ack, page.complete], || {
+            found.add(Rule::StaleRead, &[ack, Some(page.complete)], || {
                 format!(
                     "{} of room {name} misses seq {seq}, which was acknowledged before it began.",
                     capitalized(read_name(page.consistency))
@@ -191,12 +187,12 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
 
 /// Whether a read may only lag behind a message that another replica has acknowledged: its state ends before the message's
 /// log index, and no replica was restarted in between. Such a read does not show that the message is gone.
-fn is_behind(store: &Store, read: &Read, message: u32) -> bool {
-    let send = &store.sends[store.sent_by[message as usize] as usize];
+fn is_behind(store: &Store, read: &Read, message: MessageIndex) -> bool {
+    let send = store.send_of(message);
     let is_between =
-        |line| store.clock.before(send.complete, line) && store.clock.before(line, read.complete);
+        |line| store.clock.before(send.ack_line(), line) && store.clock.before(line, read.complete);
     let mut faults = store.faults.iter();
-    let is_other = store.replicas[send.replica as usize] != 0 && send.replica != read.replica;
+    let is_other = store.replicas[send.ack_replica()] != 0 && send.ack_replica() != read.replica;
     is_other
         && read.applied_index < send.log_index
         && !faults.any(|(line, fault)| fault.restarts() && is_between(*line))

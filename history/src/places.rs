@@ -3,44 +3,52 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::rule::Rule;
-use crate::store::{NONE, SendOutcome, Store};
+use crate::store::{SendOutcome, Store};
+use crate::typed_index::{IndexVec, LineNumber, MessageIndex, Rank, RoomIndex};
 use crate::violations::Violations;
 
-/// What is known about one seq of a room.
+/// The message at one seq of a room.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Slot {
-    /// The message, or [`NONE`] while there is no evidence of one.
-    pub(crate) message: u32,
+    pub(crate) message: MessageIndex,
     /// The first line that shows the message at this seq.
-    pub(crate) line: u32,
+    pub(crate) line: LineNumber,
     /// The message's log index if its send was acknowledged, else 0.
     pub(crate) log_index: u64,
 }
-
-const EMPTY: Slot = Slot {
-    message: NONE,
-    line: NONE,
-    log_index: 0,
-};
 
 /// A room's messages by seq.
 #[derive(Debug, Default)]
 pub(crate) struct Room {
     /// The message with seq n is at position n − 1. There are as many slots as messages sent to the
-    /// room.
-    pub(crate) slots: Vec<Slot>,
+    /// room. A slot is empty while there is no evidence of its message.
+    pub(crate) slots: Vec<Option<Slot>>,
     /// At position n, the least acknowledged log index of all seqs above n; `u64::MAX` if there is
     /// none. The values never fall.
     least_index: Vec<u64>,
-    /// At position n, the rank of the first acknowledgement of a seq above n; [`NONE`] if there is
-    /// none. The values never fall.
-    first_ack: Vec<u32>,
+    /// At position n, the rank of the first acknowledgement of a seq above n, if there is one.
+    /// The values never fall.
+    first_ack: Vec<Option<Rank>>,
 }
 
 impl Room {
     pub(crate) fn slot(&self, seq: u64) -> Option<&Slot> {
         let at = usize::try_from(seq.checked_sub(1)?).ok()?;
-        self.slots.get(at)
+        self.slots.get(at)?.as_ref()
+    }
+
+    /// Returns the known messages above a seq, with their seqs.
+    pub(crate) fn known_above(&self, seq: u64) -> impl Iterator<Item = (u64, &Slot)> {
+        let at = usize::try_from(seq).unwrap_or(usize::MAX);
+        let slots = self.slots.get(at..).unwrap_or(&[]);
+        (seq + 1..)
+            .zip(slots)
+            .filter_map(|(seq, slot)| Some((seq, slot.as_ref()?)))
+    }
+
+    /// Returns the acknowledged messages above a seq, with their seqs.
+    pub(crate) fn acknowledged_above(&self, seq: u64) -> impl Iterator<Item = (u64, &Slot)> {
+        self.known_above(seq).filter(|(_, slot)| slot.log_index > 0)
     }
 
     /// Returns the least acknowledged log index above a seq; `u64::MAX` if there is none.
@@ -51,12 +59,9 @@ impl Room {
             .map_or(u64::MAX, |&index| index)
     }
 
-    /// Returns the rank of the first acknowledgement above a seq; [`NONE`] if there is none.
-    pub(crate) fn first_ack(&self, seq: u64) -> u32 {
-        usize::try_from(seq)
-            .ok()
-            .and_then(|seq| self.first_ack.get(seq))
-            .map_or(NONE, |&rank| rank)
+    /// Returns the rank of the first acknowledgement above a seq.
+    pub(crate) fn first_ack(&self, seq: u64) -> Option<Rank> {
+        *self.first_ack.get(usize::try_from(seq).ok()?)?
     }
 
     /// Returns the highest seq that was acknowledged with a log index of at most `log_index`; 0 if
@@ -69,22 +74,23 @@ impl Room {
     /// Returns the lowest seq above `seq` that was acknowledged with a log index of at most
     /// `log_index`.
     pub(crate) fn first_applied(&self, seq: u64, log_index: u64) -> Option<(u64, &Slot)> {
-        let at = usize::try_from(seq).ok()?;
-        (seq + 1..)
-            .zip(self.slots.get(at..)?)
-            .find(|(_, slot)| slot.log_index > 0 && slot.log_index <= log_index)
+        self.acknowledged_above(seq)
+            .find(|(_, slot)| slot.log_index <= log_index)
     }
 
     fn compute_suffix_minima(&mut self, store: &Store) {
         let count = self.slots.len();
         self.least_index = vec![u64::MAX; count];
-        self.first_ack = vec![NONE; count];
-        let (mut least, mut first) = (u64::MAX, NONE);
+        self.first_ack = vec![None; count];
+        let mut least = u64::MAX;
+        let mut first: Option<Rank> = None;
         for (at, slot) in self.slots.iter().enumerate().rev() {
-            if slot.log_index > 0 {
+            if let Some(slot) = slot
+                && slot.log_index > 0
+            {
                 least = least.min(slot.log_index);
-                let send = &store.sends[store.sent_by[slot.message as usize] as usize];
-                first = first.min(store.clock.rank(send.complete));
+                let rank = store.clock.rank(store.send_of(slot.message).ack_line());
+                first = Some(first.map_or(rank, |first| first.min(rank)));
             }
             self.least_index[at] = least;
             self.first_ack[at] = first;
@@ -95,37 +101,37 @@ impl Room {
 /// Two messages that answers show at the same seq of a room.
 #[derive(Debug)]
 struct Conflict {
-    room: u32,
+    room: RoomIndex,
     seq: u64,
-    messages: [u32; 2],
-    lines: [u32; 2],
+    messages: [MessageIndex; 2],
+    lines: [LineNumber; 2],
 }
 
 #[derive(Debug)]
 pub(crate) struct Places {
-    pub(crate) rooms: Vec<Room>,
+    pub(crate) rooms: IndexVec<RoomIndex, Room>,
     /// The seq of each message; 0 until an answer shows its seq.
-    pub(crate) seq_of: Vec<u32>,
+    pub(crate) seq_of: IndexVec<MessageIndex, u32>,
     /// Whether any page shows the message.
-    pub(crate) seen: Vec<bool>,
+    pub(crate) seen: IndexVec<MessageIndex, bool>,
     /// The messages that have a second seq.
-    pub(crate) moved: HashSet<u32>,
+    pub(crate) moved: HashSet<MessageIndex>,
     /// The rooms and seqs at which an answer shows an impossible message. These are reported already, and not again as gaps.
-    pub(crate) misfilled: HashSet<(u32, u64)>,
-    conflicts: HashMap<(u32, u64, u32), Conflict>,
+    pub(crate) misfilled: HashSet<(RoomIndex, u64)>,
+    conflicts: HashMap<(RoomIndex, u64, MessageIndex), Conflict>,
 }
 
 impl Places {
     /// Places each acknowledged message at the seq that its acknowledgement names.
     pub(crate) fn of_acknowledged(store: &Store, found: &mut Violations) -> Self {
         let rooms = store.sends_to.iter().map(|&sends| Room {
-            slots: vec![EMPTY; sends as usize],
+            slots: vec![None; sends as usize],
             ..Room::default()
         });
         let mut places = Places {
             rooms: rooms.collect(),
-            seq_of: vec![0; store.sent_by.len()],
-            seen: vec![false; store.sent_by.len()],
+            seq_of: vec![0; store.sent_by.len()].into(),
+            seen: vec![false; store.sent_by.len()].into(),
             moved: HashSet::new(),
             misfilled: HashSet::new(),
             conflicts: HashMap::new(),
@@ -140,10 +146,11 @@ impl Places {
                 send.room,
                 send.seq,
                 send.message,
-                send.complete,
+                send.ack_line(),
             ) {
                 let at = send.seq as usize - 1;
-                places.rooms[send.room as usize].slots[at].log_index = send.log_index;
+                let slot = places.rooms[send.room].slots[at].as_mut();
+                slot.expect("`put` filled the slot").log_index = send.log_index;
             }
         }
         places
@@ -154,11 +161,11 @@ impl Places {
         &mut self,
         store: &Store,
         found: &mut Violations,
-        (room, seq): (u32, u64),
-        message: u32,
-        lines: (u32, u32),
+        (room, seq): (RoomIndex, u64),
+        message: MessageIndex,
+        lines: (LineNumber, LineNumber),
     ) {
-        self.seen[message as usize] = true;
+        self.seen[message] = true;
         let fits = may_show(store, found, room, message, lines)
             && self.put(store, found, room, seq, message, lines.1);
         if !fits {
@@ -171,21 +178,23 @@ impl Places {
         &mut self,
         store: &Store,
         found: &mut Violations,
-        room: u32,
+        room: RoomIndex,
         seq: u64,
-        message: u32,
-        line: u32,
+        message: MessageIndex,
+        line: LineNumber,
     ) -> bool {
-        let name = store.rooms[room as usize];
-        let at = u64::from(self.seq_of[message as usize]);
+        let name = store.rooms[room];
+        let at = u64::from(self.seq_of[message]);
         if at == seq {
             return true;
         }
-        let slots = &mut self.rooms[room as usize].slots;
+        let slots = &mut self.rooms[room].slots;
         if at != 0 {
             self.moved.insert(message);
-            let first = slots[at as usize - 1].line;
-            let sent = store.sends[store.sent_by[message as usize] as usize].invoke;
+            let first = slots[at as usize - 1]
+                .expect("the message is at this seq")
+                .line;
+            let sent = store.send_of(message).invoke;
             found.add_once(Rule::Duplicate, message, &[sent, first, line], || {
                 format!("A message appears twice in room {name}: seq {at} and seq {seq}.")
             });
@@ -204,7 +213,7 @@ impl Places {
             });
             return false;
         };
-        if slot.message != NONE {
+        if let Some(slot) = slot {
             let conflict = Conflict {
                 room,
                 seq,
@@ -216,10 +225,13 @@ impl Places {
                 .or_insert(conflict);
             return false;
         }
-        slot.message = message;
-        slot.line = line;
+        *slot = Some(Slot {
+            message,
+            line,
+            log_index: 0,
+        });
         // A room has fewer messages than the history has lines.
-        self.seq_of[message as usize] = seq as u32;
+        self.seq_of[message] = seq as u32;
         true
     }
 
@@ -235,15 +247,13 @@ impl Places {
                 messages,
                 lines,
             } = conflict;
-            let name = store.rooms[room as usize];
-            let acknowledged = |message: u32| {
-                let send = store.sent_by[message as usize];
-                send != NONE && store.sends[send as usize].ending == SendOutcome::Acknowledged
+            let name = store.rooms[room];
+            let acknowledged = |message: MessageIndex| {
+                let send = store.sent_by[message];
+                send.is_some_and(|send| store.sends[send].ending == SendOutcome::Acknowledged)
             };
             let gone = |n: usize| {
-                acknowledged(messages[n])
-                    && !self.seen[messages[n] as usize]
-                    && self.seen[messages[1 - n] as usize]
+                acknowledged(messages[n]) && !self.seen[messages[n]] && self.seen[messages[1 - n]]
             };
             if let Some(n) = [0, 1].into_iter().find(|&n| gone(n)) {
                 found.add_once(Rule::Lost, messages[n], &lines, || {
@@ -258,7 +268,7 @@ impl Places {
                 });
             }
         }
-        for room in &mut self.rooms {
+        for room in self.rooms.iter_mut() {
             room.compute_suffix_minima(store);
         }
     }
@@ -268,22 +278,21 @@ impl Places {
 fn may_show(
     store: &Store,
     found: &mut Violations,
-    room: u32,
-    message: u32,
-    (invoke, complete): (u32, u32),
+    room: RoomIndex,
+    message: MessageIndex,
+    (invoke, complete): (LineNumber, LineNumber),
 ) -> bool {
-    let name = store.rooms[room as usize];
-    let sent_by = store.sent_by[message as usize];
-    if sent_by == NONE {
+    let name = store.rooms[room];
+    let Some(sent_by) = store.sent_by[message] else {
         found.add_once(Rule::Phantom, message, &[complete], || {
             format!("A page shows a message in room {name} that was never sent.")
         });
         return false;
-    }
-    let send = &store.sends[sent_by as usize];
+    };
+    let send = &store.sends[sent_by];
     if send.room != room {
         found.add_once(Rule::Phantom, message, &[send.invoke, complete], || {
-            let other = store.rooms[send.room as usize];
+            let other = store.rooms[send.room];
             format!("A page shows a message in room {name} that was sent to room {other}.")
         });
         return false;

@@ -7,7 +7,8 @@ use crate::op::Consistency;
 use crate::pages::{capitalized, read_name};
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{NONE, Owner, Read, Send, SendOutcome, Store};
+use crate::store::{Owner, Read, Send, SendOutcome, Store};
+use crate::typed_index::{IndexVec, LineNumber, ReplicaIndex, RoomIndex, RoomReadIndex, SendIndex};
 use crate::verdict::{Percentiles, Staleness};
 use crate::violations::Violations;
 
@@ -15,18 +16,22 @@ use crate::violations::Violations;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Claim {
     pub(crate) log_index: u64,
-    pub(crate) line: u32,
+    /// None for the empty log, which needs no evidence.
+    pub(crate) line: Option<LineNumber>,
 }
 
 const NOTHING: Claim = Claim {
     log_index: 0,
-    line: NONE,
+    line: None,
 };
 
 impl Claim {
-    fn raise(&mut self, log_index: u64, line: u32) {
+    fn raise(&mut self, log_index: u64, line: LineNumber) {
         if log_index > self.log_index {
-            *self = Claim { log_index, line };
+            *self = Claim {
+                log_index,
+                line: Some(line),
+            };
         }
     }
 }
@@ -35,19 +40,19 @@ impl Claim {
 #[derive(Debug, Default)]
 pub(crate) struct SweepResult {
     /// For each send of unknown outcome, the greatest log index that was known before the send began.
-    pub(crate) before: HashMap<u32, Claim>,
+    pub(crate) before: HashMap<SendIndex, Claim>,
     pub(crate) staleness: Staleness,
     pub(crate) longest_outage_ns: u64,
 }
 
 /// An answered read or inbox, reduced to its claim about the log.
 struct Page {
-    number: u32,
-    is_read: bool,
-    replica: u32,
+    /// None for an inbox.
+    read: Option<RoomReadIndex>,
+    replica: ReplicaIndex,
     applied_index: u64,
-    invoke: u32,
-    complete: u32,
+    invoke: LineNumber,
+    complete: LineNumber,
     consistency: Consistency,
 }
 
@@ -65,13 +70,13 @@ struct Sweep<'a> {
     sent: Claim,
     read: Claim,
     digest: Claim,
-    replicas: Vec<Replica>,
-    /// For each open local read or inbox, the state of its replica when it began.
-    open: HashMap<(bool, u32), Replica>,
+    replicas: IndexVec<ReplicaIndex, Replica>,
+    /// For the invocation of each open local read or inbox, the state of its replica at that time.
+    open: HashMap<LineNumber, Replica>,
     /// The highest acknowledged seq of each room so far.
-    acknowledged: Vec<u64>,
-    before: HashMap<u32, Claim>,
-    behind: [Vec<u32>; 3],
+    acknowledged: IndexVec<RoomIndex, u64>,
+    before: HashMap<SendIndex, Claim>,
+    staleness: StalenessSamples,
     outage: Outage,
 }
 
@@ -87,26 +92,24 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
         sent: NOTHING,
         read: NOTHING,
         digest: NOTHING,
-        replicas: vec![replica; store.replicas.len()],
+        replicas: vec![replica; store.replicas.len()].into(),
         open: HashMap::new(),
-        acknowledged: vec![0; store.rooms.len()],
+        acknowledged: vec![0; store.rooms.len()].into(),
         before: HashMap::new(),
-        behind: Default::default(),
+        staleness: StalenessSamples::default(),
         outage: Outage::default(),
     };
-    for rank in 1..=store.clock.lines() {
-        let line = store.clock.line(rank);
+    for line in store.clock.lines() {
         match store.owner(line) {
             Owner::Nothing => {}
             Owner::Send(number) => sweep.send(number, line),
             Owner::Read(number) => {
-                let read = &store.reads[number as usize];
+                let read = &store.reads[number];
                 if line == read.invoke && read.consistency == Consistency::Local {
                     sweep.record_staleness(read);
                 }
                 let page = Page {
-                    number,
-                    is_read: true,
+                    read: Some(number),
                     replica: read.replica,
                     applied_index: read.applied_index,
                     invoke: read.invoke,
@@ -116,10 +119,9 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
                 sweep.page(&page, line);
             }
             Owner::Inbox(number) => {
-                let inbox = &store.inboxes[number as usize];
+                let inbox = &store.inboxes[number];
                 let page = Page {
-                    number,
-                    is_read: false,
+                    read: None,
                     replica: inbox.replica,
                     applied_index: inbox.applied_index,
                     invoke: inbox.invoke,
@@ -129,40 +131,34 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
                 sweep.page(&page, line);
             }
             Owner::Fault(number) => {
-                let (_, fault) = &store.faults[number as usize];
+                let (_, fault) = &store.faults[number];
                 if fault.restarts() {
                     sweep.restart(fault.replica);
                 }
             }
             Owner::Digest(number) => {
-                let index = store.digests[number as usize].log_index;
+                let index = store.digests[number].log_index;
                 sweep.digest.raise(index, line);
             }
         }
     }
-    let [messages, log_entries, milliseconds] = sweep.behind;
     SweepResult {
         before: sweep.before,
-        staleness: Staleness {
-            reads: messages.len() as u64,
-            messages: percentiles(messages),
-            log_entries: percentiles(log_entries),
-            milliseconds: percentiles(milliseconds),
-        },
+        staleness: sweep.staleness.summarize(),
         longest_outage_ns: sweep.outage.longest_ns,
     }
 }
 
 impl Sweep<'_> {
-    fn send(&mut self, number: u32, line: u32) {
-        let send = &self.store.sends[number as usize];
+    fn send(&mut self, number: SendIndex, line: LineNumber) {
+        let send = &self.store.sends[number];
         let now = self.store.clock.time(line);
         if line != send.invoke {
             let acknowledged = send.ending == SendOutcome::Acknowledged;
             self.outage.ended(now, acknowledged);
             if acknowledged {
                 self.sent.raise(send.log_index, line);
-                let highest = &mut self.acknowledged[send.room as usize];
+                let highest = &mut self.acknowledged[send.room];
                 *highest = send.seq.max(*highest);
             }
             return;
@@ -181,12 +177,12 @@ impl Sweep<'_> {
 
     /// At the invocation of a send that is acknowledged later, checks that its log index is above all indexes known so far.
     fn check_acknowledged_send(&mut self, send: &Send) {
-        let room = self.store.rooms[send.room as usize];
+        let room = self.store.rooms[send.room];
         let (seq, index) = (send.seq, send.log_index);
         let found = &mut *self.found;
         if self.sent.log_index > index {
             let Claim { log_index, line } = self.sent;
-            found.add(Rule::RealTimeOrder, &[line, send.invoke], || {
+            found.add(Rule::RealTimeOrder, &[line, Some(send.invoke)], || {
                 format!(
                     "Seq {seq} of room {room} is at log index {index}, before a message at log \
                          index {log_index} that was acknowledged before it was sent."
@@ -194,7 +190,7 @@ impl Sweep<'_> {
             });
         } else if self.read.log_index >= index {
             let Claim { log_index, line } = self.read;
-            found.add_once(Rule::FutureRead, send.message, &[line, send.invoke], || {
+            found.add_once(Rule::FutureRead, send.message, &[line, Some(send.invoke)], || {
                 format!(
                     "Seq {seq} of room {room} is at log index {index}, but a read was served at applied \
                          index {log_index} before it was sent."
@@ -202,7 +198,7 @@ impl Sweep<'_> {
             });
         } else if self.digest.log_index >= index {
             let Claim { log_index, line } = self.digest;
-            found.add(Rule::AppliedIndex, &[line, send.invoke], || {
+            found.add(Rule::AppliedIndex, &[line, Some(send.invoke)], || {
                 format!(
                     "Seq {seq} of room {room} is at log index {index}, but a replica had \
                          applied log index {log_index} before it was sent."
@@ -211,23 +207,25 @@ impl Sweep<'_> {
         }
     }
 
-    fn page(&mut self, page: &Page, line: u32) {
+    fn page(&mut self, page: &Page, line: LineNumber) {
         let local = page.consistency == Consistency::Local;
-        let key = (page.is_read, page.number);
         if line == page.invoke {
             if local {
-                self.open.insert(key, self.replicas[page.replica as usize]);
-            } else if !(page.is_read && self.found.wrong_reads.contains(&page.number)) {
+                self.open.insert(page.invoke, self.replicas[page.replica]);
+            } else if !page
+                .read
+                .is_some_and(|read| self.found.wrong_reads.contains(&read))
+            {
                 self.check_fresh_read(page);
             }
             return;
         }
         self.read.raise(page.applied_index, line);
-        let Some(began) = self.open.remove(&key) else {
+        let Some(began) = self.open.remove(&page.invoke) else {
             return;
         };
-        let name = self.store.replicas[page.replica as usize];
-        let replica = &mut self.replicas[page.replica as usize];
+        let name = self.store.replicas[page.replica];
+        let replica = &mut self.replicas[page.replica];
         // Skip the check if the replica is unknown (id 0), or was restarted during the read.
         if name == 0 || replica.starts != began.starts {
             return;
@@ -237,7 +235,7 @@ impl Sweep<'_> {
         if page.applied_index < log_index {
             let applied = page.applied_index;
             self.found
-                .add(Rule::BackwardsRead, &[line, page.complete], || {
+                .add(Rule::BackwardsRead, &[line, Some(page.complete)], || {
                     format!(
                         "Replica {name} serves a local read at applied index {applied}, after it had served \
                          one at {log_index}, with no restart in between."
@@ -253,7 +251,7 @@ impl Sweep<'_> {
         let found = &mut *self.found;
         if applied < self.sent.log_index {
             let Claim { log_index, line } = self.sent;
-            found.add(Rule::AppliedIndex, &[line, page.complete], || {
+            found.add(Rule::AppliedIndex, &[line, Some(page.complete)], || {
                 format!(
                     "{} is served at applied index {applied}, but log index {log_index} was acknowledged \
                          before it began.",
@@ -262,7 +260,7 @@ impl Sweep<'_> {
             });
         } else if applied < self.read.log_index {
             let Claim { log_index, line } = self.read;
-            found.add(Rule::BackwardsRead, &[line, page.complete], || {
+            found.add(Rule::BackwardsRead, &[line, Some(page.complete)], || {
                 format!(
                     "{} is served at applied index {applied}, but another read was served at {log_index} \
                          before it began.",
@@ -271,7 +269,7 @@ impl Sweep<'_> {
             });
         } else if applied < self.digest.log_index {
             let Claim { log_index, line } = self.digest;
-            found.add(Rule::AppliedIndex, &[line, page.complete], || {
+            found.add(Rule::AppliedIndex, &[line, Some(page.complete)], || {
                 format!(
                     "{} is served at applied index {applied}, but a replica had applied log index \
                          {log_index} before it began.",
@@ -291,27 +289,49 @@ impl Sweep<'_> {
     }
 
     fn record_staleness(&mut self, read: &Read) {
-        let room = &self.places.rooms[read.room as usize];
+        let room = &self.places.rooms[read.room];
         let shown = if read.count > 0 { read.last() } else { 0 };
         let visible = room.applied_at(read.applied_index).max(shown);
         let (now, rank) = (
             self.store.clock.time(read.invoke),
             self.store.clock.rank(read.invoke),
         );
-        let missing = self.acknowledged[read.room as usize].saturating_sub(visible);
+        let missing = self.acknowledged[read.room].saturating_sub(visible);
         let entries = self.sent.log_index.saturating_sub(read.applied_index);
         let acked = room.first_ack(visible);
-        let since = if acked < rank {
+        let since = if let Some(acked) = acked
+            && acked < rank
+        {
             now - self.store.clock.time(self.store.clock.line(acked))
         } else {
             0
         };
-        for (all, behind) in self
-            .behind
-            .iter_mut()
-            .zip([missing, entries, since / 1_000_000])
-        {
-            all.push(u32::try_from(behind).unwrap_or(u32::MAX));
+        self.staleness.push(missing, entries, since / 1_000_000);
+    }
+}
+
+/// How far each local read was behind, in the units of [`Staleness`]. Samples saturate at 32 bits to save memory.
+#[derive(Debug, Default)]
+struct StalenessSamples {
+    messages: Vec<u32>,
+    log_entries: Vec<u32>,
+    milliseconds: Vec<u32>,
+}
+
+impl StalenessSamples {
+    fn push(&mut self, messages: u64, log_entries: u64, milliseconds: u64) {
+        let saturate = |sample| u32::try_from(sample).unwrap_or(u32::MAX);
+        self.messages.push(saturate(messages));
+        self.log_entries.push(saturate(log_entries));
+        self.milliseconds.push(saturate(milliseconds));
+    }
+
+    fn summarize(self) -> Staleness {
+        Staleness {
+            reads: self.messages.len() as u64,
+            messages: percentiles(self.messages),
+            log_entries: percentiles(self.log_entries),
+            milliseconds: percentiles(self.milliseconds),
         }
     }
 }

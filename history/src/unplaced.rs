@@ -15,11 +15,12 @@ mod graph;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use self::graph::{Cause, IndexBound, Node, Unplaced};
+use self::graph::{Cause, Edge, IndexBound, Node, Unplaced};
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{NONE, Owner, SendOutcome, Store};
+use crate::store::{Owner, SendOutcome, Store};
 use crate::sweep::SweepResult;
+use crate::typed_index::{IndexVec, LineNumber, RoomIndex, SendIndex};
 use crate::violations::Violations;
 
 /// Checks the messages without a known log index. Returns how many of them must exist although no page shows them.
@@ -33,7 +34,7 @@ pub(crate) fn judge(
         store,
         places,
         nodes: Vec::new(),
-        of_room: Vec::new(),
+        of_room: IndexVec::default(),
         edges: Vec::new(),
     };
     unplaced.collect_nodes(swept, found);
@@ -62,56 +63,53 @@ impl Unplaced<'_> {
     /// the earliest unused send of unknown outcome to its room, in the order of invocations.
     fn collect_nodes(&mut self, swept: &SweepResult, found: &mut Violations) {
         let store = self.store;
-        let mut unknown: HashMap<u32, Vec<u32>> = HashMap::new();
-        for (number, send) in (0..).zip(&store.sends) {
-            if send.ending == SendOutcome::Unknown && self.places.seq_of[send.message as usize] == 0
-            {
+        let mut unknown: HashMap<RoomIndex, Vec<SendIndex>> = HashMap::new();
+        for (number, send) in store.sends.enumerate() {
+            if send.ending == SendOutcome::Unknown && self.places.seq_of[send.message] == 0 {
                 unknown.entry(send.room).or_default().push(number);
             }
         }
         for sends in unknown.values_mut() {
-            sends.sort_by_key(|&send| store.clock.rank(store.sends[send as usize].invoke));
+            sends.sort_by_key(|&send| store.clock.rank(store.sends[send].invoke));
         }
-        for (number, room) in (0..).zip(&self.places.rooms) {
+        for (number, room) in self.places.rooms.enumerate() {
             let from = self.nodes.len();
             let top = room
                 .slots
                 .iter()
-                .rposition(|slot| slot.message != NONE)
+                .rposition(Option::is_some)
                 .map_or(0, |at| at + 1);
             let mut unseen = unknown.remove(&number).unwrap_or_default().into_iter();
             for (seq, slot) in (1..).zip(&room.slots[..top]) {
-                if slot.log_index > 0 {
+                if slot.is_some_and(|slot| slot.log_index > 0) {
                     continue;
                 }
-                let seen = slot.message != NONE;
+                let seen = slot.is_some();
                 if !seen && self.places.misfilled.contains(&(number, seq)) {
                     continue;
                 }
-                let send = if seen {
-                    Some(store.sent_by[slot.message as usize])
-                } else {
-                    unseen.next()
+                let send = match slot {
+                    Some(slot) => store.sent_by[slot.message],
+                    None => unseen.next(),
                 };
                 let Some(send) = send else {
-                    let above = room.slots[seq as usize..]
-                        .iter()
-                        .zip(seq + 1..)
-                        .find(|(slot, _)| slot.message != NONE);
-                    let (line, above) = above.map_or((NONE, 0), |(slot, seq)| (slot.line, seq));
-                    found.add(Rule::Gap, &[line], || {
+                    let next = room.known_above(seq).next();
+                    let (above, slot) = next.expect("the message at seq `top` is known");
+                    found.add(Rule::Gap, &[slot.line], || {
                         format!(
                             "Seq {seq} of room {} is missing: seq {above} exists, and no message of unknown \
                              outcome is left that could be below it.",
-                            store.rooms[number as usize]
+                            store.rooms[number]
                         )
                     });
                     break;
                 };
-                let mut least = IndexBound::new(1, NONE, Cause::Free);
-                if let Some(before) = swept.before.get(&send) {
+                let mut least = IndexBound::free(1);
+                if let Some(before) = swept.before.get(&send)
+                    && let Some(line) = before.line
+                {
                     let after = before.log_index.saturating_add(1);
-                    least.raise(IndexBound::new(after, before.line, Cause::RealTime));
+                    least.raise(IndexBound::new(after, line, Cause::RealTime));
                 }
                 self.nodes.push(Node {
                     room: number,
@@ -119,7 +117,7 @@ impl Unplaced<'_> {
                     send,
                     unseen: !seen,
                     least,
-                    greatest: IndexBound::new(u64::MAX, NONE, Cause::Free),
+                    greatest: IndexBound::free(u64::MAX),
                 });
             }
             self.of_room.push(from..self.nodes.len());
@@ -127,33 +125,34 @@ impl Unplaced<'_> {
     }
 
     /// Returns the ordering constraints from inboxes and rooms as edges, sorted by the earlier node.
-    fn all_edges(&self) -> Vec<(usize, usize, u32)> {
+    fn all_edges(&self) -> Vec<Edge> {
         let mut edges = self.edges.clone();
         for range in &self.of_room {
-            edges.extend(range.clone().skip(1).map(|at| (at - 1, at, NONE)));
+            edges.extend(range.clone().skip(1).map(|at| Edge {
+                from: at - 1,
+                to: at,
+                line: None,
+            }));
         }
-        edges.sort_unstable();
-        edges.dedup_by_key(|&mut (from, to, _)| (from, to));
+        // Among parallel edges, keep one that has a line to show in an explanation.
+        edges.sort_unstable_by_key(|edge| (edge.from, edge.to, edge.line.is_none(), edge.line));
+        edges.dedup_by_key(|edge| (edge.from, edge.to));
         edges
     }
 
     /// Sorts the nodes topologically by the edges from rooms and inboxes. Returns none and reports the violation if the
     /// edges form a cycle.
-    fn sort_nodes(
-        &self,
-        edges: &[(usize, usize, u32)],
-        found: &mut Violations,
-    ) -> Option<Vec<usize>> {
+    fn sort_nodes(&self, edges: &[Edge], found: &mut Violations) -> Option<Vec<usize>> {
         let count = self.nodes.len();
         let mut waits_for = vec![0_u32; count];
-        for &(_, to, _) in edges {
+        for &Edge { to, .. } in edges {
             waits_for[to] += 1;
         }
         let mut order: Vec<usize> = (0..count).filter(|&at| waits_for[at] == 0).collect();
         let mut done = 0;
         while let Some(&at) = order.get(done) {
             done += 1;
-            for &(_, to, _) in edges_from(edges, at) {
+            for &Edge { to, .. } in edges_from(edges, at) {
                 waits_for[to] -= 1;
                 if waits_for[to] == 0 {
                     order.push(to);
@@ -163,10 +162,10 @@ impl Unplaced<'_> {
         if order.len() == count {
             return Some(order);
         }
-        let mut lines: Vec<u32> = edges
+        let mut lines: Vec<LineNumber> = edges
             .iter()
-            .filter(|&&(from, to, line)| line != NONE && waits_for[from] > 0 && waits_for[to] > 0)
-            .map(|&(_, _, line)| line)
+            .filter(|edge| waits_for[edge.from] > 0 && waits_for[edge.to] > 0)
+            .filter_map(|edge| edge.line)
             .collect();
         lines.truncate(4);
         found.add(Rule::InboxOrder, &lines, || {
@@ -176,16 +175,16 @@ impl Unplaced<'_> {
     }
 
     /// Tightens the bounds along the edges, because a later node must have a higher log index.
-    fn propagate(&mut self, edges: &[(usize, usize, u32)], order: &[usize]) {
+    fn propagate(&mut self, edges: &[Edge], order: &[usize]) {
         for &at in order {
             let mut bound = self.nodes[at].least;
             bound.index = bound.index.saturating_add(1);
-            for &(_, to, _) in edges_from(edges, at) {
+            for &Edge { to, .. } in edges_from(edges, at) {
                 self.nodes[to].least.raise(bound);
             }
         }
         for &at in order.iter().rev() {
-            for &(_, to, _) in edges_from(edges, at) {
+            for &Edge { to, .. } in edges_from(edges, at) {
                 let mut bound = self.nodes[to].greatest;
                 bound.index = bound.index.saturating_sub(1);
                 self.nodes[at].greatest.lower(bound);
@@ -200,11 +199,11 @@ impl Unplaced<'_> {
             if node.least.index <= node.greatest.index || !reported.insert(node.room) {
                 continue;
             }
-            let send = &self.store.sends[node.send as usize];
+            let send = &self.store.sends[node.send];
             let rule = self.rule(node);
-            let lines = [send.invoke, node.least.line, node.greatest.line];
+            let lines = [Some(send.invoke), node.least.line, node.greatest.line];
             found.add_once(rule, send.message, &lines, || {
-                let room = self.store.rooms[node.room as usize];
+                let room = self.store.rooms[node.room];
                 let what = if node.unseen {
                     "which no read shows, and which only a send of unknown outcome could fill,"
                 } else { "whose send was not acknowledged," };
@@ -230,10 +229,11 @@ impl Unplaced<'_> {
             (Cause::NotInInbox, _) | (_, Cause::NotInInbox) => Rule::InboxMissing,
             (Cause::Inbox, _) | (_, Cause::Inbox) => Rule::InboxOrder,
             (Cause::NotShown, Cause::Shown) => {
-                let (misses, shows) = (node.least.line, node.greatest.line);
+                let misses = node.least.line.expect("a page gave this bound");
+                let shows = node.greatest.line.expect("a page gave this bound");
                 match self.store.owner(misses) {
                     Owner::Read(read) => {
-                        let read = &self.store.reads[read as usize];
+                        let read = &self.store.reads[read];
                         let later = self.store.clock.before(shows, read.invoke);
                         if later && read.consistency.is_fresh() {
                             Rule::BackwardsRead
@@ -283,14 +283,14 @@ impl Unplaced<'_> {
             };
             if index > greatest {
                 let node = &self.nodes[at];
-                let send = &self.store.sends[node.send as usize];
-                let lines = [send.invoke, node.least.line, node.greatest.line];
+                let send = &self.store.sends[node.send];
+                let lines = [Some(send.invoke), node.least.line, node.greatest.line];
                 found.add(Rule::OrderConflict, &lines, || {
                     format!(
                         "Seq {} of room {}, whose send was not acknowledged, must have a log index from {} \
                          ({}) to {greatest} ({}), and other messages occupy all of these.",
                         node.seq,
-                        self.store.rooms[node.room as usize],
+                        self.store.rooms[node.room],
                         node.least.index,
                         node.least.cause,
                         node.greatest.cause,
@@ -304,8 +304,8 @@ impl Unplaced<'_> {
 }
 
 /// Returns the edges that begin at the node `at`. The edges must be sorted.
-fn edges_from(edges: &[(usize, usize, u32)], at: usize) -> &[(usize, usize, u32)] {
-    let from = edges.partition_point(|&(from, ..)| from < at);
-    let to = edges.partition_point(|&(from, ..)| from <= at);
+fn edges_from(edges: &[Edge], at: usize) -> &[Edge] {
+    let from = edges.partition_point(|edge| edge.from < at);
+    let to = edges.partition_point(|edge| edge.from <= at);
     &edges[from..to]
 }

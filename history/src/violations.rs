@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, HashSet};
 
 use crate::rule::Rule;
-use crate::store::{NONE, Store};
+use crate::store::Store;
+use crate::typed_index::{LineNumber, MessageIndex, RoomReadIndex};
 
 /// The most violations of one rule that are kept as candidates for an explanation. Further ones are only counted.
 const KEPT: u64 = 1000;
@@ -14,29 +15,33 @@ pub(crate) struct Finding {
     pub(crate) rule: Rule,
     pub(crate) why: String,
     /// The lines of the operations that contradict each other.
-    pub(crate) lines: Vec<u32>,
+    pub(crate) lines: Vec<LineNumber>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Violations {
     pub(crate) counts: BTreeMap<Rule, u64>,
     kept: Vec<Finding>,
-    added_once: HashSet<(Rule, u32)>,
+    added_once: HashSet<(Rule, MessageIndex)>,
     /// Reads that are already reported as wrong. Further violations that follow from such a read are not reported.
-    pub(crate) wrong_reads: HashSet<u32>,
+    pub(crate) wrong_reads: HashSet<RoomReadIndex>,
 }
 
 impl Violations {
-    /// Adds a violation. `lines` are those of the operations involved; [`NONE`] among them is
-    /// ignored.
-    pub(crate) fn add(&mut self, rule: Rule, lines: &[u32], why: impl FnOnce() -> String) {
+    /// Adds a violation. `lines` are those of the operations involved; a `None` among them is ignored.
+    pub(crate) fn add(
+        &mut self,
+        rule: Rule,
+        lines: &[impl Copy + Into<Option<LineNumber>>],
+        why: impl FnOnce() -> String,
+    ) {
         let count = self.counts.entry(rule).or_default();
         *count += 1;
         if *count <= KEPT {
             self.kept.push(Finding {
                 rule,
                 why: why(),
-                lines: lines.iter().copied().filter(|&line| line != NONE).collect(),
+                lines: lines.iter().filter_map(|&line| line.into()).collect(),
             });
         }
     }
@@ -45,8 +50,8 @@ impl Violations {
     pub(crate) fn add_once(
         &mut self,
         rule: Rule,
-        message: u32,
-        lines: &[u32],
+        message: MessageIndex,
+        lines: &[impl Copy + Into<Option<LineNumber>>],
         why: impl FnOnce() -> String,
     ) {
         if self.added_once.insert((rule, message)) {
@@ -63,7 +68,7 @@ impl Violations {
     pub(crate) fn first(self, many: usize, store: &Store) -> Vec<Finding> {
         let mut kept = self.kept;
         for raw in &mut kept {
-            let mut lines: Vec<u32> = raw
+            let mut lines: Vec<LineNumber> = raw
                 .lines
                 .iter()
                 .flat_map(|&line| store.lines_of(line))

@@ -3,9 +3,10 @@
 
 use std::collections::HashSet;
 
-use super::graph::{Cause, IndexBound, Unplaced};
+use super::graph::{Cause, Edge, IndexBound, Unplaced};
 use crate::inboxes::Sections;
-use crate::store::{InboxValue, NONE};
+use crate::store::InboxValue;
+use crate::typed_index::{InboxIndex, RoomIndex};
 
 impl Unplaced<'_> {
     /// Applies the bounds that acknowledged messages of the same room give.
@@ -14,10 +15,7 @@ impl Unplaced<'_> {
             let nodes = &mut self.nodes[range.clone()];
             let mut at = 0;
             let mut last = None;
-            for (seq, slot) in (1_u64..).zip(&room.slots) {
-                if slot.log_index == 0 {
-                    continue;
-                }
+            for (seq, slot) in room.acknowledged_above(0) {
                 while nodes.get(at).is_some_and(|node| node.seq < seq) {
                     let (node, index) = (&mut nodes[at], slot.log_index - 1);
                     node.greatest
@@ -43,7 +41,7 @@ impl Unplaced<'_> {
     /// applied index, and the ones they lack are above it.
     pub(super) fn apply_pages(&mut self) {
         for read in &self.store.reads {
-            if read.irregular || self.of_room[read.room as usize].is_empty() {
+            if read.irregular || self.of_room[read.room].is_empty() {
                 continue;
             }
             let (last, index) = (read.last(), read.applied_index);
@@ -70,7 +68,7 @@ impl Unplaced<'_> {
             let line = inbox.complete;
             let mut last: Option<(Option<usize>, u64)> = None;
             for value in shown {
-                let slot = self.places.rooms[value.room as usize].slot(value.seq);
+                let slot = self.places.rooms[value.room].slot(value.seq);
                 let node = self
                     .up_to(value.room, value.seq)
                     .filter(|&at| self.nodes[at].seq == value.seq);
@@ -85,7 +83,11 @@ impl Unplaced<'_> {
                 }
                 match (last, node) {
                     (Some((Some(before), _)), Some(at)) if before != at => {
-                        self.edges.push((before, at, line));
+                        self.edges.push(Edge {
+                            from: before,
+                            to: at,
+                            line: Some(line),
+                        });
                     }
                     (Some((None, index)), Some(at)) if index > 0 => {
                         let above = index.saturating_add(1);
@@ -141,17 +143,17 @@ impl Unplaced<'_> {
     /// cursor without going beyond. Without such a chain, nothing is concluded.
     fn apply_missing_above(&mut self) {
         let store = self.store;
-        let mut by_user: Vec<u32> = (0..).take(store.inboxes.len()).collect();
+        let mut by_user: Vec<InboxIndex> = store.inboxes.indexes().collect();
         by_user.sort_by_key(|&number| {
-            let inbox = &store.inboxes[number as usize];
+            let inbox = &store.inboxes[number];
             (inbox.user, inbox.after, number)
         });
-        let mut user = NONE;
+        let mut user = None;
         let mut reached = HashSet::new();
         let mut sections = Sections::new();
         for number in by_user {
-            let inbox = &store.inboxes[number as usize];
-            if std::mem::replace(&mut user, inbox.user) != inbox.user {
+            let inbox = &store.inboxes[number];
+            if user.replace(inbox.user) != Some(inbox.user) {
                 reached.clear();
                 reached.insert(0);
             }
@@ -160,7 +162,7 @@ impl Unplaced<'_> {
                 reached.extend([inbox.cursor, inbox.end()]);
             }
             bound_sections(store.shown_in_inbox(inbox), &mut sections);
-            for &room in &store.users[user as usize].rooms {
+            for &room in &store.users[inbox.user].rooms {
                 let above = match sections.get(&room) {
                     Some(&(_, last)) => self.above(room, last),
                     None if is_reached => self.first_after(room, inbox.after),
@@ -176,8 +178,8 @@ impl Unplaced<'_> {
     }
 
     /// Returns the first node of a room that is not known to be at or below a log index.
-    fn first_after(&self, room: u32, log_index: u64) -> Option<usize> {
-        let range = self.of_room[room as usize].clone();
+    fn first_after(&self, room: RoomIndex, log_index: u64) -> Option<usize> {
+        let range = self.of_room[room].clone();
         let nodes = &self.nodes[range.clone()];
         // Greatest indexes rise with the seq, because `spread_greatest` has run.
         let at = range.start + nodes.partition_point(|node| node.greatest.index <= log_index);

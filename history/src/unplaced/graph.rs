@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use crate::places::Places;
 use crate::store::Store;
+use crate::typed_index::{IndexVec, LineNumber, RoomIndex, SendIndex};
 
 /// The source of a bound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
@@ -35,13 +36,27 @@ pub(super) enum Cause {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct IndexBound {
     pub(super) index: u64,
-    pub(super) line: u32,
+    /// The evidence; none if the cause is [`Cause::Free`].
+    pub(super) line: Option<LineNumber>,
     pub(super) cause: Cause,
 }
 
 impl IndexBound {
-    pub(super) fn new(index: u64, line: u32, cause: Cause) -> Self {
-        IndexBound { index, line, cause }
+    pub(super) fn new(index: u64, line: LineNumber, cause: Cause) -> Self {
+        IndexBound {
+            index,
+            line: Some(line),
+            cause,
+        }
+    }
+
+    /// Creates a bound that holds without evidence.
+    pub(super) fn free(index: u64) -> Self {
+        IndexBound {
+            index,
+            line: None,
+            cause: Cause::Free,
+        }
     }
 
     pub(super) fn raise(&mut self, other: IndexBound) {
@@ -60,14 +75,22 @@ impl IndexBound {
 /// A message without a known log index.
 #[derive(Debug)]
 pub(super) struct Node {
-    pub(super) room: u32,
+    pub(super) room: RoomIndex,
     pub(super) seq: u64,
-    /// The index of the message's send in `Store::sends`.
-    pub(super) send: u32,
+    pub(super) send: SendIndex,
     /// Whether no page that a client read shows this message.
     pub(super) unseen: bool,
     pub(super) least: IndexBound,
     pub(super) greatest: IndexBound,
+}
+
+/// The node `from` precedes the node `to` in the log.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Edge {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    /// The line of the inbox that shows this order; none if it follows from the seqs of a room.
+    pub(super) line: Option<LineNumber>,
 }
 
 /// All messages without a known log index.
@@ -76,22 +99,22 @@ pub(super) struct Unplaced<'a> {
     pub(super) places: &'a Places,
     pub(super) nodes: Vec<Node>,
     /// For each room, the range of `nodes` that holds its messages, sorted by seq.
-    pub(super) of_room: Vec<Range<usize>>,
-    /// Pairs of an earlier and a later node, with the line of the inbox that shows their order.
-    pub(super) edges: Vec<(usize, usize, u32)>,
+    pub(super) of_room: IndexVec<RoomIndex, Range<usize>>,
+    /// The edges that inboxes show.
+    pub(super) edges: Vec<Edge>,
 }
 
 impl Unplaced<'_> {
     /// Returns the first node of a room above a seq.
-    pub(super) fn above(&self, room: u32, seq: u64) -> Option<usize> {
-        let range = self.of_room[room as usize].clone();
+    pub(super) fn above(&self, room: RoomIndex, seq: u64) -> Option<usize> {
+        let range = self.of_room[room].clone();
         let at = range.start + self.nodes[range.clone()].partition_point(|node| node.seq <= seq);
         (at < range.end).then_some(at)
     }
 
     /// Returns the last node of a room up to a seq.
-    pub(super) fn up_to(&self, room: u32, seq: u64) -> Option<usize> {
-        let range = self.of_room[room as usize].clone();
+    pub(super) fn up_to(&self, room: RoomIndex, seq: u64) -> Option<usize> {
+        let range = self.of_room[room].clone();
         let at = range.start + self.nodes[range.clone()].partition_point(|node| node.seq <= seq);
         (at > range.start).then(|| at - 1)
     }
