@@ -7,30 +7,29 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::sync_channel;
 use std::thread;
 
+use crate::block_reader::{Batch, End, MAX_BATCHES, read_blocks};
 use crate::error::{HistoryError, LineError};
 use crate::explain::explain;
-use crate::feed::{Batch, End, MAX_BATCHES, feed};
+use crate::in_memory::History;
+use crate::input_file;
 use crate::limits::MAX_HISTORY_BYTES;
-use crate::load::{COUNTERS, Loader};
-use crate::memory::History;
+use crate::loader::{COUNTERS, Loader};
 use crate::op::Kind;
 use crate::options::CheckOptions;
-use crate::places::Places;
-use crate::source;
+use crate::seq_table::SeqTable;
 use crate::store::{SendOutcome, Store};
-use crate::sweep::sweep;
 use crate::verdict::{Operations, Verdict};
 use crate::violations::Violations;
-use crate::{dropped, inboxes, log_order, mistake, pages, unplaced};
+use crate::{diagnosis, inboxes, log_order, real_time, retention, room_reads, unknown_indexes};
 
 /// Checks the history in a file.
 pub fn check_file(path: &Path, options: &CheckOptions<'_>) -> Result<Verdict, HistoryError> {
-    let mut file = source::open(path, MAX_HISTORY_BYTES, "a history")?;
+    let mut file = input_file::open(path, MAX_HISTORY_BYTES, "a history")?;
     // Another thread parses the lines, while this thread assembles the operations.
     let (to, batches) = sync_channel(MAX_BATCHES);
     let loaded = thread::scope(|scope| {
         let mut loading = Loading::new(path, options);
-        scope.spawn(|| feed(&mut file, options.stop, move |batch| to.send(batch).is_ok()));
+        scope.spawn(|| read_blocks(&mut file, options.stop, move |batch| to.send(batch).is_ok()));
         for batch in batches {
             loading.take(batch)?;
         }
@@ -44,7 +43,7 @@ pub fn check_bytes(lines: &[u8], options: &CheckOptions<'_>) -> Result<Verdict, 
     let path = Path::new("history");
     let mut loading = Loading::new(path, options);
     let mut done = Ok(());
-    feed(lines, options.stop, |batch| {
+    read_blocks(lines, options.stop, |batch| {
         done = loading.take(batch);
         done.is_ok()
     });
@@ -141,19 +140,19 @@ fn judge(
         _ => Ok(()),
     };
     let mut found = Violations::default();
-    let mut places = Places::of_acknowledged(&store, &mut found);
-    pages::record_places(&store, &mut places, &mut found);
-    inboxes::record_places(&store, &mut places, &mut found);
-    places.settle(&store, &mut found);
+    let mut seq_table = SeqTable::of_acknowledged(&store, &mut found);
+    room_reads::record_seqs(&store, &mut seq_table, &mut found);
+    inboxes::record_seqs(&store, &mut seq_table, &mut found);
+    seq_table.settle(&store, &mut found);
     go_on()?;
-    dropped::judge(&mut store, &places, &mut found);
-    pages::judge(&store, &places, &mut found);
+    retention::judge(&mut store, &seq_table, &mut found);
+    room_reads::judge(&store, &seq_table, &mut found);
     go_on()?;
-    let swept = sweep(&store, &places, &mut found);
+    let timing = real_time::judge(&store, &seq_table, &mut found);
     go_on()?;
-    log_order::judge(&store, &places, &mut found);
-    inboxes::judge(&store, &places, &mut found);
-    let unknown_implied = unplaced::judge(&store, &places, &swept, &mut found);
+    log_order::judge(&store, &seq_table, &mut found);
+    inboxes::judge(&store, &seq_table, &mut found);
+    let unknown_implied = unknown_indexes::judge(&store, &seq_table, &timing, &mut found);
     let digests_compared = log_order::digests(&store, &mut found);
 
     let violated = found
@@ -162,7 +161,7 @@ fn judge(
         .map(|(rule, &count)| (rule.name().to_owned(), count))
         .collect();
     let first = found.first(options.max_explained, &store);
-    let mistakes = mistake::guess(&store, &places, &first);
+    let mistakes = diagnosis::guess(&store, &seq_table, &first);
     let violations =
         explain(&store, source, first.into_iter().zip(mistakes)).map_err(|error: io::Error| {
             HistoryError::Read {
@@ -171,7 +170,7 @@ fn judge(
             }
         })?;
     let appeared = |send: &&crate::store::Send| {
-        send.ending == SendOutcome::Unknown && places.seen[send.message]
+        send.ending == SendOutcome::Unknown && seq_table.seen[send.message]
     };
     let operations = COUNTERS.iter().zip(store.outcomes);
     let operations = operations.map(|(&(kind, consistency), outcomes)| Operations {
@@ -201,8 +200,8 @@ fn judge(
         unknown_appeared: store.sends.iter().filter(appeared).count() as u64,
         unknown_implied,
         values_read: (store.values.len() + store.inbox_values.len()) as u64,
-        staleness: swept.staleness,
-        longest_outage_ns: swept.longest_outage_ns,
+        staleness: timing.staleness,
+        longest_outage_ns: timing.longest_outage_ns,
         faults,
         digests_compared,
         notes: store.notes,

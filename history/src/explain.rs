@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 
+use crate::diagnosis::Mistake;
 use crate::limits::MAX_LINE_BYTES;
 use crate::line::{Event, Extras, Line, parse_whole_line};
-use crate::mistake::Mistake;
 use crate::op::{Completion, EventType, Op};
 use crate::store::{Owner, Store};
 use crate::typed_index::LineNumber;

@@ -26,10 +26,10 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::error::HistoryError;
+use crate::input_file;
 use crate::limits::{MAX_EXPORTED_LIST_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 use crate::line::{Event, Line, is_torn, parse_whole_line};
 use crate::op::{Completion, EventType, Op};
-use crate::source;
 
 /// The number of operations that were exported and left out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -89,7 +89,7 @@ fn read_lines(path: &Path) -> Result<(Vec<Line>, bool), HistoryError> {
         path: path.to_owned(),
         error,
     };
-    let mut file = BufReader::new(source::open(path, MAX_WHOLE_BYTES, "an export")?);
+    let mut file = BufReader::new(input_file::open(path, MAX_WHOLE_BYTES, "an export")?);
     let (mut lines, mut bytes) = (Vec::new(), Vec::new());
     let mut drops = false;
     for number in 1.. {

@@ -3,18 +3,18 @@
 
 use std::collections::HashMap;
 
-use crate::places::{Places, Slot};
 use crate::rule::Rule;
+use crate::seq_table::{SeqTable, Slot};
 use crate::store::{Inbox, Store};
 use crate::typed_index::{LineNumber, MessageIndex, RoomIndex};
 use crate::violations::Violations;
 
 /// Records the room and seq at which each inbox shows each message.
-pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Violations) {
+pub(crate) fn record_seqs(store: &Store, seq_table: &mut SeqTable, found: &mut Violations) {
     for inbox in &store.inboxes {
         for value in store.shown_in_inbox(inbox) {
             let lines = (inbox.invoke, inbox.complete);
-            places.show(store, found, (value.room, value.seq), value.message, lines);
+            seq_table.show(store, found, (value.room, value.seq), value.message, lines);
         }
     }
 }
@@ -23,13 +23,13 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Viol
 pub(crate) type Sections = HashMap<RoomIndex, (u64, u64)>;
 
 /// Checks every inbox against the known seqs and log indexes of the messages.
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
+pub(crate) fn judge(store: &Store, seq_table: &SeqTable, found: &mut Violations) {
     let mut sections = Sections::new();
     for inbox in &store.inboxes {
         check_cursor_and_length(store, inbox, found);
-        check_log_order(store, places, inbox, found);
+        check_log_order(store, seq_table, inbox, found);
         if sections_of(store, inbox, found, &mut sections) {
-            check_completeness(store, places, inbox, found, &sections);
+            check_completeness(store, seq_table, inbox, found, &sections);
         }
     }
 }
@@ -65,11 +65,11 @@ fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Violations)
 }
 
 /// Checks the order of the log indexes, as far as they are known.
-fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Violations) {
+fn check_log_order(store: &Store, seq_table: &SeqTable, inbox: &Inbox, found: &mut Violations) {
     let user = store.users[inbox.user].name;
     let mut last: Option<(u64, LineNumber)> = None;
     for value in store.shown_in_inbox(inbox) {
-        let Some(slot) = slot_of(places, value.room, value.seq, value.message) else {
+        let Some(slot) = slot_of(seq_table, value.room, value.seq, value.message) else {
             continue;
         };
         let (index, room) = (slot.log_index, store.rooms[value.room]);
@@ -156,14 +156,14 @@ fn sections_of(store: &Store, inbox: &Inbox, found: &mut Violations, to: &mut Se
 /// Checks that no acknowledged message is missing.
 fn check_completeness(
     store: &Store,
-    places: &Places,
+    seq_table: &SeqTable,
     inbox: &Inbox,
     found: &mut Violations,
     sections: &Sections,
 ) {
     let user = &store.users[inbox.user];
     for &number in &user.rooms {
-        let room = &places.rooms[number];
+        let room = &seq_table.rooms[number];
         let section = sections.get(&number).copied();
         let below = section.and_then(|(first, _)| {
             let below = usize::try_from(first.saturating_sub(1)).ok()?;
@@ -197,7 +197,12 @@ fn check_completeness(
 }
 
 /// Returns the slot at `seq` of a room, if that slot holds `message`.
-fn slot_of(places: &Places, room: RoomIndex, seq: u64, message: MessageIndex) -> Option<&Slot> {
-    let slot = places.rooms[room].slot(seq)?;
+fn slot_of(
+    seq_table: &SeqTable,
+    room: RoomIndex,
+    seq: u64,
+    message: MessageIndex,
+) -> Option<&Slot> {
+    let slot = seq_table.rooms[room].slot(seq)?;
     (slot.message == message).then_some(slot)
 }

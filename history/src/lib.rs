@@ -132,7 +132,7 @@
 //! operations must be guessed. Here the answers reveal it: they contain seqs, log indexes and applied
 //! indexes.
 //!
-//! *Places.* Acknowledgements and pages show which message has which seq in which room. Each place has
+//! *Seqs.* Acknowledgements and pages show which message has which seq in which room. Each place has
 //! one message and each message one place, or there is no such log. Seqs have no gaps, so every place
 //! below the highest known seq of a room is taken.
 //!
@@ -183,39 +183,43 @@
 //!
 //! # The modules
 //!
-//! In the order in which a check runs them: `source` opens the file; `feed`, `fast`, `line` and `entry`
-//! parse its lines; `load` pairs them in a `store`. The judges are `places`, `dropped`, `pages`,
-//! `sweep`, `log_order`, `inboxes` and `unplaced`. `explain` and `svg` describe what they find, and
-//! `mistake` guesses its cause.
+//! In the order in which a check runs them:
+//!
+//! 1. `input_file` opens the file. `block_reader`, `fast_parser`, `line` and `compact_line` parse it.
+//! 2. `loader` pairs the lines in a `store`, whose tables use the indexes of `typed_index`.
+//! 3. `seq_table`, `retention`, `room_reads`, `real_time`, `log_order`, `inboxes` and
+//!    `unknown_indexes` find the violations.
+//! 4. `diagnosis` guesses their cause, and `explain` and `svg` describe them.
 
+mod block_reader;
 mod check;
-mod dropped;
-mod entry;
+mod compact_line;
+mod diagnosis;
 mod error;
 mod explain;
 pub mod export;
-mod fast;
+mod fast_parser;
 mod fault;
-mod feed;
+mod in_memory;
 mod inboxes;
+mod input_file;
+mod interner;
 mod limits;
 mod line;
-mod load;
+mod loader;
 mod log_order;
-mod memory;
-mod mistake;
-mod numbers;
 mod op;
 mod options;
-mod pages;
-mod places;
+mod range_checks;
+mod real_time;
+mod retention;
+mod room_reads;
 mod rule;
-mod source;
+mod seq_table;
 mod store;
 mod svg;
-mod sweep;
 mod typed_index;
-mod unplaced;
+mod unknown_indexes;
 mod verdict;
 mod verdict_text;
 mod violations;
@@ -226,9 +230,9 @@ pub use error::{Conflict, HistoryError, JsonError, LineError};
 #[doc(hidden)]
 pub use explain::USUAL_CAUSE;
 pub use fault::{ENDS, Fault, RESTARTS};
+pub use in_memory::History;
 pub use limits::{MAX_EXPORTED_LIST_BYTES, MAX_HISTORY_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 pub use line::{Event, Line, parse_line};
-pub use memory::History;
 pub use op::{Completion, Consistency, EventType, Kind, Op};
 pub use options::{CheckOptions, DEFAULT_EXPLAINED};
 pub use rule::Rule;

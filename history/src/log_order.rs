@@ -3,14 +3,14 @@
 
 use std::collections::HashMap;
 
-use crate::places::Places;
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::Store;
 use crate::typed_index::{DigestIndex, LineNumber, SendIndex};
 use crate::violations::Violations;
 
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
-    for (room, &name) in places.rooms.iter().zip(&store.rooms) {
+pub(crate) fn judge(store: &Store, seq_table: &SeqTable, found: &mut Violations) {
+    for (room, &name) in seq_table.rooms.iter().zip(&store.rooms) {
         let mut last: Option<(u64, u64, LineNumber)> = None;
         for (seq, slot) in room.acknowledged_above(0) {
             if let Some((before, index, line)) = last {

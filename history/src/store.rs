@@ -3,7 +3,7 @@
 //! Line numbers identify events. Rooms, users, replicas and messages have dense indexes, in the order
 //! of their first mention.
 
-use crate::entry::Value;
+use crate::compact_line::Value;
 use crate::fault::Fault;
 use crate::op::Consistency;
 use crate::rule::Rule;
@@ -310,7 +310,7 @@ pub(crate) struct Store {
     /// How many of the newest messages the cluster must keep; none for all.
     pub(crate) retain_messages: Option<u64>,
     pub(crate) skips: Vec<Skip>,
-    /// The counts of outcomes for each kind and consistency, in the order of `load::COUNTERS`.
+    /// The counts of outcomes for each kind and consistency, in the order of `loader::COUNTERS`.
     pub(crate) outcomes: [Outcomes; 7],
     /// For each block in which the file was read, its first line and its byte offset.
     pub(crate) offsets: Vec<(LineNumber, u64)>,

@@ -5,13 +5,13 @@
 //! the earlier ones, this judge moves the page's `after` past them. So the other judges need to know
 //! nothing about dropped messages.
 
-use crate::places::Places;
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::{Inbox, InboxValue, Read, SendOutcome, Skip, Store};
 use crate::typed_index::{IndexVec, LineNumber, Rank, RoomIndex};
 use crate::violations::Violations;
 
-pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Violations) {
+pub(crate) fn judge(store: &mut Store, seq_table: &SeqTable, found: &mut Violations) {
     let Some(kept) = store.retain_messages else {
         for skip in &store.skips {
             found.add(Rule::Lost, &skip.lines, || {
@@ -21,7 +21,7 @@ pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Violations) 
         }
         return;
     };
-    let log = LogBounds::new(store, places, kept);
+    let log = LogBounds::new(store, seq_table, kept);
     for skip in &store.skips {
         log.judge(store, skip, found);
     }
@@ -47,7 +47,7 @@ fn describe_skip(store: &Store, skip: &Skip) -> String {
 /// What the history reveals about the number of messages in a part of the log. Where sends with an
 /// unknown outcome leave a doubt, it assumes the most messages, so it raises no false alarm.
 struct LogBounds<'a> {
-    places: &'a Places,
+    seq_table: &'a SeqTable,
     kept: u64,
     /// The number of sends to each room that did not fail.
     sent: IndexVec<RoomIndex, u64>,
@@ -56,7 +56,7 @@ struct LogBounds<'a> {
 }
 
 impl<'a> LogBounds<'a> {
-    fn new(store: &Store, places: &'a Places, kept: u64) -> Self {
+    fn new(store: &Store, seq_table: &'a SeqTable, kept: u64) -> Self {
         let mut sent = IndexVec::from(vec![0; store.rooms.len()]);
         let mut committed = Vec::new();
         for send in &store.sends {
@@ -78,7 +78,7 @@ impl<'a> LogBounds<'a> {
             *most = least;
         }
         LogBounds {
-            places,
+            seq_table,
             kept,
             sent,
             committed,
@@ -124,7 +124,7 @@ impl<'a> LogBounds<'a> {
     /// dropped the earlier messages.
     fn move_inbox(&self, inbox: &mut Inbox, shown: &[InboxValue], rooms: &[RoomIndex]) {
         let first = (0..).zip(shown).find_map(|(unknown, value)| {
-            let slot = self.places.rooms[value.room].slot(value.seq)?;
+            let slot = self.seq_table.rooms[value.room].slot(value.seq)?;
             Some((unknown, slot.log_index.checked_sub(1)?))
         });
         let (unknown, after) = first.unwrap_or((inbox.count, inbox.cursor));
@@ -139,7 +139,7 @@ impl<'a> LogBounds<'a> {
     /// Whether the state at `applied` may lack all messages of these rooms up to a log index.
     fn may_drop(&self, rooms: &[RoomIndex], through: u64, applied: u64) -> bool {
         let newest = rooms.iter().map(|&room| {
-            let seq = self.places.rooms[room].applied_at(through);
+            let seq = self.seq_table.rooms[room].applied_at(through);
             self.last_acknowledged(room, seq).0
         });
         self.max_count_between(newest.max().unwrap_or(0), applied) >= self.kept
@@ -147,7 +147,7 @@ impl<'a> LogBounds<'a> {
 
     /// The log index and the line of a room's last acknowledged message up to a seq.
     fn last_acknowledged(&self, room: RoomIndex, seq: u64) -> (u64, Option<LineNumber>) {
-        let slots = self.places.rooms[room].slots.iter();
+        let slots = self.seq_table.rooms[room].slots.iter();
         let last = slots
             .take(seq as usize)
             .flatten()
@@ -157,14 +157,14 @@ impl<'a> LogBounds<'a> {
 
     /// The highest seq that a room can have at a log index.
     fn max_seq_at(&self, number: RoomIndex, index: u64) -> u64 {
-        let room = &self.places.rooms[number];
+        let room = &self.seq_table.rooms[number];
         let next = room.first_applied(room.applied_at(index), u64::MAX);
         next.map_or(self.sent[number], |(seq, _)| seq - 1)
     }
 
     /// The most messages that the log can have above the index `after` and up to `through`.
     fn max_count_between(&self, after: u64, through: u64) -> u64 {
-        let of_rooms = self.places.rooms.enumerate().map(|(number, room)| {
+        let of_rooms = self.seq_table.rooms.enumerate().map(|(number, room)| {
             let last = self.max_seq_at(number, through);
             last.saturating_sub(room.applied_at(after))
         });

@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
-use crate::entry::{Entry, EntryEvent, Id, Outcome, PageRequest, Value};
+use crate::compact_line::{Entry, EntryEvent, Id, Outcome, PageRequest, Value};
 use crate::error::{Conflict, LineError};
-use crate::numbers::{IdHash, Numbers, check_numbers, checked_next_index};
+use crate::interner::{IdHash, Interner};
 use crate::op::{Consistency, Kind};
+use crate::range_checks::{check_numbers, checked_next_index};
 use crate::store::{
     Clock, Digest, Inbox, InboxValue, Irregular, Outcomes, Owner, PackedOwner, Read, Send,
     SendOutcome, Skip, Store, User, irregular,
@@ -45,9 +46,9 @@ pub(crate) struct Loader {
     index: Option<u64>,
     processes: HashMap<u64, Process>,
     messages: HashMap<Id, MessageIndex, BuildHasherDefault<IdHash>>,
-    rooms: Numbers<RoomIndex>,
-    users: Numbers<UserIndex>,
-    replicas: Numbers<ReplicaIndex>,
+    rooms: Interner<RoomIndex>,
+    users: Interner<UserIndex>,
+    replicas: Interner<ReplicaIndex>,
 }
 
 /// The kind and consistency that each element of [`Store::outcomes`] counts.
@@ -173,7 +174,7 @@ impl Loader {
     }
 
     fn room(&mut self, name: u64) -> RoomIndex {
-        let (room, new) = self.rooms.number(name);
+        let (room, new) = self.rooms.intern(name);
         if new {
             self.store.rooms.push(name);
             self.store.sends_to.push(0);
@@ -182,7 +183,7 @@ impl Loader {
     }
 
     fn user(&mut self, name: u64) -> UserIndex {
-        let (user, new) = self.users.number(name);
+        let (user, new) = self.users.intern(name);
         if new {
             let rooms = Vec::new();
             self.store.users.push(User { name, rooms });
@@ -191,7 +192,7 @@ impl Loader {
     }
 
     fn replica(&mut self, name: u64) -> ReplicaIndex {
-        let (replica, new) = self.replicas.number(name);
+        let (replica, new) = self.replicas.intern(name);
         if new {
             self.store.replicas.push(name);
         }

@@ -3,11 +3,11 @@
 //! Nearly all lines of a history are plain: one object without spaces, each known field at most
 //! once, whole numbers, ASCII texts without escapes. This parser reads them in one pass and without
 //! allocating. It reports no errors: it leaves every line that is not plain to
-//! [`any_line`](crate::entry::any_line).
+//! [`any_line`](crate::compact_line::any_line).
 
 use std::str::FromStr;
 
-use crate::entry::{Entry, EntryEvent, Id, Outcome, PageRequest, Value, id_of};
+use crate::compact_line::{Entry, EntryEvent, Id, Outcome, PageRequest, Value, id_of};
 use crate::op::{Consistency, EventType, Kind};
 
 /// Parses the plain line at the beginning of `bytes` and adds its values to `pool`. Returns the

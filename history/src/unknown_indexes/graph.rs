@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::places::Places;
+use crate::seq_table::SeqTable;
 use crate::store::Store;
 use crate::typed_index::{IndexVec, LineNumber, RoomIndex, SendIndex};
 
@@ -94,9 +94,9 @@ pub(super) struct Edge {
 }
 
 /// All messages without a known log index.
-pub(super) struct Unplaced<'a> {
+pub(super) struct Graph<'a> {
     pub(super) store: &'a Store,
-    pub(super) places: &'a Places,
+    pub(super) seq_table: &'a SeqTable,
     pub(super) nodes: Vec<Node>,
     /// For each room, the range of `nodes` that holds its messages, sorted by seq.
     pub(super) of_room: IndexVec<RoomIndex, Range<usize>>,
@@ -104,7 +104,7 @@ pub(super) struct Unplaced<'a> {
     pub(super) edges: Vec<Edge>,
 }
 
-impl Unplaced<'_> {
+impl Graph<'_> {
     /// Returns the first node of a room above a seq.
     pub(super) fn above(&self, room: RoomIndex, seq: u64) -> Option<usize> {
         let range = self.of_room[room].clone();

@@ -3,9 +3,9 @@
 use std::io::{self, Read};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::entry::{Entry, Value, any_line};
+use crate::compact_line::{Entry, Value, any_line};
 use crate::error::LineError;
-use crate::fast::plain_line;
+use crate::fast_parser::plain_line;
 use crate::limits::MAX_LINE_BYTES;
 use crate::line::is_torn;
 
@@ -46,7 +46,7 @@ pub(crate) enum End {
 }
 
 /// Parses all lines and passes them to the callback `to` in batches. Stops early if the callback returns false.
-pub(crate) fn feed(
+pub(crate) fn read_blocks(
     mut from: impl Read,
     stop: Option<&AtomicBool>,
     mut to: impl FnMut(Batch) -> bool,

@@ -1,47 +1,9 @@
-//! Dense indexes for the ids of rooms, users and replicas, and upper bounds on the numbers in a history.
+//! Rejects numbers and counts that are too large for the check.
 
-use std::collections::HashMap;
-use std::hash::Hasher;
-
-use crate::entry::{EntryEvent, Outcome, Value};
+use crate::compact_line::{EntryEvent, Outcome, Value};
 use crate::error::{Conflict, LineError};
 use crate::store::MAX_OPERATIONS;
 use crate::typed_index::{IndexVec, TypedIndex};
-
-/// Assigns dense indexes to the ids of rooms, users or replicas, in the order of their first mention.
-#[derive(Debug)]
-pub(crate) struct Numbers<I>(HashMap<u64, I>);
-
-impl<I> Default for Numbers<I> {
-    fn default() -> Self {
-        Numbers(HashMap::new())
-    }
-}
-
-impl<I: TypedIndex + Eq> Numbers<I> {
-    /// Returns the index of the id `name`, and whether the id is new.
-    pub(crate) fn number(&mut self, name: u64) -> (I, bool) {
-        let next = I::from_position(self.0.len());
-        let index = *self.0.entry(name).or_insert(next);
-        (index, index == next)
-    }
-}
-
-/// A hasher that returns ids unchanged: they are hashes already.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct IdHash(u64);
-
-impl Hasher for IdHash {
-    fn finish(&self) -> u64 {
-        self.0
-    }
-    fn write(&mut self, _: &[u8]) {
-        unreachable!("ids are numbers");
-    }
-    fn write_u128(&mut self, id: u128) {
-        self.0 = id as u64;
-    }
-}
 
 /// All numbers in a history are below this bound, so that sums of them do not overflow.
 const NUMBER_BOUND: u64 = 1 << 62;

@@ -15,64 +15,64 @@ mod graph;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use self::graph::{Cause, Edge, IndexBound, Node, Unplaced};
-use crate::places::Places;
+use self::graph::{Cause, Edge, Graph, IndexBound, Node};
+use crate::real_time::RealTimeResult;
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::{Owner, SendOutcome, Store};
-use crate::sweep::SweepResult;
 use crate::typed_index::{IndexVec, LineNumber, RoomIndex, SendIndex};
 use crate::violations::Violations;
 
 /// Checks the messages without a known log index. Returns how many of them must exist although no page shows them.
 pub(crate) fn judge(
     store: &Store,
-    places: &Places,
-    swept: &SweepResult,
+    seq_table: &SeqTable,
+    timing: &RealTimeResult,
     found: &mut Violations,
 ) -> u64 {
-    let mut unplaced = Unplaced {
+    let mut graph = Graph {
         store,
-        places,
+        seq_table,
         nodes: Vec::new(),
         of_room: IndexVec::default(),
         edges: Vec::new(),
     };
-    unplaced.collect_nodes(swept, found);
-    let implied = unplaced.nodes.iter().filter(|node| node.unseen).count() as u64;
-    if unplaced.nodes.is_empty() {
+    graph.collect_nodes(timing, found);
+    let implied = graph.nodes.iter().filter(|node| node.unseen).count() as u64;
+    if graph.nodes.is_empty() {
         return implied;
     }
-    unplaced.apply_rooms();
-    unplaced.apply_pages();
-    unplaced.apply_inboxes();
-    let edges = unplaced.all_edges();
-    let Some(order) = unplaced.sort_nodes(&edges, found) else {
+    graph.apply_rooms();
+    graph.apply_pages();
+    graph.apply_inboxes();
+    let edges = graph.all_edges();
+    let Some(order) = graph.sort_nodes(&edges, found) else {
         return implied;
     };
-    unplaced.propagate(&edges, &order);
-    unplaced.report_impossible(found);
+    graph.propagate(&edges, &order);
+    graph.report_impossible(found);
     // After a violation the log indexes are unreliable, so they do not show which indexes are free.
     if found.is_empty() {
-        unplaced.assign_log_indexes(found);
+        graph.assign_log_indexes(found);
     }
     implied
 }
 
-impl Unplaced<'_> {
+impl Graph<'_> {
     /// Collects the messages without a known log index, and their sends. A message that no page shows is matched with
     /// the earliest unused send of unknown outcome to its room, in the order of invocations.
-    fn collect_nodes(&mut self, swept: &SweepResult, found: &mut Violations) {
+    fn collect_nodes(&mut self, timing: &RealTimeResult, found: &mut Violations) {
         let store = self.store;
         let mut unknown: HashMap<RoomIndex, Vec<SendIndex>> = HashMap::new();
         for (number, send) in store.sends.enumerate() {
-            if send.ending == SendOutcome::Unknown && self.places.seq_of[send.message] == 0 {
+            if send.ending == SendOutcome::Unknown && self.seq_table.seq_of[send.message] == 0 {
                 unknown.entry(send.room).or_default().push(number);
             }
         }
         for sends in unknown.values_mut() {
             sends.sort_by_key(|&send| store.clock.rank(store.sends[send].invoke));
         }
-        for (number, room) in self.places.rooms.enumerate() {
+        for (number, room) in self.seq_table.rooms.enumerate() {
             let from = self.nodes.len();
             let top = room
                 .slots
@@ -85,7 +85,7 @@ impl Unplaced<'_> {
                     continue;
                 }
                 let seen = slot.is_some();
-                if !seen && self.places.misfilled.contains(&(number, seq)) {
+                if !seen && self.seq_table.misfilled.contains(&(number, seq)) {
                     continue;
                 }
                 let send = match slot {
@@ -105,7 +105,7 @@ impl Unplaced<'_> {
                     break;
                 };
                 let mut least = IndexBound::free(1);
-                if let Some(before) = swept.before.get(&send)
+                if let Some(before) = timing.before.get(&send)
                     && let Some(line) = before.line
                 {
                     let after = before.log_index.saturating_add(1);

@@ -1,12 +1,12 @@
-//! Goes through the events in order and compares what each operation claims about the length of the
-//! log with what was known before it began.
+//! Judges real-time order. One pass over the events compares what each operation claims about the
+//! length of the log with what was known before it began. It also measures staleness and outages.
 
 use std::collections::HashMap;
 
 use crate::op::Consistency;
-use crate::pages::{capitalized, read_name};
-use crate::places::Places;
+use crate::room_reads::{capitalized, read_name};
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::{Owner, Read, Send, SendOutcome, Store};
 use crate::typed_index::{IndexVec, LineNumber, ReplicaIndex, RoomIndex, RoomReadIndex, SendIndex};
 use crate::verdict::{Percentiles, Staleness};
@@ -36,9 +36,9 @@ impl Claim {
     }
 }
 
-/// The results of the sweep, apart from violations.
+/// The results of the real-time check, apart from violations.
 #[derive(Debug, Default)]
-pub(crate) struct SweepResult {
+pub(crate) struct RealTimeResult {
     /// For each send of unknown outcome, the greatest log index that was known before the send began.
     pub(crate) before: HashMap<SendIndex, Claim>,
     pub(crate) staleness: Staleness,
@@ -63,9 +63,9 @@ struct Replica {
     shown: Claim,
 }
 
-struct Sweep<'a> {
+struct RealTimeChecker<'a> {
     store: &'a Store,
-    places: &'a Places,
+    seq_table: &'a SeqTable,
     found: &'a mut Violations,
     sent: Claim,
     read: Claim,
@@ -80,14 +80,14 @@ struct Sweep<'a> {
     outage: Outage,
 }
 
-pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> SweepResult {
+pub(crate) fn judge(store: &Store, seq_table: &SeqTable, found: &mut Violations) -> RealTimeResult {
     let replica = Replica {
         starts: 0,
         shown: NOTHING,
     };
-    let mut sweep = Sweep {
+    let mut checker = RealTimeChecker {
         store,
-        places,
+        seq_table,
         found,
         sent: NOTHING,
         read: NOTHING,
@@ -102,11 +102,11 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
     for line in store.clock.lines() {
         match store.owner(line) {
             Owner::Nothing => {}
-            Owner::Send(number) => sweep.send(number, line),
+            Owner::Send(number) => checker.send(number, line),
             Owner::Read(number) => {
                 let read = &store.reads[number];
                 if line == read.invoke && read.consistency == Consistency::Local {
-                    sweep.record_staleness(read);
+                    checker.record_staleness(read);
                 }
                 let page = Page {
                     read: Some(number),
@@ -116,7 +116,7 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
                     complete: read.complete,
                     consistency: read.consistency,
                 };
-                sweep.page(&page, line);
+                checker.page(&page, line);
             }
             Owner::Inbox(number) => {
                 let inbox = &store.inboxes[number];
@@ -128,28 +128,28 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> S
                     complete: inbox.complete,
                     consistency: inbox.consistency,
                 };
-                sweep.page(&page, line);
+                checker.page(&page, line);
             }
             Owner::Fault(number) => {
                 let (_, fault) = &store.faults[number];
                 if fault.restarts() {
-                    sweep.restart(fault.replica);
+                    checker.restart(fault.replica);
                 }
             }
             Owner::Digest(number) => {
                 let index = store.digests[number].log_index;
-                sweep.digest.raise(index, line);
+                checker.digest.raise(index, line);
             }
         }
     }
-    SweepResult {
-        before: sweep.before,
-        staleness: sweep.staleness.summarize(),
-        longest_outage_ns: sweep.outage.longest_ns,
+    RealTimeResult {
+        before: checker.before,
+        staleness: checker.staleness.summarize(),
+        longest_outage_ns: checker.outage.longest_ns,
     }
 }
 
-impl Sweep<'_> {
+impl RealTimeChecker<'_> {
     fn send(&mut self, number: SendIndex, line: LineNumber) {
         let send = &self.store.sends[number];
         let now = self.store.clock.time(line);
@@ -289,7 +289,7 @@ impl Sweep<'_> {
     }
 
     fn record_staleness(&mut self, read: &Read) {
-        let room = &self.places.rooms[read.room];
+        let room = &self.seq_table.rooms[read.room];
         let shown = if read.count > 0 { read.last() } else { 0 };
         let visible = room.applied_at(read.applied_index).max(shown);
         let (now, rank) = (

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use crate::places::Places;
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::{Owner, Read, Send, SendOutcome, Store};
 use crate::typed_index::{LineNumber, MessageIndex, Rank, ReplicaIndex, TypedIndex};
 use crate::violations::Finding;
@@ -100,7 +100,11 @@ fn rank(rule: Rule) -> Option<u8> {
 }
 
 /// Returns the usual cause of each violation in `found`, which is sorted by time.
-pub(crate) fn guess(store: &Store, places: &Places, found: &[Finding]) -> Vec<Option<Mistake>> {
+pub(crate) fn guess(
+    store: &Store,
+    seq_table: &SeqTable,
+    found: &[Finding],
+) -> Vec<Option<Mistake>> {
     let last_fault = |raw: &Finding| store.faults_begun_before(*raw.lines.last()?).next_back();
     let telling = found.iter().filter_map(|raw| Some((rank(raw.rule)?, raw)));
     // After the same fault, prefer a message whose seq changed to a missing one: a changed seq reveals a skipped entry.
@@ -108,7 +112,14 @@ pub(crate) fn guess(store: &Store, places: &Places, found: &[Finding]) -> Vec<Op
         let fault = last_fault(raw).map(|line| store.clock.rank(line));
         (*rank, fault, raw.rule != Rule::Duplicate)
     });
-    let own = |raw: &Finding| Evidence { store, places, raw }.mistake();
+    let own = |raw: &Finding| {
+        Evidence {
+            store,
+            seq_table,
+            raw,
+        }
+        .mistake()
+    };
     let main = first.and_then(|(_, raw)| own(raw));
     // An earlier duplicate does not explain why a majority forgets its log in a restart.
     let first_loss = found.iter().find(|raw| raw.rule == Rule::Lost);
@@ -124,7 +135,7 @@ pub(crate) fn guess(store: &Store, places: &Places, found: &[Finding]) -> Vec<Op
 /// A violation together with the history in which it was found.
 struct Evidence<'a> {
     store: &'a Store,
-    places: &'a Places,
+    seq_table: &'a SeqTable,
     raw: &'a Finding,
 }
 
@@ -197,7 +208,7 @@ impl Evidence<'_> {
     /// Guesses why a message appears at two seqs.
     fn cause_of_duplicate(&self) -> Option<Mistake> {
         let send = self.sends().next()?;
-        let first = u64::from(self.places.seq_of[send.message]);
+        let first = u64::from(self.seq_table.seq_of[send.message]);
         let (second, page) = self.reads().find_map(|read| {
             let other = self.seqs(read, send.message).find(|seq| *seq != first)?;
             Some((other, read))
@@ -216,7 +227,7 @@ impl Evidence<'_> {
             return Some(Mistake::Diverged);
         }
         // A replay of the log repeats old messages after a restart. A write that is applied twice needs no restart.
-        let first_shown = self.places.rooms[send.room].slot(first)?.line;
+        let first_shown = self.seq_table.rooms[send.room].slot(first)?.line;
         let has_restarted = |since| !self.restarted(since, page.complete).is_empty();
         // The restart may come before any client has seen the message, and either copy may then be read first. A replay
         // repeats the whole room, so one seq is at least twice the other.

@@ -3,15 +3,15 @@
 
 use std::collections::HashSet;
 
-use super::graph::{Cause, Edge, IndexBound, Unplaced};
+use super::graph::{Cause, Edge, Graph, IndexBound};
 use crate::inboxes::Sections;
 use crate::store::InboxValue;
 use crate::typed_index::{InboxIndex, RoomIndex};
 
-impl Unplaced<'_> {
+impl Graph<'_> {
     /// Applies the bounds that acknowledged messages of the same room give.
     pub(super) fn apply_rooms(&mut self) {
-        for (room, range) in self.places.rooms.iter().zip(&self.of_room) {
+        for (room, range) in self.seq_table.rooms.iter().zip(&self.of_room) {
             let nodes = &mut self.nodes[range.clone()];
             let mut at = 0;
             let mut last = None;
@@ -68,7 +68,7 @@ impl Unplaced<'_> {
             let line = inbox.complete;
             let mut last: Option<(Option<usize>, u64)> = None;
             for value in shown {
-                let slot = self.places.rooms[value.room].slot(value.seq);
+                let slot = self.seq_table.rooms[value.room].slot(value.seq);
                 let node = self
                     .up_to(value.room, value.seq)
                     .filter(|&at| self.nodes[at].seq == value.seq);

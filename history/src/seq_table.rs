@@ -1,4 +1,4 @@
-//! Finds out which message has which place (a room and a seq), from acknowledgements and pages.
+//! Finds out which message has which seq in its room, from acknowledgements and pages.
 
 use std::collections::{HashMap, HashSet};
 
@@ -107,8 +107,9 @@ struct Conflict {
     lines: [LineNumber; 2],
 }
 
+/// The message at each seq of each room, and the seq of each message.
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct SeqTable {
     pub(crate) rooms: IndexVec<RoomIndex, Room>,
     /// The seq of each message; 0 until an answer shows its seq.
     pub(crate) seq_of: IndexVec<MessageIndex, u32>,
@@ -121,14 +122,14 @@ pub(crate) struct Places {
     conflicts: HashMap<(RoomIndex, u64, MessageIndex), Conflict>,
 }
 
-impl Places {
+impl SeqTable {
     /// Places each acknowledged message at the seq that its acknowledgement names.
     pub(crate) fn of_acknowledged(store: &Store, found: &mut Violations) -> Self {
         let rooms = store.sends_to.iter().map(|&sends| Room {
             slots: vec![None; sends as usize],
             ..Room::default()
         });
-        let mut places = Places {
+        let mut seq_table = SeqTable {
             rooms: rooms.collect(),
             seq_of: vec![0; store.sent_by.len()].into(),
             seen: vec![false; store.sent_by.len()].into(),
@@ -140,7 +141,7 @@ impl Places {
             if send.ending != SendOutcome::Acknowledged {
                 continue;
             }
-            if places.put(
+            if seq_table.put(
                 store,
                 found,
                 send.room,
@@ -149,11 +150,11 @@ impl Places {
                 send.ack_line(),
             ) {
                 let at = send.seq as usize - 1;
-                let slot = places.rooms[send.room].slots[at].as_mut();
+                let slot = seq_table.rooms[send.room].slots[at].as_mut();
                 slot.expect("`put` filled the slot").log_index = send.log_index;
             }
         }
-        places
+        seq_table
     }
 
     /// Records that a page shows a message at a room and seq. `lines` are the page's invocation and answer.

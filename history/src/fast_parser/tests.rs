@@ -1,9 +1,9 @@
 //! Tests that the fast parser agrees with the general one.
 
 use super::plain_line;
-use crate::entry::{Entry, Value, any_line};
+use crate::compact_line::{Entry, Value, any_line};
 use crate::error::LineError;
-use crate::memory::History;
+use crate::in_memory::History;
 use crate::op::{Completion, Consistency, Op};
 
 fn plain(line: &str) -> Option<(Entry, Vec<Value>)> {

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 
 use crate::op::Consistency;
-use crate::places::Places;
 use crate::rule::Rule;
+use crate::seq_table::SeqTable;
 use crate::store::{Owner, Read, Store};
 use crate::typed_index::{MessageIndex, RoomIndex, RoomReadIndex};
 use crate::violations::Violations;
@@ -15,7 +15,7 @@ use crate::violations::Violations;
 const MAX_TRACED: usize = 1000;
 
 /// Records the seq at which each page shows each message, and reports the pages that are not contiguous.
-pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Violations) {
+pub(crate) fn record_seqs(store: &Store, seq_table: &mut SeqTable, found: &mut Violations) {
     for irregular in &store.irregular {
         let read = &store.reads[irregular.read];
         found.wrong_reads.insert(irregular.read);
@@ -27,7 +27,7 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Viol
     for read in &store.reads {
         for (seq, &message) in (read.after.saturating_add(1)..).zip(store.shown(read)) {
             let lines = (read.invoke, read.complete);
-            places.show(store, found, (read.room, seq), message, lines);
+            seq_table.show(store, found, (read.room, seq), message, lines);
         }
     }
 }
@@ -40,7 +40,7 @@ struct Missing {
 }
 
 /// Checks every page against the known seqs and log indexes of the messages.
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
+pub(crate) fn judge(store: &Store, seq_table: &SeqTable, found: &mut Violations) {
     let mut missing: Vec<Missing> = Vec::new();
     for (number, read) in store.reads.enumerate() {
         if read.applied_index < read.min_index {
@@ -55,7 +55,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
         if read.irregular {
             continue;
         }
-        let room = &places.rooms[read.room];
+        let room = &seq_table.rooms[read.room];
         let name = store.rooms[read.room];
         let after = usize::try_from(read.after).unwrap_or(usize::MAX);
         let shown = room.slots.get(after..).unwrap_or(&[]).iter();
@@ -106,12 +106,17 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
             });
         }
     }
-    report_missing(store, places, found, &missing);
+    report_missing(store, seq_table, found, &missing);
 }
 
 /// Reports missing messages. If the last fresh read that had to show a message misses it, the
 /// message is lost and reported once. Otherwise each read that misses it is stale.
-fn report_missing(store: &Store, places: &Places, found: &mut Violations, missing: &[Missing]) {
+fn report_missing(
+    store: &Store,
+    seq_table: &SeqTable,
+    found: &mut Violations,
+    missing: &[Missing],
+) {
     if missing.is_empty() {
         return;
     }
@@ -135,13 +140,13 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
     let mut is_lost: HashMap<MessageIndex, bool> = HashMap::new();
     for Missing { read, seq, message } in missing {
         let (seq, message) = (*seq, *message);
-        if places.moved.contains(&message) {
+        if seq_table.moved.contains(&message) {
             // The message exists at another seq, which is already reported as a duplicate.
             continue;
         }
         let page = &store.reads[*read];
         let name = store.rooms[page.room];
-        let ack = places.rooms[page.room].slot(seq).map(|slot| slot.line);
+        let ack = seq_table.rooms[page.room].slot(seq).map(|slot| slot.line);
         let room: &[RoomReadIndex] = if is_lost.len() < MAX_TRACED {
             &by_room[&page.room]
         } else {
@@ -165,7 +170,7 @@ fn report_missing(store: &Store, places: &Places, found: &mut Violations, missin
         });
         if lost {
             found.add_once(Rule::Lost, message, &[ack, Some(page.complete)], || {
-                let more = places.rooms[page.room].acknowledged_above(page.last()).count();
+                let more = seq_table.rooms[page.room].acknowledged_above(page.last()).count();
                 format!(
                     "A message was acknowledged at seq {seq} of room {name}, but is lost: {} that began \
                      afterwards misses it. ({more} acknowledged messages are above seq {}, where that read \
