@@ -5,7 +5,7 @@ use std::path::Path;
 
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
+    ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION, StageRow,
 };
 use telegraft_formats::settings::{Added, Setting};
 use telegraft_test_support::set_cells;
@@ -20,6 +20,8 @@ struct Overload {
     has_fsync: bool,
     median_us: f64,
     heartbeat_us: u64,
+    /// The leader's mean time in each stage of a write.
+    stages_us: &'static [(&'static str, f64)],
     sends: u64,
     /// The number of requests that the leader rejects in the first trial, by reason. Older results
     /// have no reason.
@@ -33,6 +35,7 @@ const BASELINE: Overload = Overload {
     has_fsync: true,
     median_us: 1_000.0,
     heartbeat_us: 2_000,
+    stages_us: &[],
     sends: 1_000,
     refused: &[],
     lag_entries: 0,
@@ -110,6 +113,20 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         ..follower.clone()
     };
     dir.append_cluster(&[leader, follower]).unwrap();
+    for &(stage, mean_us) in overload.stages_us {
+        let row = StageRow {
+            schema_version: SCHEMA_VERSION,
+            run_id: run.run_id.clone(),
+            replica: 1,
+            stage: stage.to_owned(),
+            count: overload.sends,
+            mean_us: Some(mean_us),
+            p50_us: None,
+            p90_us: None,
+            p99_us: None,
+        };
+        dir.append_stages(&[row]).unwrap();
+    }
     let row = |&(reason, requests): &(Option<&str>, u32)| {
         Some(RefusalRow {
             schema_version: SCHEMA_VERSION,
@@ -153,6 +170,59 @@ fn each_control_is_compared_with_the_otherwise_equal_configuration() {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
     assert!(!section.contains("replication lag reached"), "{section}");
+}
+
+#[test]
+fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
+    let lanes = Overload {
+        stages_us: &[("queue", 500.0), ("commit", 200.0)],
+        ..BASELINE
+    };
+    let fifo = |sends, stages_us| Overload {
+        is_fifo: true,
+        sends,
+        stages_us,
+        ..BASELINE
+    };
+    for (fifo, judgement) in [
+        (
+            fifo(1_000, &[("queue", 300.0), ("commit", 400.0)]),
+            "lowers the mean time from proposal to commit, but sends wait longer to be proposed.",
+        ),
+        (
+            fifo(1_000, &[("queue", 500.0), ("commit", 400.0)]),
+            "lowers the mean time from proposal to commit.",
+        ),
+        (
+            fifo(1_000, lanes.stages_us),
+            "has no significant effect on the mean time from proposal to commit.",
+        ),
+        (
+            fifo(2_000, &[("queue", 300.0), ("commit", 400.0)]),
+            "the priority mailbox lowers throughput",
+        ),
+    ] {
+        let section = report_of(&[lanes, fifo]);
+        assert!(section.contains(judgement), "{judgement}\n{section}");
+        for wait in [
+            "commit is 0.200 ms",
+            "mailbox is 0.500 ms",
+            "delay is 2.00 ms",
+        ] {
+            assert_eq!(section.matches(wait).count(), 1, "{wait}\n{section}");
+        }
+    }
+    for (busy, is_saturated) in [("0.99", true), ("0.3", false)] {
+        let results = results_of(&[lanes, fifo(1_000, lanes.stages_us)]);
+        let path = results.path().join("results");
+        set_cells(&path.join("runs.csv"), "machine_busy", busy, |line, _| {
+            line > 1
+        });
+        assert_eq!(
+            actor_section(&path).contains("waits for a CPU"),
+            is_saturated
+        );
+    }
 }
 
 fn with_setting(setting: Setting, value: &'static str, sends: u64) -> Overload {

@@ -30,10 +30,10 @@ const COLUMNS: [Column; 7] = [
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
     StageMeans {
         label: format!("{}, {}", group.config().workload, group.system()),
-        queue_ms: mean_ms(group, "queue"),
-        log_write_ms: mean_ms(group, "log_write"),
-        commit_ms: mean_ms(group, "commit"),
-        apply_ms: mean_ms(group, "apply"),
+        queue_ms: mean_ms(&group.valid_runs, "queue"),
+        log_write_ms: mean_ms(&group.valid_runs, "log_write"),
+        commit_ms: mean_ms(&group.valid_runs, "commit"),
+        apply_ms: mean_ms(&group.valid_runs, "apply"),
     }
 }
 
@@ -49,10 +49,10 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
 
 /// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log,
 /// so log writes are taken only from the replica that led the longest.
-fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
+pub(super) fn mean_ms(runs: &[&Run], stage: &str) -> Option<f64> {
     let mut sum = 0.0;
     let mut count = 0.0;
-    for run in &group.valid_runs {
+    for run in runs {
         let leader = leader(&run.stages);
         let is_included = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
         let rows = run.stages.iter().filter(|row| row.stage == stage);

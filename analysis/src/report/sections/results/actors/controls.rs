@@ -10,6 +10,7 @@ use super::{
 };
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
+use crate::groups::limit::has_saturated_cpus;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
 use crate::lists::{listed, text_if};
@@ -48,6 +49,16 @@ const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
     measure: HEARTBEAT,
     unit: "ms",
 };
+const COMMIT_TIME: NamedMetric = NamedMetric {
+    name: "the mean time from proposal to commit",
+    measure: RunMetric::Stage("commit"),
+    unit: "ms",
+};
+const MAILBOX_WAIT: NamedMetric = NamedMetric {
+    name: "a send's mean wait in the mailbox",
+    measure: RunMetric::Stage("queue"),
+    unit: "ms",
+};
 
 #[derive(Clone, Copy, PartialEq)]
 enum DesignChoice {
@@ -71,15 +82,6 @@ impl DesignChoice {
             DesignChoice::Batches => self.setting().rank(group.config()),
             DesignChoice::SmallMailbox => -self.setting().rank(group.config()),
             DesignChoice::Lanes => f64::from(u8::from(has_lanes(group))),
-        }
-    }
-
-    /// Returns the metric that the design choice should improve.
-    fn target(self) -> NamedMetric {
-        match self {
-            DesignChoice::Batches => THROUGHPUT,
-            DesignChoice::SmallMailbox => P99_LATENCY,
-            DesignChoice::Lanes => HEARTBEAT_DELAY,
         }
     }
 }
@@ -147,6 +149,18 @@ fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Optio
 }
 
 impl<'c, 'a> Control<'c, 'a> {
+    /// Returns the metric that the design choice should improve.
+    fn target(&self) -> NamedMetric {
+        match self.choice {
+            DesignChoice::Batches => THROUGHPUT,
+            DesignChoice::SmallMailbox => P99_LATENCY,
+            // A trial has only a few heartbeats, and the slowest one mostly shows waits for a CPU.
+            // But each commit needs a follower's response, which takes the same lane.
+            DesignChoice::Lanes if self.difference(COMMIT_TIME.measure).is_some() => COMMIT_TIME,
+            DesignChoice::Lanes => HEARTBEAT_DELAY,
+        }
+    }
+
     fn queue_depth(&self) -> f64 {
         value_over_trials(self.with, DEPTH).unwrap_or(0.0)
     }
@@ -183,7 +197,7 @@ impl<'c, 'a> Control<'c, 'a> {
         match measure {
             RunMetric::Throughput => client_difference(Metric::OkPerS),
             RunMetric::P99 => client_difference(Metric::P99),
-            RunMetric::OfActor(_) => {
+            RunMetric::OfActor(_) | RunMetric::Stage(_) => {
                 let sides = [self.with, self.without].map(means);
                 SharedTrials::new([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
             }
@@ -249,6 +263,21 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
+    /// Gives the waits that the order of the mailbox can change, apart from the deciding metric.
+    /// Returns `None` if the stages of a write were not measured.
+    fn other_waits(&self, throughput_decides: bool) -> Option<String> {
+        let sentence = |metric| Some(format!(" {}.", phrases::capitalized(&self.clause(metric)?)));
+        let mut text = text_if(throughput_decides, sentence(COMMIT_TIME)?);
+        text += &sentence(MAILBOX_WAIT)?;
+        if let Some(heartbeat) = sentence(HEARTBEAT_DELAY) {
+            text += &heartbeat;
+            if has_saturated_cpus(&self.with.valid_runs) {
+                text += " The CPUs were saturated, so that delay includes the replicas' waits for a CPU, which no mailbox order removes.";
+            }
+        }
+        Some(text)
+    }
+
     /// Judges the design choice by the metric that it should improve. Lower throughput always
     /// contradicts the hypothesis.
     fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
@@ -256,7 +285,7 @@ impl<'c, 'a> Control<'c, 'a> {
             self.difference(measure)
                 .map(|difference| difference.verdict())
         };
-        let target = self.choice.target();
+        let target = self.target();
         let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
         let deciding = if is_slower || outcome(target.measure).is_none() {
             THROUGHPUT
@@ -267,7 +296,10 @@ impl<'c, 'a> Control<'c, 'a> {
         let (name, breakdown) = match self.choice {
             DesignChoice::Batches => self.batching_breakdown(context),
             DesignChoice::SmallMailbox => ("a small mailbox", String::new()),
-            DesignChoice::Lanes => ("the priority mailbox", String::new()),
+            DesignChoice::Lanes => (
+                "the priority mailbox",
+                self.other_waits(is_slower).unwrap_or_default(),
+            ),
         };
         let metric = deciding.name;
         let measure = deciding.measure;
@@ -278,10 +310,13 @@ impl<'c, 'a> Control<'c, 'a> {
         let significance = self
             .difference(measure)
             .map(|difference| difference.change());
+        let has_moved_wait = self.choice == DesignChoice::Lanes
+            && outcome(MAILBOX_WAIT.measure) == Some(stats::Verdict::Slower);
+        let cost = text_if(has_moved_wait, ", but sends wait longer to be proposed");
         let (outcome, judgement) = match outcome(measure) {
             Some(stats::Verdict::Faster) => (
                 "hypothesis is supported",
-                format!("{name} {better} {metric}"),
+                format!("{name} {better} {metric}{cost}"),
             ),
             Some(stats::Verdict::Slower) => (
                 "hypothesis is contradicted",

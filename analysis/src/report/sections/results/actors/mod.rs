@@ -9,6 +9,7 @@ use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::AS_NEEDED;
 
+use super::stages;
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -82,6 +83,8 @@ const PAPER_COLUMNS: [Column; 10] = [
 enum RunMetric {
     /// A metric of the consensus actor. A group's value is the mean of its trials.
     OfActor(fn(&ActorMetrics) -> Option<f64>),
+    /// The mean time of a write in this stage of `stages.csv`, averaged over trials likewise.
+    Stage(&'static str),
     Throughput,
     P99,
 }
@@ -100,6 +103,7 @@ impl RunMetric {
     fn value(self, run: &Run, group: &Group<'_>) -> Option<f64> {
         match self {
             RunMetric::OfActor(read) => read(&run.cluster.as_ref()?.actor),
+            RunMetric::Stage(stage) => stages::mean_ms(&[run], stage),
             RunMetric::Throughput => Some(run.ok_per_s()),
             RunMetric::P99 => Some(Metric::P99.trial_value(run, main_op(group))?.known()? / 1e3),
         }
@@ -109,7 +113,7 @@ impl RunMetric {
 /// Returns the value over all trials.
 fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
-        RunMetric::OfActor(_) => mean(&measure.by_trial(group)),
+        RunMetric::OfActor(_) | RunMetric::Stage(_) => mean(&measure.by_trial(group)),
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
         RunMetric::P99 => Some(group.pooled(main_op(group), Metric::P99).known()?.value / 1e3),
     }
