@@ -3,6 +3,7 @@
 use std::fs;
 
 use rustix::process::Signal;
+use telegraft_formats::results::{ResultDir, utc};
 
 use crate::harness::{slot, until};
 use crate::runs::{Results, Running, file, path_in, run, telegraft};
@@ -30,19 +31,37 @@ operations.send = {}
 
 const STRESS: &str = "telegraft-3-stress-s1";
 
-/// The starts and audits of the clusters take at least a further third of this time, and the manual promises 15 to 20 minutes.
-#[tokio::test]
-async fn the_exam_plans_for_at_most_eleven_minutes() {
-    let plan = run(&["bench", "exam", "--explain"]).await;
+async fn estimated_minutes(suite: &str) -> f64 {
+    let plan = run(&["bench", suite, "--explain"]).await;
     let plan = plan.exits_with(0).stdout;
-    let before = |words: &str| -> u32 {
-        let (head, _) = plan.split_once(words).expect(words);
-        let number = head.rsplit(' ').next().and_then(|it| it.parse().ok());
-        number.expect(words)
-    };
-    // An election of the exam takes less than a second, with its restart.
-    let seconds = 60 * (before(" min of load") + before("m on 5 replicas")) + before(" elections,");
-    assert!(seconds <= 11 * 60, "{plan}");
+    let (_, time) = plan.split_once("total time: about ").expect(&plan);
+    let (minutes, _) = time.split_once(" minutes").expect(&plan);
+    minutes.parse().expect(&plan)
+}
+
+/// The manual promises 15 to 20 minutes.
+#[tokio::test]
+async fn the_exam_is_estimated_at_less_than_twenty_minutes() {
+    let minutes = estimated_minutes("exam").await;
+    assert!((15.0..20.0).contains(&minutes), "{minutes}");
+}
+
+/// A stored suite has no pilot runs, so the measured time begins with the first run.
+#[tokio::test]
+async fn the_estimate_is_within_a_fifth_of_the_committed_exam() {
+    let exam = concat!(env!("CARGO_MANIFEST_DIR"), "/results/exam");
+    let dir = ResultDir::open(exam.as_ref()).expect("it is committed");
+    let rows = dir.read_runs().expect("it has runs").rows;
+    let (_, first) = rows.first().expect("a run");
+    let (_, last) = rows.last().expect("a run");
+    let [from, to] = [first, last].map(|row| utc::parse(&row.started_at).expect("a time"));
+    let between = to.duration_since(from);
+    let measured = (between.expect("runs are in order").as_secs_f64() + last.duration_s) / 60.0;
+    let estimated = estimated_minutes(&format!("{exam}/suite.toml")).await;
+    assert!(
+        (estimated / measured - 1.0).abs() <= 0.2,
+        "estimated {estimated} minutes, measured {measured}"
+    );
 }
 
 #[tokio::test]

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use telegraft_formats::systems::System;
-use telegraft_formats::workload::counted;
+use telegraft_formats::suite::{Conditions, RunSettings};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{Arrival, Think, Transport, counted};
 
 use super::plan::Plan;
 use super::{reuse, stress};
+use crate::jobs::run::PlannedRun;
 
 /// The durations of the steps other than the load, in seconds.
 struct Overhead {
@@ -23,7 +25,7 @@ struct Overhead {
 const BUILT_IN_OVERHEAD: Overhead = Overhead {
     cluster_start_s: 0.2,
     set_up_and_audit_s: 0.2,
-    restart_s: 0.1,
+    restart_s: 0.2,
     stress_s: 10.0,
 };
 /// These are the times of a Raft in Java on two cores.
@@ -35,6 +37,10 @@ const USER_PROGRAM_OVERHEAD: Overhead = Overhead {
 };
 /// The duration of one situation (a scripted fault scenario) with the same Java program.
 const SITUATION_S: f64 = 9.0;
+/// The load of a built-in system's pilot run, if the planned times are long enough.
+const PILOT_LOAD_S: f64 = 1.0;
+/// The most concurrent requests of a set-up.
+const SET_UP_CONCURRENCY: usize = 64;
 
 fn overhead_for(system: System) -> Overhead {
     if system.file().is_some() {
@@ -42,6 +48,53 @@ fn overhead_for(system: System) -> Overhead {
     } else {
         BUILT_IN_OVERHEAD
     }
+}
+
+/// The time that emulated delays add to the set-up, in which the clients create users, rooms and
+/// memberships.
+fn set_up_delay_s(settings: &RunSettings) -> f64 {
+    if !settings.system.promises().has(Promise::Accounts) {
+        return 0.0;
+    }
+    let concurrency = match settings.workload.arrival {
+        Arrival::Closed { clients, .. } => clients.clamp(1, SET_UP_CONCURRENCY),
+        _ => SET_UP_CONCURRENCY,
+    };
+    let population = &settings.workload.population;
+    let writes = population.users * (1 + population.rooms_per_user) + population.rooms;
+    let cluster = settings.conditions.cluster;
+    let delay = cluster.network.round_trip + cluster.sync_time;
+    delay.as_secs_f64() * writes.div_ceil(concurrency) as f64
+}
+
+/// Whether the run stores so many messages that reading them back takes about as long as the load.
+/// That holds on fast and slow machines, because both steps are CPU-bound.
+fn has_long_audit(settings: &RunSettings) -> bool {
+    let workload = &settings.workload;
+    matches!(
+        workload.arrival,
+        Arrival::Closed {
+            think: Think::None,
+            ..
+        }
+    ) && workload.transport == Transport::WebSocket
+        && workload.operations.send.is_some()
+        && settings.system.promises().has(Promise::Stores)
+        && settings.conditions == Conditions::default()
+        && settings.extra_settings.cpus().is_none()
+}
+
+/// Estimates the pilot runs of the built-in systems. Those of a user's program last until it is
+/// warm, which cannot be predicted.
+fn estimate_pilots(pilots: &[&PlannedRun]) -> Duration {
+    let overhead_s = BUILT_IN_OVERHEAD.cluster_start_s + BUILT_IN_OVERHEAD.set_up_and_audit_s;
+    pilots
+        .iter()
+        .filter(|run| run.settings.system.file().is_none())
+        .map(|run| {
+            Duration::from_secs_f64(overhead_s + set_up_delay_s(&run.settings) + PILOT_LOAD_S)
+        })
+        .sum()
 }
 
 /// Estimates the duration of the remaining runs up to `last_trial`. It is unknown if a run measures
@@ -63,9 +116,12 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
     for (nth, run) in runs.iter().enumerate() {
         let settings = &run.settings;
         let overhead = overhead_for(settings.system);
-        let load =
-            settings.warmup + settings.duration + settings.extra_settings.time_of_elections();
-        seconds += load.as_secs_f64() + overhead.set_up_and_audit_s;
+        let load_s = (settings.warmup + settings.duration).as_secs_f64();
+        seconds += load_s + overhead.set_up_and_audit_s + set_up_delay_s(settings);
+        if has_long_audit(settings) {
+            seconds += load_s;
+        }
+        seconds += settings.extra_settings.time_of_elections().as_secs_f64();
         seconds += overhead.restart_s * settings.extra_settings.elections() as f64;
         let shares_cluster = preheat.is_some() && reuse::can_share(run);
         if let Some(time) = reuse::preheat_before(&runs, nth, preheat) {
@@ -85,17 +141,18 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
     Some(Duration::from_secs_f64(seconds))
 }
 
-/// Says how long the plan takes. With `--precision`, the estimate is a range.
-pub(super) fn describe(plan: &Plan) -> Option<String> {
+/// Says how long the plan and its `pilots` take. With `--precision`, the estimate is a range.
+pub(super) fn describe(plan: &Plan, pilots: &[&PlannedRun]) -> Option<String> {
     let format_time = |time: Duration| match time.as_secs() as usize {
         seconds @ ..90 => counted(seconds.max(1), "second"),
         seconds => counted((seconds + 30) / 60, "minute"),
     };
-    let longest = format_time(estimate(plan, u32::MAX)?);
+    let pilot_time = estimate_pilots(pilots);
+    let longest = format_time(pilot_time + estimate(plan, u32::MAX)?);
     let shortest = plan
         .rounds
         .and_then(|rounds| estimate(plan, rounds.min_trials))
-        .map(format_time);
+        .map(|time| format_time(pilot_time + time));
     let time = match shortest {
         Some(shortest) if shortest != longest => format!("from about {shortest} to {longest}"),
         _ => format!("about {longest}"),

@@ -188,11 +188,12 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
     fitted
         .inspect_err(|_| crate::jobs::print_recording_description(&plan.recording_description))?;
     checks::warn_of_shortened_faults(&plan.runs);
-    let mut text = plan.outline()?;
+    let pilots = pilots::runs_to_pilot(&plan, &plan.runs);
+    let mut text = plan.outline(&pilots)?;
     if let Some(rounds) = plan.rounds {
         text += &(rounds.describe() + "\n");
     }
-    if !pilots::runs_to_pilot(&plan, &plan.runs).is_empty() {
+    if !pilots.is_empty() {
         text += if plan.explicit.warmup {
             "A pilot run comes first, to check your warm-up.\n"
         } else if plan.is_user_program_exam && !plan.options.draft {

@@ -191,10 +191,10 @@ pub(super) async fn calibrate(
     if has_changed {
         say!(
             "The pilot runs call for longer runs or more warm-up. New plan for {}",
-            plan.outline()?
+            plan.outline(&[])?
         );
     } else if plan.is_user_program_exam {
-        say!("Plan for {}", plan.outline()?);
+        say!("Plan for {}", plan.outline(&[])?);
     }
     Ok(())
 }

@@ -127,13 +127,13 @@ impl Plan {
         Replayed::from_runs(runs.map(|run| (&run.settings.workload, run.replay.as_ref())))
     }
 
-    /// Lists the configurations and the expected time for the user.
-    pub(super) fn outline(&self) -> Result<String, SuiteError> {
+    /// Lists the configurations and the expected time, including the `pilots` that are still to run.
+    pub(super) fn outline(&self, pilots: &[&PlannedRun]) -> Result<String, SuiteError> {
         let mut text = suite::outline(&self.shortest_suite())?;
         if let Some(preheat) = self.options.preheat {
             text += &reuse::describe(preheat);
         }
-        if let Some(estimate) = expected_time::describe(self) {
+        if let Some(estimate) = expected_time::describe(self, pilots) {
             text += &estimate;
         }
         Ok(text)
