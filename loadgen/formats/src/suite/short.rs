@@ -10,7 +10,7 @@ use super::RunSettings;
 use super::document::{Invalid, Item};
 use super::listed::trials;
 use crate::places::Places;
-use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
+use crate::workload::bounds::{CONNECTIONS, MAX_DURATION, MIN_DURATION};
 use crate::workload::{Arrival, Think};
 
 /// The key of the table in a suite's file.
@@ -37,18 +37,21 @@ pub struct Short {
     pub warmup: Duration,
     /// The measured time of each run.
     pub duration: Duration,
+    /// The most clients of a short trial. The default depends on the duration.
+    pub(super) max_clients: Option<usize>,
 }
 
 impl Short {
     pub(super) fn read(item: &Item<'_>) -> Result<Short, Invalid> {
         let table = item.table("a table with trials, warmup and duration")?;
-        table.allow_only(&["trials", "warmup", "duration"])?;
+        table.allow_only(&["trials", "warmup", "duration", "max_clients"])?;
         let warmup = table.required("warmup", "warmup = \"200ms\"")?;
         let duration = table.required("duration", "duration = \"400ms\"")?;
         Ok(Short {
             trials: trials(&table.required("trials", "trials = 20")?)?,
             warmup: warmup.duration(Duration::ZERO..=MAX_DURATION)?,
             duration: duration.duration(MIN_DURATION..=MAX_DURATION)?,
+            max_clients: table.read("max_clients", |item| item.count(CONNECTIONS, ""))?,
         })
     }
 
@@ -77,9 +80,10 @@ impl Short {
     fn suits(self, configuration: &RunSettings) -> bool {
         let workload = &configuration.workload;
         let conditions = configuration.conditions;
-        let max_clients = match self.duration.as_secs() {
-            0 => MAX_CLIENTS_BELOW_A_SECOND,
-            _ => MAX_CLIENTS,
+        let max_clients = match self.max_clients {
+            Some(clients) => clients,
+            None if self.duration < Duration::from_secs(1) => MAX_CLIENTS_BELOW_A_SECOND,
+            None => MAX_CLIENTS,
         };
         let is_busy_closed_loop = matches!(
             workload.arrival,

@@ -66,6 +66,7 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         out.key("trials", short.trials);
         out.key("warmup", quoted_duration(short.warmup));
         out.key("duration", quoted_duration(short.duration));
+        out.optional("max_clients", short.max_clients);
     }
     if let Some(stress) = &suite.stress {
         out.table("stress");

@@ -357,7 +357,7 @@ mod tests {
         };
         assert_eq!(
             with_slow_writers(explicit)[2],
-            "write-heavy: 18 of 2s + 350ms"
+            "write-heavy: 16 of 2s + 300ms"
         );
     }
 

@@ -179,7 +179,7 @@ fn the_default_suite_takes_about_three_minutes() {
     assert_eq!(suite.systems, [System::Telegraft, System::Null]);
     assert_eq!(suite.replicas, [1, 3, 5]);
     let (runs, time) = runs_and_time(&suite);
-    assert_eq!(runs, 210);
+    assert_eq!(runs, 188);
     assert!(time <= Duration::from_secs(190), "{time:?}");
 }
 

@@ -49,6 +49,21 @@ fn only_closed_loops_that_reach_a_steady_state_quickly_get_short_trials() {
 }
 
 #[test]
+fn max_clients_decides_on_short_trials_also_in_the_stored_suite() {
+    let defaults = Overrides::default();
+    for (clients, trials) in [(2_000, 20), (2_001, 3)] {
+        let workload = replaced(WORKLOAD, "clients = 8", &format!("clients = {clients}"));
+        let dir = directory(&format!("{SUITE}{SHORT}max_clients = 2000"), &workload);
+        let original = load_in(dir.path(), &defaults).unwrap();
+        let dir = directory(&suite::resolved_text(&original, "0"), &workload);
+        let stored = load_in(dir.path(), &defaults).unwrap();
+        for suite in [original, stored] {
+            assert_eq!(suite.configurations().unwrap()[0].trials, trials);
+        }
+    }
+}
+
+#[test]
 fn one_slow_configuration_gives_its_whole_workload_long_trials() {
     let rtt = |ms| Assignment::Rtt(Duration::from_millis(ms));
     assert_eq!(
