@@ -11,7 +11,7 @@
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
 //! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
-//! | `query_input.rs` | the input of `telegraft table` and `telegraft plot` |
+//! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 pub(crate) mod document;
@@ -21,7 +21,7 @@ pub(crate) mod output;
 mod paper;
 #[doc(hidden)]
 pub mod query;
-mod query_input;
+mod query_commands;
 pub(crate) mod sections;
 mod user_table;
 pub(crate) mod wording;

@@ -1,11 +1,13 @@
 //! The structure of a report, independent of its output format.
 
 mod brief;
+mod column_key;
 mod layout;
 mod table;
 pub(crate) mod text;
 mod titles;
 
+pub(crate) use column_key::key_with;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,

@@ -1,15 +1,14 @@
 //! Arranges a selection as a table.
 
+use super::QueryError;
 use super::dataset::{
     Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition, same_name,
 };
 use super::selection::Selection;
-use super::{Output, QueryError};
-use crate::lists::{join_non_empty, listed, text_if};
+use crate::lists::{join_non_empty, listed};
 use crate::number::Number;
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown};
-use crate::report::output::table::csv::key_with;
+use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown, key_with};
 use crate::report::wording::cells;
 use crate::report::wording::phrases::capitalized;
 
@@ -66,10 +65,11 @@ struct Builder<'a> {
     flags: Vec<Vec<String>>,
 }
 
-pub(crate) fn write(
+/// Returns the table, and the warnings and notes that the command prints on stderr.
+pub(crate) fn build_with_messages(
     mut selection: Selection<'_>,
     layout: &TableLayout,
-) -> Result<Output, QueryError> {
+) -> Result<(Table, Vec<String>), QueryError> {
     let table = build(&mut selection, layout)?;
     let mut messages = selection.warnings();
     if layout.format == TableFormat::Csv && !selection.filters.is_empty() {
@@ -82,22 +82,7 @@ pub(crate) fn write(
         TableFormat::Markdown | TableFormat::Latex | TableFormat::Json => note.is_marked(),
     };
     messages.extend(table.notes.iter().filter(is_repeated).map(Text::terminal));
-    let text = match layout.format {
-        TableFormat::Text => {
-            text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
-                + &table.text_with_notes()
-        }
-        TableFormat::Csv => table.csv(),
-        TableFormat::Markdown => table.markdown_with_conditions(),
-        TableFormat::Latex => table.latex_as_arranged(),
-        TableFormat::Json => {
-            serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
-        }
-    };
-    Ok(Output {
-        bytes: text.into_bytes(),
-        messages,
-    })
+    Ok((table, messages))
 }
 
 pub(super) fn build(

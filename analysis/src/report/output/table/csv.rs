@@ -12,26 +12,9 @@
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠.
 
 use crate::number::Number;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, TableId, UNKNOWN};
-
-/// The unit suffixes of keys. The first match wins, so `_per_s` must come before `_s`.
-const UNITS: [&str; 15] = [
-    "_mb_per_s",
-    "_per_cpu_s",
-    "_mib_per_s",
-    "_per_s",
-    "_cores",
-    "_percent",
-    "_mib",
-    "_kib",
-    "_bytes",
-    "_min",
-    "_ms",
-    "_us",
-    "_ns",
-    "_s",
-    "_b",
-];
+use crate::report::document::{
+    BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, TableId, UNKNOWN, key_with,
+};
 
 /// The number of significant digits.
 const DIGITS: usize = 9;
@@ -154,13 +137,6 @@ fn headers(column: &Column) -> Vec<String> {
     }
 }
 
-/// Inserts a word, such as `low`, before the unit of a key.
-pub(crate) fn key_with(key: &str, word: &str) -> String {
-    let unit = UNITS.iter().find(|unit| key.ends_with(*unit));
-    let unit = unit.copied().unwrap_or("");
-    format!("{}_{word}{unit}", key.strip_suffix(unit).unwrap_or(key))
-}
-
 /// Returns one field for each header of the column.
 fn fields(column: &Column, cell: &Cell) -> Vec<String> {
     let cell = &cell.unmarked();
@@ -226,19 +202,6 @@ pub(super) fn measured(number: Number) -> Option<f64> {
 mod tests {
     use super::*;
     use crate::report::document::Text;
-
-    #[test]
-    fn the_unit_stays_at_the_end_of_a_key() {
-        for (key, low) in [
-            ("p99_95_ms", "p99_95_low_ms"),
-            ("typical_95_per_s", "typical_95_low_per_s"),
-            ("of_null_95", "of_null_95_low"),
-            ("ops", "ops_low"),
-            ("writes_mib_per_s", "writes_low_mib_per_s"),
-        ] {
-            assert_eq!(key_with(key, "low"), low);
-        }
-    }
 
     #[test]
     fn numbers_keep_all_measured_digits() {

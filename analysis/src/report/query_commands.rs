@@ -1,13 +1,15 @@
-//! Reads the input of `telegraft table` and `telegraft plot`, and passes it to their layouts.
+//! Runs `telegraft table` and `telegraft plot`, from their input files to their output.
 
+use super::document::Table;
 use super::query::dataset::{Dataset, same_name};
 use super::query::results::{OP, Results, Review, Split};
 use super::query::selection::Selection;
-use super::query::{Output, PlotLayout, Query, QueryError, TableLayout, plot, table};
+use super::query::{Output, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot, table};
 use super::sections::{summary, warnings};
 use super::user_table::{self, UserDataset};
 use super::wording::context::Context;
 use crate::input::data::Data;
+use crate::lists::text_if;
 
 impl Query {
     /// Lists the settings with their values, and the metrics.
@@ -30,7 +32,11 @@ impl Query {
     pub fn table(&self, layout: &TableLayout) -> Result<Output, QueryError> {
         let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
         self.select(&settings, split_by(&settings), |selection| {
-            table::write(selection, layout)
+            let (table, messages) = table::build_with_messages(selection, layout)?;
+            Ok(Output {
+                bytes: render(&table, layout).into_bytes(),
+                messages,
+            })
         })
     }
 
@@ -95,6 +101,21 @@ impl Query {
         };
         let dataset = Results::split(&context, split).with_review(review);
         arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
+    }
+}
+
+fn render(table: &Table, layout: &TableLayout) -> String {
+    match layout.format {
+        TableFormat::Text => {
+            text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
+                + &table.text_with_notes()
+        }
+        TableFormat::Csv => table.csv(),
+        TableFormat::Markdown => table.markdown_with_conditions(),
+        TableFormat::Latex => table.latex_as_arranged(),
+        TableFormat::Json => {
+            serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
+        }
     }
 }
 
