@@ -35,8 +35,10 @@ pub(crate) struct Group<'a> {
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
     /// The label without the derived settings, and with a hash if only these tell groups apart.
-    /// Macros have this one, and write-ups accept both.
+    /// Write-ups accept both labels.
     pub(crate) key_label: String,
+    /// The `key_label` as the names of LaTeX macros spell it.
+    pub(crate) macro_label: String,
     /// The aspects that `label` names.
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
@@ -69,6 +71,7 @@ impl<'a> Group<'a> {
             valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
             label: String::new(),
             key_label: String::new(),
+            macro_label: String::new(),
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
             runs,
@@ -353,6 +356,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
         let pools_differ = similar.iter().any(|at| pool(*at) != pool(similar[0]));
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
+            let mut macro_label = String::new();
             for (column, (aspect, value)) in all_settings[nth].iter().enumerate() {
                 let differs = |other: &Settings| {
                     let (_, other_value) = &other[column];
@@ -366,20 +370,24 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                     };
                 if is_named && !aspect.is(Setting::is_derived) {
                     label += &format!(", {}", aspect.label(groups[*at].config()));
+                    macro_label += &format!(", {}", aspect.macro_label(groups[*at].config()));
                     groups[*at].labelled.push(*aspect);
                 }
             }
+            let mut suffix = String::new();
             let rows = similar.iter().map(|other| groups[*other].config());
             if let Some(delay) = delay_label(groups[*at].config(), rows) {
-                label += &format!(", {delay}");
+                suffix += &format!(", {delay}");
             }
             if pools_differ {
-                label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
+                suffix += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }
+            label += &suffix;
             let group = &mut groups[*at];
             let hash = format!(", configuration {}", group.config().config_hash);
             let hash = text_if(label.is_empty() && nth > 0, hash);
             let has_twin = all_settings[..nth].contains(&group.settings);
+            group.macro_label = macro_label + &suffix + &hash;
             group.key_label = label.clone() + &hash;
             group.label = label + &text_if(has_twin, hash);
         }

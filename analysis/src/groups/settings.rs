@@ -114,6 +114,14 @@ impl Aspect {
             _ => format!("{self} {value}"),
         }
     }
+
+    /// Like [`Aspect::label`], for the name of a LaTeX macro. ⚠ Users' documents have these names.
+    pub(crate) fn macro_label(self, row: &RunLine) -> String {
+        match self {
+            Aspect::Of(Setting::Clients) if row.clients == AS_NEEDED => "clients".to_owned(),
+            _ => self.label(row),
+        }
+    }
 }
 
 impl fmt::Display for Aspect {

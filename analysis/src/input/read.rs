@@ -174,11 +174,16 @@ impl Directory {
     }
 
     /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only
-    /// together with that file, so this parses only the line `systems = …`.
+    /// together with that file, so this reads only the key `systems`.
     pub(crate) fn systems(&self) -> Vec<String> {
-        let mut lines = self.source.suite.iter().flat_map(|text| text.lines());
-        let list = lines.find_map(|line| line.strip_prefix("systems = "));
-        list.and_then(|list| serde_json::from_str(list).ok())
+        #[derive(serde::Deserialize)]
+        struct SuiteSystems {
+            systems: Vec<String>,
+        }
+
+        let text = self.source.suite.as_deref().unwrap_or_default();
+        toml::from_str::<SuiteSystems>(text)
+            .map(|suite| suite.systems)
             .unwrap_or_default()
     }
 

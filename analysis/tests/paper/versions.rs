@@ -27,7 +27,8 @@ fn write_interleaved(root: &Path, old_and_new: &[Variant; 2]) -> PathBuf {
     let path = root.join("versions");
     sweep(&path, 4, old_and_new);
     let suite = fs::read_to_string(path.join("suite.toml")).unwrap();
-    let suite = format!("systems = [\"old\", \"new\"]\n{suite}");
+    // Any TOML syntax must give the order of the versions.
+    let suite = format!("systems=[\n  'old', # baseline\n  'new',\n]\n{suite}");
     fs::write(path.join("suite.toml"), suite).unwrap();
     path
 }

@@ -120,8 +120,7 @@ fn define_rows(
 /// Returns the beginning of the names of a configuration's macros. `change` is the id of a change
 /// to it, or empty.
 fn macro_prefix(group: &Group<'_>, change: &str) -> String {
-    // Macro names must stay stable, so the client count "as needed" is not part of them.
-    let label = group.key_label.replace(" as needed", "");
+    let label = &group.macro_label;
     let row = group.config();
     let words = format!("{} {label} {change}", row.workload).replace(',', "");
     cluster_name(row.system.as_str(), row.replicas) + &camel_case(&words)

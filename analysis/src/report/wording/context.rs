@@ -68,6 +68,7 @@ impl<'a> Context<'a> {
                 let missing = context.missing_in_label(&context.groups[at]);
                 context.groups[at].label.insert_str(0, &missing);
                 context.groups[at].key_label.insert_str(0, &missing);
+                context.groups[at].macro_label.insert_str(0, &missing);
             }
         }
         context
