@@ -253,7 +253,7 @@ fn abstract_and_conclusions_give_the_verdict_on_each_hypothesis() {
                 small_mailbox(1_000, 4_000.0),
                 fifo(1_000, 2_000),
             ],
-            "group commit raises throughput; a small mailbox raises p99 latency; the priority mailbox has no significant effect on heartbeat delay.",
+            "group commit raises throughput; a small mailbox raises p99 latency; the priority mailbox makes no significant difference to heartbeat delay.",
         ),
         (
             [
@@ -269,7 +269,7 @@ fn abstract_and_conclusions_give_the_verdict_on_each_hypothesis() {
                 small_mailbox(1_000, 1_000.0),
                 fifo(1_000, 8_000),
             ],
-            "group commit has no significant effect on throughput; a small mailbox has no significant effect on p99 latency; the priority mailbox lowers heartbeat delay.",
+            "group commit makes no significant difference to throughput; a small mailbox makes no significant difference to p99 latency; the priority mailbox lowers heartbeat delay.",
         ),
         // Both mailboxes improve their target metric, but cost throughput.
         (

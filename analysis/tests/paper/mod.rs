@@ -177,7 +177,7 @@ fn the_conclusions_follow_from_the_data() {
         (
             3,
             replicas(3, 930),
-            "to 3 replicas leaves throughput about the same (95\\,\\% CI 0 to 0",
+            "to 3 replicas makes no significant difference to throughput (95\\,\\% CI 0 to 0",
         ),
         (
             3,
@@ -187,7 +187,7 @@ fn the_conclusions_follow_from_the_data() {
         (
             3,
             ceiling(930),
-            "adding a log and consensus leaves throughput about the same",
+            "adding a log and consensus makes no significant difference to throughput",
         ),
         (
             3,

@@ -305,3 +305,17 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
     assert!(warnings(2, "valid").starts_with("⚠ The only configuration missed an SLO."));
     assert!(!warnings(2, "invalid:generator-saturated").contains("SLO"));
 }
+
+#[test]
+fn a_small_effect_reads_as_not_significant_and_keeps_its_csv_value() {
+    // Ratios of 0.98, 1.00 and 1.02 have a CI of about ±5 %.
+    let with_rtt = variant(|row| {
+        row.rtt_us = Some(5_000);
+        row.ok = 960 + 20 * u64::from(row.trial);
+    });
+    let (dir, draft) = reported(3, &[variant(|row| row.ok = 1_000), with_rtt]);
+    let markdown = &draft.report().markdown;
+    assert!(markdown.contains("| not significant |"), "{markdown}");
+    assert!(!markdown.contains("within 10"), "{markdown}");
+    assert!(file(&dir, "tables/effects.csv").contains(",within 10 %"));
+}

@@ -155,7 +155,8 @@ fn throughput_change(comparison: Difference) -> String {
             range.as_changes()
         ),
         Change::Small(range) | Change::Negligible(range) => format!(
-            "leaves throughput about the same (95 % CI {})",
+            "{} (95 % CI {})",
+            phrases::makes_no_significant_difference("throughput"),
             range.as_changes()
         ),
         Change::Untested | Change::Significant(_) => {

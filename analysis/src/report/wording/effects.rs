@@ -3,12 +3,12 @@
 //! Each row compares two configurations that differ in one setting, and names them. Effects are
 //! never averaged over several pairs.
 
-use super::cells;
+use super::{cells, phrases};
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, times};
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
-use crate::stats::{Estimate, LogMean, any_is_significant};
+use crate::stats::{self, Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
 const MIN_PEAK_FACTOR: f64 = 1.2;
@@ -75,6 +75,7 @@ pub(crate) struct Comparison {
     ratio: Ratio,
 }
 
+/// ⚠ Its text is a value in CSV and JSON. Readers see [`Verdict::label`].
 #[derive(Clone, Copy, Debug, PartialEq, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub(crate) enum Verdict {
@@ -86,6 +87,16 @@ pub(crate) enum Verdict {
     Small,
     Negligible,
     Untested,
+}
+
+impl Verdict {
+    /// Returns the verdict for readers. `Small` reads as it does in `telegraft compare`.
+    pub(crate) fn label(self) -> String {
+        match self {
+            Verdict::Small => stats::Verdict::NoDifferenceSeen.to_string(),
+            _ => self.to_string(),
+        }
+    }
 }
 
 impl Ratio {
@@ -287,6 +298,9 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
             Cell::text(verdict.to_string()),
         ]);
     }
+    if let Some(at) = table.position("verdict") {
+        table.columns[at].labels = vec![(Verdict::Small.to_string(), Verdict::Small.label())];
+    }
     if let [metric] = distinct(rows.iter().map(|(row, _)| &row.curve.metric))[..]
         && let Some(at) = table.position("metric")
     {
@@ -336,7 +350,7 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
         Verdict::Borderline | Verdict::Inconclusive => {
             format!("has an inconclusive effect on {metric}")
         }
-        Verdict::Small | Verdict::Negligible => format!("leaves {metric} about the same"),
+        Verdict::Small | Verdict::Negligible => phrases::makes_no_significant_difference(metric),
         _ if ratio >= MIN_RATIO_AS_FACTOR => format!("raises {metric} {}×", times(ratio)),
         _ if ratio >= 1.0 => format!("raises {metric} by {} %", percent_off(ratio)),
         _ => format!("lowers {metric} by {} %", percent_off(ratio)),

@@ -16,6 +16,10 @@ use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
+/// How every sentence words [`Change::Small`]. Table cells have the short form, which is the text of
+/// [`Verdict::NoDifferenceSeen`](crate::stats::Verdict::NoDifferenceSeen).
+const NO_SIGNIFICANT_DIFFERENCE: &str = "no significant difference";
+
 /// For example `1 run` or `1,200 runs`.
 pub(crate) fn pluralize(number: usize, noun: &str) -> String {
     let ending = if noun.ends_with('s') { "es" } else { "s" };
@@ -285,6 +289,11 @@ fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     Some(weight(kind) / sum)
 }
 
+/// Returns the predicate for a change whose effect on a metric is small or negligible.
+pub(crate) fn makes_no_significant_difference(metric: &str) -> String {
+    format!("makes {NO_SIGNIFICANT_DIFFERENCE} to {metric}")
+}
+
 /// Describes an insignificant difference with its confidence interval. Returns `None` if it is
 /// significant or untested.
 pub(crate) fn insignificant_change(difference: Difference) -> Option<String> {
@@ -296,7 +305,7 @@ pub(crate) fn insignificant_change(difference: Difference) -> Option<String> {
             format!("an inconclusive change of {percent} % (95 % CI {range})")
         }
         Change::Negligible(_) => format!("a negligible difference (95 % CI {range})"),
-        Change::Small(_) => format!("no significant difference (95 % CI {range})"),
+        Change::Small(_) => format!("{NO_SIGNIFICANT_DIFFERENCE} (95 % CI {range})"),
     })
 }
 

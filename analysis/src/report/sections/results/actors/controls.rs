@@ -324,7 +324,10 @@ impl<'c, 'a> Control<'c, 'a> {
             ),
             _ if matches!(significance, Some(Change::Small(_) | Change::Negligible(_))) => (
                 "hypothesis is not supported",
-                format!("{name} has no significant effect on {metric}"),
+                format!(
+                    "{name} {}",
+                    phrases::makes_no_significant_difference(metric)
+                ),
             ),
             _ => (
                 "result is inconclusive",

@@ -181,8 +181,8 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
     let [from, to] = [effect.baseline, effect.changed].map(|group| phrase(Key::Of(setting), group));
     let verdict = match verdict {
         Verdict::Untested => "too few trials for a CI".to_owned(),
-        _ if row.is_quotient_of_rows() => format!("difference: {verdict}"),
-        _ => format!("per-trial difference: {verdict}"),
+        _ if row.is_quotient_of_rows() => format!("difference: {}", verdict.label()),
+        _ => format!("per-trial difference: {}", verdict.label()),
     };
     let remarks = join_non_empty([label.clone(), verdict], "; ");
     let finding = effects::if_short(format!(
