@@ -272,7 +272,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ("abstract", "competition for CPUs"),
         ("abstract", "to 9 replicas lowers throughput by 38"),
         ("replicas-table", "$-$38"),
-        ("replicas-figure", "with fsync, HTTP and no CPU limit"),
+        ("replicas-figure", "Set-up: 64 clients; "),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),

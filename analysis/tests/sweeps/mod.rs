@@ -135,7 +135,9 @@ fn rows_and_captions_name_settings_that_differ_from_the_default() {
     let (dir, draft) = reported(3, &[slow(5_000), slow(0)]);
     let markdown = &draft.report().markdown;
     assert_eq!(first_plot(markdown), "throughput-rtt.svg");
-    assert!(markdown.contains("Common to all: 8 clients, a FIFO mailbox."));
+    let set_up =
+        "Set-up: write-heavy workload; 3 replicas; 8 clients; a FIFO mailbox; all operations.";
+    assert!(markdown.contains(set_up), "{markdown}");
     assert!(
         markdown.contains("| telegraft ×3, added rtt 5 ms, fifo |"),
         "{markdown}"

@@ -118,7 +118,7 @@ fn write_figure(figure: &Figure, caption: &Text, plot_prefix: &str) -> String {
         .replace('[', "(")
         .replace(']', ")");
     format!(
-        "![{}]({plot_prefix}{}.svg)\n\n*{}:* {}\n",
+        "![{}]({plot_prefix}{}.svg)\n\n*{}.* {}\n",
         escape(&alt),
         figure.name,
         escape(&figure.title),

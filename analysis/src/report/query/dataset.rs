@@ -216,16 +216,26 @@ pub(crate) enum Flag {
     NotComparable,
 }
 
+/// An item of the set-up that a caption lists.
+#[derive(Clone, PartialEq)]
+pub(crate) struct Condition {
+    /// The name of the dimension that it describes, if any.
+    pub(crate) dimension: Option<&'static str>,
+    pub(crate) phrase: String,
+}
+
 /// The caption and the notes for a selection of rows.
 #[derive(Default)]
 pub(crate) struct Annotations {
     /// What the rows are.
     pub(crate) caption: Text,
-    /// The dimensions whose common value the caption names.
-    pub(crate) named_dimensions: Vec<&'static str>,
+    /// The workload, the cluster size and the faults, if all rows share them.
+    pub(crate) subject: Vec<Condition>,
+    /// The other settings that all rows share, and that readers would not assume.
+    pub(crate) shared_settings: Vec<Condition>,
     /// The number and length of the trials. It begins with a space.
     pub(crate) trials: Text,
-    /// A sentence with the operation and the filters. It begins with a space.
+    /// A sentence with a command's operation and filters. It begins with a space.
     pub(crate) scope: Text,
     pub(crate) conditions: String,
     /// The notes below a table.

@@ -3,11 +3,11 @@
 use telegraft_formats::results::PositionRow;
 
 use super::Filter;
-use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, partition};
+use super::dataset::{Annotations, Condition, Dimension, Flag, MetricInfo, Row, label, partition};
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::wording::election_timeouts;
@@ -51,32 +51,28 @@ impl Selection<'_> {
         one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
     }
 
-    /// Names the operation and the filters in a sentence that begins with a space. May be empty.
-    fn scope_in_words(&self, annotations: &Annotations) -> String {
-        let operation = match &annotations.operation {
-            Some(op) if op == ALL => "over all operations".to_owned(),
-            Some(op) => format!("over {op} operations"),
-            None => String::new(),
-        };
-        let mut values: Vec<String> = self
+    /// Lists what all rows share, each setting once. A command lists only the subject, because its
+    /// caption repeats the filters as they were typed.
+    fn set_up(&self, annotations: &Annotations) -> Vec<String> {
+        if !self.is_for_report {
+            return phrases(&annotations.subject);
+        }
+        let named = [&annotations.subject[..], &annotations.shared_settings].concat();
+        let mut items = phrases(&named);
+        let filtered = self
             .filters
             .iter()
-            .filter_map(|filter| self.dimension(&filter.setting).ok())
-            .filter(|dimension| {
-                !annotations
-                    .named_dimensions
-                    .contains(&dimension.name.as_str())
-            })
-            .filter_map(|dimension| self.common_value(dimension))
-            .collect();
-        // Negations go last: "no CPU limit, fsync and HTTP" would read as "no fsync".
-        values.sort_by_key(|value| value.starts_with("no "));
-        let conditions = text_if(
-            !values.is_empty(),
-            format!("with {}", listed(&values, "and")),
-        );
-        let scope = one_line(&join_non_empty([operation, conditions], ", "));
-        text_if(!scope.is_empty(), format!(" Measured {scope}."))
+            .filter_map(|filter| self.dimension(&filter.setting).ok());
+        for dimension in filtered {
+            let name = Some(dimension.name.as_str());
+            if named.iter().all(|condition| condition.dimension != name) {
+                items.extend(self.common_value(dimension));
+            }
+        }
+        if let Some(op) = &annotations.operation {
+            items.push(format!("{op} operations"));
+        }
+        items
     }
 
     /// Returns `None` for several values, which the rows, an axis or the legend name already.
@@ -100,10 +96,14 @@ impl Selection<'_> {
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
         }
+        // With commas, "no CPU limit, fsync" could be read as "no fsync".
+        let set_up = one_line(&join_non_empty(self.set_up(&annotations), "; "));
+        if !set_up.is_empty() {
+            let sentence = Text::plain(format!(" Set-up: {set_up}."));
+            annotations.caption = annotations.caption.then(sentence);
+        }
         let scope = self.scope(annotations.operation.clone());
-        if self.is_for_report {
-            annotations.scope = Text::plain(self.scope_in_words(&annotations));
-        } else if !scope.is_empty() {
+        if !self.is_for_report && !scope.is_empty() {
             annotations.scope = Text::plain(format!(" Selection: {scope}."));
         }
         for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
@@ -165,6 +165,13 @@ impl Selection<'_> {
         }
         Some(Text::plain(sentences.join(" ")))
     }
+}
+
+fn phrases(conditions: &[Condition]) -> Vec<String> {
+    conditions
+        .iter()
+        .map(|condition| condition.phrase.clone())
+        .collect()
 }
 
 /// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`

@@ -131,7 +131,7 @@ impl<'a> View<'a> {
         let (mut input, annotations) = Plotter::new(self.select()?, layout)?.build()?;
         input.heading = heading;
         let mut figure = Figure::from_plot(sweep::draw(&input), "").with_note(annotations.trials);
-        figure.caption = annotations.caption.then(annotations.scope).trim_start();
+        figure.caption = annotations.caption.trim_start();
         figure.command = command::plot(&self.inputs, &self.query, layout);
         if input.has_ceiling() {
             figure = figure.with_note(Text::parse(CEILING_NOTE));

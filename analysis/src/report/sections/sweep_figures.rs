@@ -9,7 +9,7 @@ use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
-use crate::lists::{distinct, text_if};
+use crate::lists::distinct;
 use crate::plots::Heading;
 use crate::plots::sweep::{self, Point};
 use crate::report::document::{Figure, Text};
@@ -198,9 +198,6 @@ fn plot(
     let results = Results::new(context);
     let view = View::new(&results, command_paths(context)).covering(&results.rows_of(groups));
     draw(&view, layout, heading)
-        .into_iter()
-        .map(|figure| figure.with_note(shared_settings(context, groups)))
-        .collect()
 }
 
 fn ceilings<'c, 'a>(context: &'c Context<'a>, groups: &[&Group<'_>]) -> Vec<&'c Group<'a>> {
@@ -208,20 +205,6 @@ fn ceilings<'c, 'a>(context: &'c Context<'a>, groups: &[&Group<'_>]) -> Vec<&'c 
         .iter()
         .filter_map(|group| ceiling(group, &context.groups))
         .collect()
-}
-
-/// Names the settings that all groups share, and that readers would not assume.
-fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
-    // The caption names the fault.
-    let mut shared = phrases::load(context, groups[0], &[Setting::Fault]);
-    for group in groups {
-        let group_phrases = phrases::load(context, group, &[]);
-        shared.retain(|phrase| group_phrases.contains(phrase));
-    }
-    Text::plain(text_if(
-        !shared.is_empty(),
-        format!(" Common to all: {}.", shared.join(", ")),
-    ))
 }
 
 /// Returns no figure if the results lack a metric of the layout. Any other error is shown.

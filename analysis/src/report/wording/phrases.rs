@@ -91,6 +91,14 @@ fn settings_with(
     already_named: &[Setting],
     spell: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
+    let mut named = notable_settings(context, group);
+    named.retain(|named| !already_named.contains(named));
+    let phrases = named.into_iter().map(|named| spell(named, group.config()));
+    phrases.chain(think_time(context, group)).collect()
+}
+
+/// Returns the settings of a group whose values readers would not assume.
+pub(crate) fn notable_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
     let mut named = context.settings_to_name(group);
     // A sweep has no main configuration, so a default is not assumed either.
     if context.is_sweep() {
@@ -100,17 +108,14 @@ fn settings_with(
             }
         }
     }
-    let named = distinct(named).into_iter();
     // Elections are timed after the load, so their number does not affect the load's results.
-    let named =
-        named.filter(|named| !already_named.contains(named) && *named != Setting::Elections);
-    let named = named.map(|named| spell(named, group.config()));
-    named.chain(think_time(context, group)).collect()
+    named.retain(|named| *named != Setting::Elections);
+    distinct(named)
 }
 
 /// Names the think time of a closed loop, so that readers do not mistake the rate for the peak
 /// throughput.
-fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+pub(crate) fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
         return None;
     };

@@ -2,25 +2,19 @@
 
 use std::collections::HashSet;
 
-use telegraft_formats::settings::Setting;
-
-use super::Results;
 use super::entry::Entry;
+use super::{Results, set_up};
 use crate::groups::group::Group;
-use crate::groups::key::Key;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::invalid_reason_in_words;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalized, pluralize};
+use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
-
-/// The settings that a caption names, if all rows share their value.
-const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::Replicas)];
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -67,13 +61,17 @@ impl Results<'_> {
         }
 
         let described_runs = if valid.is_empty() { &invalid } else { &valid };
-        let faults = implied_faults(&groups);
-        let mut caption = vec![common_subject(&groups)];
-        caption.extend(faults.iter().map(|fault| capitalized(fault) + "."));
+        let faults = set_up::implied_faults(&groups);
         Annotations {
-            caption: Text::plain(join_non_empty(caption, " ")),
+            caption: Text::default(),
+            subject: set_up::subject(&groups, &faults),
+            // The probes of a search differ in their load.
+            shared_settings: if has_runs {
+                set_up::shared_settings(self.context, &groups)
+            } else {
+                Vec::new()
+            },
             essentials: faults,
-            named_dimensions: SUBJECT.map(Key::name).to_vec(),
             trials: trials_caption,
             scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described_runs).line(),
@@ -113,34 +111,6 @@ impl Results<'_> {
 
 fn differ_in(groups: &[&Group<'_>], property: fn(&Run) -> usize) -> bool {
     distinct(groups.iter().map(|group| property(group.runs[0]))).len() > 1
-}
-
-/// For example `All with chat, 3 replicas.`
-fn common_subject(groups: &[&Group<'_>]) -> String {
-    let common = SUBJECT.map(|key| {
-        // `null` has no replicas, and must not hide the size of the clusters beside it.
-        let with_value = groups
-            .iter()
-            .filter(|group| key.value(group).is_some() || !group.is_null_system());
-        let phrases = distinct(with_value.map(|group| key.phrase(group)));
-        text_if(phrases.len() == 1, phrases.concat())
-    });
-    let common = join_non_empty(common, ", ");
-    text_if(!common.is_empty(), format!("All with {common}."))
-}
-
-/// Names the faults, unless they vary within a workload and so have a column or a legend.
-fn implied_faults(groups: &[&Group<'_>]) -> Vec<String> {
-    if Key::varying(groups).contains(&Key::Of(Setting::Fault)) {
-        return Vec::new();
-    }
-    let rows = || groups.iter().map(|group| group.config());
-    let differs_by_workload = Setting::Fault.varies(rows());
-    let with_faults = rows().filter(|row| Setting::Fault.differs_from_default(row));
-    distinct(with_faults.map(|row| {
-        let workload = text_if(differs_by_workload, format!(" in {}", row.workload));
-        format!("fault{workload}: {}", Setting::Fault.amount(row))
-    }))
 }
 
 fn operation(groups: &[&Group<'_>]) -> Op {

@@ -4,6 +4,7 @@ mod annotations;
 mod dimensions;
 mod entry;
 mod metrics;
+mod set_up;
 
 pub(crate) use annotations::Review;
 use entry::Entry;
