@@ -93,10 +93,10 @@ impl Query {
         let data = read(&self.paths)?.with_percentiles(&[]);
         data.check_readable()?;
         let context = Context::new(&data);
-        let (consistent, verdict) = summary::verdict(&context);
+        let verdict = summary::verdict(&context);
         let review = Review {
-            consistent,
-            verdict,
+            consistent: verdict.consistent,
+            verdict: verdict.headline,
             warn: warnings::marked_sentences,
         };
         let dataset = Results::split(&context, split).with_review(review);

@@ -189,8 +189,11 @@ fn the_verdict_and_method_of_a_sweep_of_systems_cover_every_system() {
     for name in ["abstract", "consistency-answer", "conclusions"] {
         let text = generated(name);
         assert!(!text.contains("Consistent:"), "{text}");
+        assert!(text.contains("1 of 2 audits failed"), "{text}");
     }
-    assert!(generated("conclusions").contains("one of the systems violates"));
+    for name in ["abstract", "conclusions"] {
+        assert!(generated(name).contains("one of the systems violates"));
+    }
     let method = generated("method");
     assert!(method.contains("2 configurations"), "{method}");
 }

@@ -12,8 +12,8 @@ use crate::report::document::Text;
 use crate::report::sections::results::failover;
 use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
-use crate::report::sections::summary::Summary;
 use crate::report::sections::warnings;
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, site};
 
@@ -24,7 +24,7 @@ const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 pub(super) fn paragraphs(
     context: &Context<'_>,
     experiment: &Context<'_>,
-    summary: &Summary,
+    verdict: &ConsistencyVerdict,
     versions: Option<&Versions<'_, '_>>,
 ) -> [Text; 4] {
     let data = context.data;
@@ -100,7 +100,8 @@ pub(super) fn paragraphs(
             versions.and_then(Versions::headline),
         ])),
         paragraph(present([
-            Some(format!("{method} {}", conclusions::verdict(summary))),
+            Some(method.to_owned()),
+            Some(conclusions::consistency_for_abstract(context, verdict)),
             gaps,
             outage,
             actor_design.map(|conclusion| conclusion.lesson),

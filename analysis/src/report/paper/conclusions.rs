@@ -19,8 +19,8 @@ use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
     actors, consistency, failover, floor, replicas, sharing, stress, transports,
 };
-use crate::report::sections::summary::Summary;
 use crate::report::wording::cells::{self, ms};
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{caveats, site};
@@ -62,12 +62,12 @@ impl Conclusion {
 /// Returns the conclusions that the results allow, in the order of the questions.
 pub(super) fn conclusions(
     context: &Context<'_>,
-    summary: &Summary,
+    verdict: &ConsistencyVerdict,
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<Conclusion> {
     present([
         actor_design_conclusion(context),
-        consistency_conclusion(context, summary),
+        consistency_conclusion(context, verdict),
         consensus_conclusion(context),
         latency_conclusion(context),
         outage_conclusion(context),
@@ -116,13 +116,20 @@ pub(super) fn coverage_gaps_note(context: &Context<'_>) -> Option<String> {
     Some(text.to_owned())
 }
 
-/// Quotes the verdict of the report.
-pub(super) fn verdict(summary: &Summary) -> String {
-    format!("The verdict is “{}”", summary.verdict)
+/// States what the consistency checks found, for the abstract. If they did not all pass, it begins
+/// with what that means.
+pub(super) fn consistency_for_abstract(
+    context: &Context<'_>,
+    verdict: &ConsistencyVerdict,
+) -> String {
+    if verdict.consistent == Some(true) {
+        return verdict.prose.clone();
+    }
+    format!("{} {}", consistency_lesson(context, verdict), verdict.prose)
 }
 
-fn consistency_conclusion(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
-    let lesson = match (summary.consistent, has_faults(context)) {
+fn consistency_lesson(context: &Context<'_>, verdict: &ConsistencyVerdict) -> &'static str {
+    match (verdict.consistent, has_faults(context)) {
         (None, _) if consistency::passed_checks(context).is_some() => {
             "No check found a violation, but some checks could not be completed."
         }
@@ -135,8 +142,15 @@ fn consistency_conclusion(context: &Context<'_>, summary: &Summary) -> Option<Co
             "Post-run audits found all acknowledged messages, but no stress run has checked consistency under load."
         }
         (Some(true), true) => "No consistency violation was found under the injected faults.",
-    };
-    let reasons = [Some(verdict(summary)), coverage_gaps_note(context)];
+    }
+}
+
+fn consistency_conclusion(
+    context: &Context<'_>,
+    verdict: &ConsistencyVerdict,
+) -> Option<Conclusion> {
+    let lesson = consistency_lesson(context, verdict);
+    let reasons = [Some(verdict.prose.clone()), coverage_gaps_note(context)];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 

@@ -27,10 +27,11 @@ use crate::report::sections::compose::compose;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::places;
 use crate::report::sections::results::versions::Versions;
-use crate::report::sections::summary::Summary;
+use crate::report::sections::summary::{self, Summary};
 use crate::report::sections::{threats, warnings};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::numbered;
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
 use conclusions::Conclusion;
@@ -135,11 +136,12 @@ pub fn write_paper_with(
     if criterion.is_some() {
         macros += &define(microbench::SWITCH, "");
     }
+    let verdict = summary::verdict(experiment);
     let mut texts = vec![
         ("values".to_owned(), macros),
         (
             "abstract".to_owned(),
-            latex_abstract(&context, experiment, &summary, versions),
+            latex_abstract(&context, experiment, &verdict, versions),
         ),
         (
             "method".to_owned(),
@@ -148,7 +150,7 @@ pub fn write_paper_with(
         ("threats".to_owned(), threats_section(experiment)),
         (
             "conclusions".to_owned(),
-            conclusions_list(&conclusions::conclusions(&context, &summary, versions))
+            conclusions_list(&conclusions::conclusions(&context, &verdict, versions))
                 + &sweep::effects(experiment, experiment_document).unwrap_or_default(),
         ),
     ];
@@ -342,10 +344,10 @@ fn define(name: &str, text: &str) -> String {
 fn latex_abstract(
     context: &Context<'_>,
     experiment: &Context<'_>,
-    summary: &Summary,
+    verdict: &ConsistencyVerdict,
     versions: Option<&Versions<'_, '_>>,
 ) -> String {
-    let texts = abstract_text::paragraphs(context, experiment, summary, versions)
+    let texts = abstract_text::paragraphs(context, experiment, verdict, versions)
         .map(|text| paragraph(&text));
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",

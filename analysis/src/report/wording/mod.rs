@@ -6,6 +6,7 @@
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
+//! | `consistency_verdict.rs` | the verdict on consistency |
 //! | `effects.rs` | the table of a sweep's effects |
 //! | `election_timeouts.rs` | the note beside compared outages |
 //! | `colours.rs` | colours of plots |
@@ -16,6 +17,7 @@ pub(crate) mod caveats;
 pub(crate) mod cells;
 pub(crate) mod colours;
 pub(crate) mod conditions;
+pub(crate) mod consistency_verdict;
 pub(crate) mod context;
 pub(crate) mod effects;
 pub(crate) mod election_timeouts;

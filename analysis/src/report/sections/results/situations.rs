@@ -5,6 +5,7 @@ use crate::input::situations::{Situation, SituationOutcome};
 use crate::lists::{distinct, grouped_by, listed};
 use crate::report::document::text::shortened;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
@@ -69,7 +70,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns whether the guarantees held in all situations, and the same as a sentence. `None`
 /// without situations.
-pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
+pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
     let situations = &context.data.situations;
     let mut outcomes: Vec<_> = situations
         .iter()
@@ -100,14 +101,14 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
             ),
         }));
         let names = listed(&names, "and");
-        let text = format!("Violated: the cluster violated a guarantee in {names}. {counts}");
-        (Some(false), Text::warning(text))
+        let text = format!("the cluster violated a guarantee in {names}. {counts}");
+        ConsistencyVerdict::labelled(Some(false), "Violated:", &text)
     } else if situations.iter().any(needs_attention)
         || !outcomes.contains(&SituationOutcome::Passed)
     {
-        (None, Text::warning(format!("Inconclusive. {counts}")))
+        ConsistencyVerdict::labelled(None, "Inconclusive.", &counts)
     } else {
-        (Some(true), Text::plain(counts))
+        ConsistencyVerdict::unlabelled(Some(true), Text::plain(counts))
     })
 }
 

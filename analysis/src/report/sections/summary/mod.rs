@@ -46,12 +46,12 @@ pub struct Summary {
 
 impl Summary {
     pub(crate) fn new(context: &Context<'_>) -> Self {
-        let (consistent, verdict) = verdict(context);
+        let verdict = verdict(context);
         let warnings = warnings::marked_sentences(context).into_iter();
         let rows = rows::rows(context);
         Summary {
-            consistent,
-            verdict: verdict.content(),
+            consistent: verdict.consistent,
+            verdict: verdict.headline.content(),
             warnings: warnings.map(|text| text.terminal()).collect(),
             notes: facts(context, &rows).iter().map(Fact::sentence).collect(),
             rows,

@@ -6,38 +6,40 @@ use crate::lists::text_if;
 use crate::report::document::Text;
 use crate::report::sections::results::{consistency, situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, some_of};
 
 /// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
 /// program uses only its results, and then names each other system that failed.
-pub(crate) fn verdict(context: &Context<'_>) -> (Option<bool>, Text) {
-    let (mut consistent, text) = combined_verdict(context.subject_only());
-    let mut sentences = vec![text];
+pub(crate) fn verdict(context: &Context<'_>) -> ConsistencyVerdict {
+    let mut verdict = combined_verdict(context.subject_only());
+    let consistent = verdict.consistent;
     let runs = context.subject_only().data.runs_with_failed_attempts();
     if runs > 0 && consistent != Some(false) {
-        sentences.push(Text::plain(format!(
+        let gap = Text::plain(format!(
             "This does not cover the failed attempts of {}.",
             pluralize(runs, "run")
-        )));
+        ));
+        verdict = verdict.then(ConsistencyVerdict::unlabelled(consistent, gap));
     }
     if context.data.program_data.is_some() {
         for other in context.data.of_others() {
-            if let (Some(false), other_verdict) = combined_verdict(&Context::new(&other)) {
-                sentences.push(Text::plain(format!(
-                    "Another system, {}, failed.",
-                    other.subject.name()
-                )));
-                sentences.push(other_verdict);
-                consistent = Some(false);
+            let other_verdict = combined_verdict(&Context::new(&other));
+            if other_verdict.consistent == Some(false) {
+                let name = other.subject.name();
+                let failure = Text::plain(format!("Another system, {name}, failed."));
+                verdict = verdict
+                    .then(ConsistencyVerdict::unlabelled(Some(false), failure))
+                    .then(other_verdict);
             }
         }
     }
-    (consistent, Text::join(&sentences))
+    verdict
 }
 
 /// Combines the verdicts of audits, stress runs and fault scenarios. The worst one decides.
-fn combined_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
+fn combined_verdict(context: &Context<'_>) -> ConsistencyVerdict {
     let data = context.data;
     let stress_verdict = stress::verdict(context);
     let has_failed_audit = data
@@ -53,28 +55,32 @@ fn combined_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     verdicts.extend(stress_verdict);
     let has_violation = verdicts
         .iter()
-        .any(|(consistent, _)| *consistent == Some(false));
+        .any(|verdict| verdict.consistent == Some(false));
     if !has_violation && let Some(row) = data.failed_audits.first() {
         let run = &row.run_id;
         let finding = &row.audit;
-        let text = format!("Inconsistent: the audit of {run} failed: {finding}.");
-        verdicts.push((Some(false), Text::warning(text)));
+        let text = format!("the audit of {run} failed: {finding}.");
+        verdicts.push(ConsistencyVerdict::labelled(
+            Some(false),
+            "Inconsistent:",
+            &text,
+        ));
     }
     verdicts.extend(situations::verdict(context));
-    verdicts.sort_by_key(|(consistent, _)| match consistent {
+    verdicts.sort_by_key(|verdict| match verdict.consistent {
         Some(false) => 0,
         None => 1,
         Some(true) => 2,
     });
-    let Some(&(worst, _)) = verdicts.first() else {
-        return audit_verdict(context);
-    };
-    verdicts.retain(|(consistent, _)| *consistent == worst);
-    let texts: Vec<Text> = verdicts.into_iter().map(|(_, text)| text).collect();
-    (worst, Text::join(&texts))
+    let worst = verdicts.first().and_then(|verdict| verdict.consistent);
+    verdicts
+        .into_iter()
+        .filter(|verdict| verdict.consistent == worst)
+        .reduce(ConsistencyVerdict::then)
+        .unwrap_or_else(|| audit_verdict(context))
 }
 
-fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
+fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
     let cluster_runs = || runs().filter(|run| run.has_replicas_to_audit());
     if cluster_runs().next().is_none() {
@@ -82,7 +88,7 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
             Some(_) => "No cluster was measured, so there was nothing to audit.",
             None => "There are no results.",
         };
-        return (None, Text::plain(reason));
+        return ConsistencyVerdict::unlabelled(None, Text::plain(reason));
     }
     let (impossible, violated): (Vec<&Run>, Vec<&Run>) = cluster_runs()
         .filter(|run| !run.audit_ok_or_skipped())
@@ -90,25 +96,24 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
     let audited = cluster_runs().filter(|run| run.audited()).count();
     if let Some(run) = violated.first() {
         let failed = some_of(violated.len(), violated.len() + audited, "audit");
-        let text = format!(
-            "Inconsistent: {failed} failed. {}: {}",
-            run.name,
-            finding(run)
-        );
-        return (Some(false), Text::warning(text));
+        let text = format!("{failed} failed. {}: {}", run.name, finding(run));
+        return ConsistencyVerdict::labelled(Some(false), "Inconsistent:", &text);
     }
     if !impossible.is_empty() {
         let gap = some_of(impossible.len(), cluster_runs().count(), "benchmark run")
             + " could not be audited.";
-        let text = match consistency::passed_checks(context) {
-            Some(passed) => format!("Partly checked: no violation in {passed}, but {gap}"),
-            None => format!("Unknown: {gap}"),
+        let (label, text) = match consistency::passed_checks(context) {
+            Some(passed) => (
+                "Partly checked:",
+                format!("no violation in {passed}, but {gap}"),
+            ),
+            None => ("Unknown:", gap),
         };
-        return (None, Text::warning(text));
+        return ConsistencyVerdict::labelled(None, label, &text);
     }
     if audited == 0 {
         let text = "No run was audited, so consistency is unknown.";
-        return (None, Text::warning(text));
+        return ConsistencyVerdict::unlabelled(None, Text::warning(text));
     }
     let has_only_leader = |run: &Run| {
         has_system_file(run.config())
@@ -135,6 +140,6 @@ fn audit_verdict(context: &Context<'_>) -> (Option<bool>, Text) {
         1 => " 1 run was not audited.".to_owned(),
         n => format!(" {n} runs were not audited."),
     };
-    let text = format!("Consistent: {replicas} kept every acknowledged message ({runs}).{skipped}");
-    (Some(true), Text::plain(text))
+    let text = format!("{replicas} kept every acknowledged message ({runs}).{skipped}");
+    ConsistencyVerdict::labelled(Some(true), "Consistent:", &text)
 }

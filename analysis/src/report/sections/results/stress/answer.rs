@@ -13,6 +13,7 @@ use crate::number::{all_digits, count, sig3};
 use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
 use crate::report::wording::conditions::Conditions;
+use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 
@@ -44,7 +45,7 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
     if stress.is_empty() {
         return Vec::new();
     }
-    let mut findings = vec![answer(stress)];
+    let mut findings = vec![answer(stress).headline];
     findings.extend(problem_runs(stress));
     findings.push(Text::plain(coverage_sentence(stress)));
     findings.extend(fresh_reads_finding(stress));
@@ -115,20 +116,12 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
 
 /// Returns whether all stress runs were consistent (`None` if any run was inconclusive), and
 /// the same as a sentence. Returns `None` without stress runs.
-pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, Text)> {
+pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
     let stress = &context.subject_only().data.stress;
     if stress.is_empty() {
         return None;
     }
-    let any = |outcome| runs_with(stress, outcome).next().is_some();
-    let consistent = if any(StressOutcome::Violated) {
-        Some(false)
-    } else if any(StressOutcome::Inconclusive) {
-        None
-    } else {
-        Some(true)
-    };
-    Some((consistent, answer(stress)))
+    Some(answer(stress))
 }
 
 /// Returns the findings that follow the main ones.
@@ -196,7 +189,7 @@ fn runs_with(stress: &[Stress], outcome: StressOutcome) -> impl Iterator<Item = 
 }
 
 /// Returns the overall verdict: the worst of any run.
-fn answer(stress: &[Stress]) -> Text {
+fn answer(stress: &[Stress]) -> ConsistencyVerdict {
     let count_runs = |outcome| runs_with(stress, outcome).count();
     let violated = count_runs(StressOutcome::Violated);
     let inconclusive = count_runs(StressOutcome::Inconclusive);
@@ -211,31 +204,46 @@ fn answer(stress: &[Stress]) -> Text {
     };
     let consistent = count_runs(StressOutcome::Consistent);
     match (violated, inconclusive) {
-        (0, 0) => match staleness(stress, |stale| stale.milliseconds).map(|ms| ms.max) {
-            None => Text::plain(format!("Consistent: {GUARANTEES_HELD}.")),
-            Some(0) => Text::plain(format!(
-                "Consistent: {GUARANTEES_HELD}. No local read was stale either."
-            )),
-            Some(ms) => Text::plain(format!(
-                "Consistent, but replicas lag: {GUARANTEES_HELD}. Local reads were stale by up to {}.",
-                duration_text(ms)
-            )),
-        },
-        (0, inconclusive) => Text::warning(format!(
-            "Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
-            some_of(inconclusive, all, "stress run"),
-            truncated(&distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")),
-            others(&[(consistent, StressOutcome::Consistent)])
-        )),
-        (violated, _) => Text::warning(format!(
-            "Violated: in {} the cluster violated a guarantee.{}",
-            some_of(violated, all, "stress run"),
-            others(&[
-                (consistent, StressOutcome::Consistent),
-                (inconclusive, StressOutcome::Inconclusive)
-            ])
-        )),
+        (0, 0) => consistent_answer(stress),
+        (0, inconclusive) => ConsistencyVerdict::labelled(
+            None,
+            "Inconclusive:",
+            &format!(
+                "{} tested less than planned ({}). No recorded response violates a guarantee.{}",
+                some_of(inconclusive, all, "stress run"),
+                truncated(
+                    &distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")
+                ),
+                others(&[(consistent, StressOutcome::Consistent)])
+            ),
+        ),
+        (violated, _) => ConsistencyVerdict::labelled(
+            Some(false),
+            "Violated:",
+            &format!(
+                "in {} the cluster violated a guarantee.{}",
+                some_of(violated, all, "stress run"),
+                others(&[
+                    (consistent, StressOutcome::Consistent),
+                    (inconclusive, StressOutcome::Inconclusive)
+                ])
+            ),
+        ),
     }
+}
+
+fn consistent_answer(stress: &[Stress]) -> ConsistencyVerdict {
+    let (label, local_reads) = match staleness(stress, |stale| stale.milliseconds).map(|ms| ms.max)
+    {
+        None => ("Consistent:", String::new()),
+        Some(0) => ("Consistent:", " No local read was stale either.".to_owned()),
+        Some(ms) => (
+            "Consistent, but replicas lag:",
+            format!(" Local reads were stale by up to {}.", duration_text(ms)),
+        ),
+    };
+    let finding = format!("{GUARANTEES_HELD}.{local_reads}");
+    ConsistencyVerdict::labelled(Some(true), label, &finding)
 }
 
 /// Returns the runs that were not consistent, with the reason for each.

@@ -38,8 +38,8 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::question("stress", title);
     let mut scripted = Section::new("situations", "Scripted situations");
     let subject_only = context.subject_only();
-    if let Some((_, sentence)) = situations::verdict(subject_only) {
-        scripted.list(vec![sentence]);
+    if let Some(verdict) = situations::verdict(subject_only) {
+        scripted.list(vec![verdict.headline]);
     }
     scripted.table(situations::table(context));
     section.section(scripted);
