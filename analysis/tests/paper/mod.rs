@@ -306,6 +306,12 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     ] {
         assert!(steps.contains(step), "{steps}");
     }
+    // The rows with a CPU limit have neither p50 nor p99.
+    for (cpus, is_omitted) in [("0.1", true), ("all", false)] {
+        let start = format!("write-heavy & {cpus} & 3 &");
+        let row = steps.lines().find(|row| row.starts_with(&start)).unwrap();
+        assert_eq!(row.contains("& {--} & {--} &"), is_omitted, "{row}");
+    }
     assert!(!generated("elections-table").contains("p99"));
 
     let method = generated("method");

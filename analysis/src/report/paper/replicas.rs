@@ -7,7 +7,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::run::{P50, P99};
-use crate::lists::grouped_by;
+use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
 use crate::report::sections::results::replica_costs::change;
@@ -22,6 +22,9 @@ const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: 
     per operation; a dash means that they were not counted.";
 
 const LEADER_CAPTION: &str = " *Leader*: the leader's CPU time per operation.";
+
+const CPU_LIMIT_CAPTION: &str =
+    " Latency is omitted under a CPU limit, where it mostly reflects the throttling period.";
 
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
@@ -73,9 +76,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let has_leader = groups
         .iter()
         .any(|group| leader_cpu_us_per_op(group).is_some());
-    let caption = [CAPTION, if has_leader { LEADER_CAPTION } else { "" }].concat();
-    let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
     let has_cpu_limits = groups.iter().any(|group| group.config().cpus().is_some());
+    // A sweep's paper has its latencies in the table of results.
+    let omits_latency = has_cpu_limits && !context.is_sweep();
+    let caption = CAPTION.to_owned()
+        + &text_if(has_leader, LEADER_CAPTION)
+        + &text_if(omits_latency, CPU_LIMIT_CAPTION);
+    let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
     for (nth, group) in groups.iter().enumerate() {
         let config = group.config();
         let op = main_op(group);
@@ -91,6 +98,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let [rate, _] = cells::estimate(group.throughput(op));
         let [ratio, interval] = cells::ratio(step, Number::sig3);
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
+        let is_unlimited = config.cpus().is_none();
         table.row(vec![
             Cell::text(&config.workload),
             Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
@@ -101,8 +109,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             ratio,
             interval,
             total.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison))),
-            cells::latency(cells::response(group, op, P50)),
-            cells::percentile(group, op, P99),
+            cells::latency(cells::response(group, op, P50)).only_if(is_unlimited),
+            cells::percentile(group, op, P99).only_if(is_unlimited),
             Cell::number(leader_cpu_us_per_op(group)),
             messages,
         ]);
