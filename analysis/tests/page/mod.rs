@@ -206,7 +206,8 @@ fn a_repeated_plot_keeps_its_file_but_is_shown_once() {
         row.target_rate_per_s = Some(step as f64 * 2_750.0);
         row.ok = 930 * step as u64;
     });
-    for page in [&pages.markdown, &pages.html] {
+    let html = pages.html.replace("</span> <span>", " ");
+    for page in [&pages.markdown, &html] {
         assert_eq!(page.matches("--x rate --y p50,p99").count(), 1);
     }
     assert!(pages.dir.path().join("plots/offered-load.svg").exists());

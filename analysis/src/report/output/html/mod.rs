@@ -20,7 +20,6 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::files::PLOTS;
 use super::own_files::PAGE_MARK;
-use crate::lists::text_if;
 use crate::report::document::{Block, Document, Figure, Link, Picture, Section, Text};
 use escape::{attribute, escaped_line, lines, mark, marked_up};
 
@@ -280,8 +279,23 @@ fn plot(figure: &Figure) -> String {
     )
 }
 
-/// Returns the command below a table or plot, if it has one.
+/// Folds the command of a table or plot behind a link, if there is one.
 fn command(text: &str) -> String {
-    let html = format!("<pre class=\"command\"><code>{}</code></pre>", lines(text));
-    text_if(!text.is_empty(), html)
+    if text.is_empty() {
+        return String::new();
+    }
+    let commands: Vec<String> = lines(text).lines().map(unbreakable_words).collect();
+    format!(
+        "<details class=\"command\"><summary>Command</summary><pre><code>{}</code></pre></details>",
+        commands.join("\n")
+    )
+}
+
+/// Wraps each word of an escaped line, because browsers would break `--where` after a hyphen.
+fn unbreakable_words(line: &str) -> String {
+    let words: Vec<String> = line
+        .split(' ')
+        .map(|word| format!("<span>{word}</span>"))
+        .collect();
+    words.join(" ")
 }

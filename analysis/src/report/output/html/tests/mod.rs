@@ -189,6 +189,17 @@ fn text_from_files_is_escaped() {
 }
 
 #[test]
+fn a_command_is_folded_and_stays_text() {
+    assert_eq!(
+        super::command("plot --where '<b>'\ntable"),
+        "<details class=\"command\"><summary>Command</summary><pre><code>\
+         <span>plot</span> <span>--where</span> <span>&#39;&lt;b&gt;&#39;</span>\n\
+         <span>table</span></code></pre></details>"
+    );
+    assert_eq!(super::command(""), "");
+}
+
+#[test]
 fn a_small_page_matches_the_golden_file() {
     let golden =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("src/report/output/html/tests/small.html");
