@@ -195,7 +195,7 @@ fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
         ),
         (
             fifo(1_000, lanes.stages_us),
-            "has no significant effect on the mean time from proposal to commit.",
+            "makes no significant difference to the mean time from proposal to commit.",
         ),
         (
             fifo(2_000, &[("queue", 300.0), ("commit", 400.0)]),
