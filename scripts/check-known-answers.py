@@ -17,8 +17,6 @@ SERVER = [sys.executable, str(Path(__file__).resolve().with_name("known-server.p
 TOLERANCE = 0.05
 # A busy machine may delay the server, which is then not what it claims to be. A wrong rule fails every time.
 TRIES = 3
-# It may also delay the load generator. Telegraft then rightly calls the run invalid, so a try may take several runs.
-RUNS_PER_TRY = 4
 # So many cases run at a time. They mostly wait.
 TOGETHER = 4
 
@@ -120,20 +118,11 @@ def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float |
     return (row["ops_per_s"] or {"value": 0})["value"], median, answer["summary"]["warnings"]
 
 
-def measure_until_valid(telegraft: str, case: Case) -> tuple[float, float | None, list[str]]:
-    """Repeats an invalid run, which has no throughput. Returns the last run's result."""
-    for _ in range(RUNS_PER_TRY):
-        with tempfile.TemporaryDirectory() as directory:
-            rate, median, warnings = measure(telegraft, case, Path(directory))
-        if rate > 0:
-            break
-    return rate, median, warnings
-
-
 def check(telegraft: str, case: Case) -> tuple[bool, str]:
     """Returns whether Telegraft gives the known answer, and the row of the table."""
     for tries in range(1, TRIES + 1):
-        rate, median, warnings = measure_until_valid(telegraft, case)
+        with tempfile.TemporaryDirectory() as directory:
+            rate, median, warnings = measure(telegraft, case, Path(directory))
         overloads = [text for text in warnings if "overloaded" in text]
         is_right = (
             abs(rate / case.rate - 1) <= TOLERANCE
