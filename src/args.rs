@@ -1,6 +1,7 @@
 //! Arguments that several subcommands share, and how they are parsed.
 
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -172,6 +173,16 @@ pub(crate) fn build() -> BuildInfo {
         git_revision,
         rustc: env!("TELEGRAFT_RUSTC").to_owned(),
         ..BuildInfo::of_version(env!("CARGO_PKG_VERSION"))
+    }
+}
+
+/// The text of `--version` after the program's name: the version, and the revision if it is known.
+pub(crate) static VERSION: LazyLock<String> = LazyLock::new(|| version_text(&build()));
+
+fn version_text(build: &BuildInfo) -> String {
+    match &build.git_revision {
+        Some(revision) => format!("{} ({revision})", build.version),
+        None => build.version.clone(),
     }
 }
 

@@ -14,7 +14,7 @@ use crate::{
 ///
 /// A workload describes what the clients of the chat do. A suite runs workloads on several clusters.
 #[derive(Debug, Parser)]
-#[command(name = "telegraft", version, max_term_width = help::COLUMNS)]
+#[command(name = "telegraft", version = crate::args::VERSION.as_str(), max_term_width = help::COLUMNS)]
 #[command(
     mut_subcommands = aliases::add,
     after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),

@@ -39,6 +39,17 @@ fn node<'a>(changes: &[(&'a str, &'a str)], flags: &[&'a str]) -> Vec<&'a str> {
 }
 
 #[test]
+fn the_version_names_the_revision_if_it_is_known() {
+    let printed = String::from_utf8(telegraft(&["--version"]).stdout).expect("it is text");
+    let words: Vec<&str> = printed.split_whitespace().collect();
+    assert_eq!(words[..2], ["telegraft", env!("CARGO_PKG_VERSION")]);
+    match env!("TELEGRAFT_GIT_REVISION") {
+        "unknown" => assert_eq!(words.len(), 2, "{printed}"),
+        revision => assert_eq!(words[2..], [format!("({revision})")]),
+    }
+}
+
+#[test]
 fn invalid_arguments_are_refused_with_a_reason() {
     let bootstrap: &[&str] = &["--bootstrap"];
     let cases: Vec<(Vec<&str>, &str)> = vec![

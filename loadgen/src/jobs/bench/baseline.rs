@@ -110,8 +110,10 @@ async fn identify(path: &Path) -> io::Result<Installed> {
     }
     let printed = read_version(&binary).await?;
     let first_line = printed.lines().next().unwrap_or_default();
-    let version = first_line.strip_prefix("telegraft ");
-    let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
+    let words: Vec<&str> = first_line.split(' ').collect();
+    let ["telegraft", version, ..] = words[..] else {
+        return Err(io::Error::other("--version does not name telegraft"));
+    };
     let hash = content_hash(&binary)?;
     Ok(Installed {
         system: System::Telegraft,
