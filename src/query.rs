@@ -31,7 +31,7 @@ Metrics:
   messages-per-op     Raft messages of all replicas per operation
   cpu-per-op          CPU time of all replicas per operation
   fsyncs-per-op       one replica's fsyncs per operation
-  failover            time without a successful write after a fault
+  failover            write outage after a fault
   catch-up            time from a fault's end until its replica has caught up
   election-time       median time from a leader crash until a new leader
   delivery-latency    median time from a send until a member has the message

@@ -148,7 +148,7 @@ async fn killing_the_leader_loses_no_acknowledged_message() {
     let output = output.stderr;
     assert!(output.contains("kill -9 of replica"), "{output}");
     assert!(
-        output.contains("without a successful write after a fault"),
+        output.contains("longest write stall after a fault"),
         "{output}"
     );
     assert!(
@@ -423,7 +423,7 @@ async fn the_report_shows_what_a_new_replica_costs() {
         let report = std::fs::read_to_string(dir.path().join("results/report.md"));
         let report = report.expect("there is a report");
         for words in [
-            "Cost of a large log",
+            "Cost of maintenance",
             "While a new replica catches up",
             meanwhile,
         ] {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use telegraft_formats::results::{EventKind, EventRow};
-use telegraft_formats::workload::FaultTarget;
+use telegraft_formats::workload::{Fault, FaultTarget};
 
 use super::group::Group;
 use crate::input::run::{Run, hits_leader};
@@ -12,6 +12,22 @@ use crate::input::run::{Run, hits_leader};
 pub(crate) fn injected(run: &Run) -> impl Iterator<Item = &EventRow> {
     let faults = run.events.iter().filter(|row| row.event.is_fault());
     faults.filter(|row| row.detail.parse::<FaultTarget>().is_ok())
+}
+
+/// Returns the longest time by which a fault began later than planned, in seconds.
+pub(crate) fn longest_delay_s(run: &Run, planned: &[Fault]) -> Option<f64> {
+    let mut planned: Vec<_> = planned.iter().map(|fault| fault.at).collect();
+    planned.sort();
+    let additions = run.events.iter().filter(|row| row.event == EventKind::Add);
+    let mut began: Vec<f64> = injected(run).chain(additions).map(|row| row.at_s).collect();
+    began.sort_by(f64::total_cmp);
+    if began.len() != planned.len() {
+        return None;
+    }
+    let times = began.into_iter().zip(planned);
+    times
+        .map(|(began_s, at)| began_s - at.as_secs_f64())
+        .reduce(f64::max)
 }
 
 /// Returns how long a pause or a partition lasted, if it ended during the run.

@@ -122,6 +122,41 @@ fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
 }
 
 #[test]
+fn a_fault_that_began_late_gets_a_warning() {
+    // The fault began at 2 s.
+    for (planned, is_late) in [("500ms", true), ("1900ms", false)] {
+        let dir = with_fault("kill", "leader", &[run(3, 1, 900)]);
+        set_run_column(dir.path(), FIRST_RUN, "workload", "crash");
+        let suite = format!(
+            "workloads = ['crash']
+            [workload.crash]
+            message_bytes = 128
+            arrival = {{ model = 'closed', clients = 1 }}
+            population = {{ users = 1, rooms = 1, rooms_per_user = 1 }}
+            operations.send = {{}}
+            faults = [{{ at = '{planned}', action = 'kill', to = 'leader' }}]"
+        );
+        fs::write(dir.path().join("suite.toml"), suite).unwrap();
+        let warnings = json(dir.path())["summary"]["warnings"].to_string();
+        assert_eq!(
+            warnings.contains("later than planned"),
+            is_late,
+            "{warnings}"
+        );
+        assert_eq!(warnings.contains("up to 1.5"), is_late, "{warnings}");
+    }
+}
+
+#[test]
+fn the_throughput_lost_in_an_outage_is_not_blamed_on_an_overload() {
+    let dir = with_fault("kill", "leader", &[run(3, 1, 900)]);
+    set_run_column(dir.path(), FIRST_RUN, "overloaded", "1");
+    let warnings = json(dir.path())["summary"]["warnings"].to_string();
+    assert!(warnings.contains("before the first fault"), "{warnings}");
+    assert!(!warnings.contains("of the offered"), "{warnings}");
+}
+
+#[test]
 fn ordinary_gaps_have_no_effect_on_the_outage() {
     let dir = with_fault("kill", "follower", &[run(3, 100, 107), run(3, 300, 304)]);
     let json = json(dir.path());

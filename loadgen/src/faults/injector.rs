@@ -41,9 +41,9 @@ pub enum FaultError {
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),
-    /// The fault that was scheduled for this time needs a leader, and there was none.
+    /// The fault that was scheduled for this time needs a leader, and none was found.
     #[error(
-        "no replica led from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
+        "no status poll found a leader from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
     )]
     NoLeader(Duration),
     /// The fault targets a follower, and none is running.

@@ -35,7 +35,7 @@ tables! {
     FindMax: "Search for the highest rate",
     Floor: "Send latency and its lower bound",
     Generators: "Load by generator",
-    Growth: "Cost of a large log",
+    Growth: "Cost of maintenance",
     Hosts: "Hosts",
     Latency: "Response time",
     LatencyTypical: "Response time with confidence intervals",

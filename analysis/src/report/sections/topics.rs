@@ -216,7 +216,7 @@ const TOPICS: [Topic; 11] = [
     },
     Topic {
         anchor: "growth",
-        title: "What does a large log cost?",
+        title: "What does maintenance cost?",
         table: TableId::Growth,
         answers: |context, _| ranked(Rank::Normal, Question::Latency, growth::answer(context)),
         content: |context, section| {

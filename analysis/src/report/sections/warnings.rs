@@ -20,6 +20,9 @@ use crate::report::wording::phrases::{self, some_of};
 /// With fewer clients, a slow leader would often wait for its followers.
 const MIN_CLIENTS_WITH_CPU_LIMIT: usize = 8;
 
+/// Finding the leader delays every fault a little. A longer delay than this gets a warning.
+const MAX_FAULT_DELAY_S: f64 = 0.25;
+
 /// Returns the warnings of a report.
 pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
     let sentences = sentences(context, Audience::User);
@@ -52,6 +55,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     // An overload explains most other warnings.
     warnings.extend(overloads(context, audience));
     warnings.extend(lost_quorum(runs));
+    warnings.extend(late_faults(context, audience));
     warnings.extend(unplanned_elections(runs, audience));
     if let Some(text) = mixed_throughput_rules_warning(runs.iter()) {
         warnings.push(phrases::capitalized(&text) + ".");
@@ -106,7 +110,12 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
 fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let total = context.data.runs.len();
     let mut sentences = Vec::new();
-    for occurrence in summarise(context.data.runs.iter()) {
+    let (with_faults, others): (Vec<&Run>, Vec<&Run>) = context
+        .data
+        .runs
+        .iter()
+        .partition(|run| run.outage().is_some());
+    for occurrence in summarise(others.into_iter()) {
         let cause = match occurrence.worst {
             Cause::Overload(overload) if occurrence.runs == 1 => format!("{overload}"),
             Cause::Overload(overload) => format!("{overload:#}"),
@@ -115,6 +124,16 @@ fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
         let runs = some_of(occurrence.runs, total, "run");
         let advice = advice(context, occurrence.worst, occurrence.arrival, audience);
         sentences.push(format!("In {runs}, {cause}.{advice}"));
+    }
+    // The throughput of these runs includes their outages, so it does not measure the overload.
+    for occurrence in summarise(with_faults.into_iter()) {
+        if matches!(occurrence.worst, Cause::Overload(_)) {
+            let runs = some_of(occurrence.runs, total, "run");
+            let advice = advice(context, occurrence.worst, occurrence.arrival, audience);
+            sentences.push(format!(
+                "In {runs}, the system was overloaded already before the first fault.{advice}"
+            ));
+        }
     }
     sentences
 }
@@ -251,6 +270,23 @@ pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     Some(format!("{invalid} of {} runs (invalid)", runs.len()))
 }
 
+/// Warns of faults that began late, because their labels name the planned times.
+fn late_faults(context: &Context<'_>, audience: Audience) -> Option<String> {
+    let data = &context.data;
+    let delays_s: Vec<f64> = data
+        .runs
+        .iter()
+        .filter_map(|run| faults::longest_delay_s(run, &data.workload_of(run)?.faults))
+        .filter(|delay_s| *delay_s > MAX_FAULT_DELAY_S)
+        .collect();
+    let longest_s = delays_s.iter().copied().reduce(f64::max)?;
+    Some(format!(
+        "In {}, a fault began up to {longest_s:.1} s later than planned{}.",
+        some_of(delays_s.len(), data.runs.len(), "run"),
+        audience.reference("see events.csv")
+    ))
+}
+
 /// Warns of runs in which writes never succeeded again after a fault.
 fn no_failover(runs: &[Run]) -> Option<String> {
     let stayed_down = |run: &&Run| run.outage().is_some_and(|outage| outage.is_unended);
@@ -258,12 +294,13 @@ fn no_failover(runs: &[Run]) -> Option<String> {
         .iter()
         .filter(stayed_down)
         .filter(|run| !faults::lost_quorum(run));
-    let systems = distinct(down.map(|run| run.config().system.to_string()));
+    let systems = distinct(down.clone().map(|run| run.config().system.to_string()));
     if systems.is_empty() {
         return None;
     }
     Some(format!(
-        "In a run of {}, writes did not resume in the measured time. There was no failover, or the run was too short.",
+        "In {} of {}, writes did not resume in the measured time, so the outage is a lower bound.",
+        phrases::pluralize(down.count(), "run"),
         listed(&systems, "and")
     ))
 }

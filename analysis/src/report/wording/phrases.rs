@@ -264,9 +264,10 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
     share_of(context, group, SEND)
 }
 
-/// Returns the share of an operation: by the weights of a closed loop, or else as measured.
+/// Returns the share of an operation: by the workload's weights, or else among the scheduled
+/// operations.
 pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
-    let has_own_weights = !group.is_open() && !Setting::Reads.differs_from_default(group.config());
+    let has_own_weights = !Setting::Reads.differs_from_default(group.config());
     if has_own_weights
         && let Some(workload) = context.workload(group)
         && let OrOther::Known(Operation::Kind(kind)) = op
@@ -274,11 +275,16 @@ pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64
     {
         return share;
     }
-    let rate = |op| group.ok_per_s(op).unwrap_or(0.0);
-    match rate(ALL) {
-        all if all > 0.0 => rate(op) / all,
-        _ => 0.0,
+    let rows = group.runs.iter().flat_map(|run| run.operations());
+    let mut of_op = 0.0;
+    let mut all = 0.0;
+    for row in rows {
+        all += row.scheduled();
+        if row.op == *op {
+            of_op += row.scheduled();
+        }
     }
+    if all > 0.0 { of_op / all } else { 0.0 }
 }
 
 /// Returns the share of an operation in a workload's weights; `None` if these do not decide the
@@ -287,7 +293,9 @@ fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     let all = &workload.operations;
     let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
     let sum: f64 = Kind::ALL.map(weight).iter().sum();
-    let weights_decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
+    let is_replay = matches!(workload.arrival, Arrival::Trace { .. });
+    let weights_decide =
+        !is_replay && workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
     if !weights_decide {
         return None;
     }

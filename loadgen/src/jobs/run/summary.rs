@@ -57,7 +57,7 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
             ""
         };
         let text = format!(
-            "; {bound}{:.2} s without a successful write after a fault",
+            "; longest write stall after a fault: {bound}{:.2} s",
             outage.ms as f64 / 1e3
         );
         line.push_str(&text);

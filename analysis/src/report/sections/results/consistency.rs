@@ -61,12 +61,17 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let partly_audited: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
     let fully_audited = runs().filter(|run| run.audited()).count() - partly_audited.len();
     if fully_audited > 0 {
-        let mut full_audits = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
-        let is_single = full_audits.all(|run| run.config().replicas == 1);
+        let full_audits = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
+        let is_single = full_audits.clone().all(|run| run.config().replicas == 1);
         let quantifier = if is_single { "the only" } else { "every" };
+        let systems = distinct(full_audits.map(|run| run.config().system.to_string()));
+        let systems = text_if(
+            systems_audited_in_part(runs()).is_some(),
+            format!(" of {}", listed(systems, "and")),
+        );
         sentences.push(Text::plain(match failed.len() {
             0 => format!(
-                "The audit of {} found every acknowledged message on {quantifier} replica.",
+                "The audit of {}{systems} found every acknowledged message on {quantifier} replica.",
                 pluralize(fully_audited, "run")
             ),
             _ => format!(

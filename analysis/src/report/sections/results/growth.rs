@@ -2,7 +2,7 @@
 //! long that takes.
 
 use strum::IntoEnumIterator as _;
-use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::results::{EventKind, EventRow, PositionRow};
 
 use crate::groups::group::Group;
 use crate::input::op::SEND;
@@ -121,6 +121,23 @@ struct PhaseResult {
     worst_p99_ms: f64,
 }
 
+/// Returns the length of the log at the first poll from `at_s` on.
+fn entries_at(run: &Run, at_s: f64) -> Option<u64> {
+    let mut positions = run.positions.iter();
+    if let Some(position) = positions.find(|position| position.at_ms as f64 >= at_s * 1e3) {
+        let poll_end_ms = position.at_ms + PositionRow::POLL_INTERVAL_MS / 2;
+        let known = run
+            .positions
+            .iter()
+            .filter(|other| other.at_ms <= poll_end_ms);
+        return known.map(|position| position.applied_index).max();
+    }
+    // Older results have only a sample at the end of each second.
+    let seconds = run.timeline.as_ref()?.replicas.values().flatten();
+    let known = seconds.filter(|second| f64::from(second.second) <= at_s);
+    known.filter_map(|second| second.commit_index).max()
+}
+
 /// Measures the seconds in which only `task` ran, or no task. Returns `None` if there were none.
 fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let phases = phases(&run.events);
@@ -138,16 +155,12 @@ fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
         }
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
-    let entries = timeline.replicas.values().flatten().filter(|second| {
-        let start_s = phase.map_or(0.0, |phase| phase.from_s);
-        f64::from(second.second) <= start_s.max(0.0)
-    });
     let duration_s = phase.and_then(|phase| match phase.task {
         Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
         _ => phase.to_s.map(|to| to - phase.from_s),
     });
     Some(PhaseResult {
-        entries: entries.filter_map(|second| second.commit_index).max(),
+        entries: entries_at(run, phase.map_or(0.0, |phase| phase.from_s.max(0.0))),
         duration_s,
         p50_ms: spread(p50)?.median,
         worst_p99_ms: p99.iter().copied().reduce(f64::max)?,
@@ -205,12 +218,16 @@ fn has_outage(run: &Run) -> bool {
     run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0)
 }
 
-/// Names the highest cost of a new replica and the longest restart. None if no cluster got a new
-/// replica.
+/// Names the highest cost of a new replica and the longest restart, over all valid trials. None if
+/// no cluster got a new replica.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
     let mut restarts = Vec::new();
-    for (_, run) in runs_with_new_replicas(context) {
+    let configurations = runs_with_new_replicas(context);
+    for run in configurations
+        .iter()
+        .flat_map(|(group, _)| &group.valid_runs)
+    {
         if has_outage(run) {
             continue;
         }
@@ -239,14 +256,14 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let without_task = measure_phase(run, None)?;
         let entries = without_task.entries?;
         let mut text = format!(
-            "{}, with {} entries in the log of {}",
+            "{}, starting with {} entries in the log of {}",
             group.config().workload,
             count(entries),
             group.system()
         );
         if group.valid_runs.len() > 1 {
- text += ", in the first valid trial";
-}
+            text += ", in the first valid trial";
+        }
         let mut times = Vec::new();
         for (task, phrase) in [
             (Task::Restart, "a restarted follower is ready after"),
