@@ -258,7 +258,7 @@ fn with_advice(error: JobError, resume_options: &str) -> Failure {
     }
 }
 
-/// Returns the notes that follow the report.
+/// Returns the notes that precede the report.
 fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
     if let Some(lost) = &outcome.lost_host {

@@ -203,10 +203,6 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
         .iter()
         .map(|result| result.directory.clone())
         .collect();
-    let details_command = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
-    let published = draft(&inputs).map_err(Failure::from);
-    let published = published
-        .and_then(|draft| publish::publish(&draft, &inputs, &directory, &details_command, text));
     for result in &results {
         for note in result.notes.iter().chain(&result.lost_host) {
             say!("{}: {note}", counted(result.replicas, "replica"));
@@ -215,6 +211,10 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
     if results.iter().any(|result| result.interrupted) {
         say!("Interrupted. The results have the finished searches.");
     }
+    let details_command = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
+    let published = draft(&inputs).map_err(Failure::from);
+    let published = published
+        .and_then(|draft| publish::publish(&draft, &inputs, &directory, &details_command, text));
     if !quiet {
         say!("Results: {}", directory.display());
     }

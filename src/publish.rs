@@ -44,8 +44,8 @@ pub(crate) fn json(draft: &Draft) -> Result<String, Failure> {
     Ok(lines + "\n")
 }
 
-/// Ends a command that has measured something: writes and prints the report, and then prints the
-/// notes and the path of the results. For `render`, see [`publish`].
+/// Ends a command that has measured something: prints the notes, writes and prints the report, and
+/// then prints the path of the results. For `render`, see [`publish`].
 pub(crate) fn finish(
     exit: Exit,
     directory: &Path,
@@ -53,6 +53,10 @@ pub(crate) fn finish(
     quiet: bool,
     render: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
 ) -> Result<Exit, Failure> {
+    // Notes and the path are not part of the report, so they go to stderr like the progress.
+    for note in notes {
+        say!("{note}");
+    }
     let directories = [directory.to_owned()];
     let details = report_command(&directories, &["--details"]);
     // A report without a finished run has no results, so no footer points to it.
@@ -61,10 +65,6 @@ pub(crate) fn finish(
     let draft = report::draft(&directories).map_err(Failure::from);
     let published =
         draft.and_then(|draft| publish(&draft, &directories, directory, &details, render));
-    // Notes and the path are not part of the report, so they go to stderr like the progress.
-    for note in notes {
-        say!("{note}");
-    }
     if !quiet {
         say!("Results: {}", directory.display());
     }

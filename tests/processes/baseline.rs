@@ -77,12 +77,11 @@ async fn the_advantage_of_a_baseline_is_a_regression() {
         report.contains("Effects on throughput") && report.contains("baseline → current 0."),
         "{report}"
     );
-    assert!(
-        report.contains("ops/s with the baseline build") && !report.contains("build baseline"),
-        "{report}"
-    );
+    assert!(!report.contains("build baseline"), "{report}");
 
     let results = Results::open(out);
+    let page = results.text("report.md");
+    assert!(page.contains("ops/s with the baseline build"), "{page}");
     let [old, new] = ["baseline", "current"]
         .map(|build| results.row(&format!("telegraft-1-sends-build-{build}-t1"), "all"));
     assert!(old.system_version.is_some() && new.system_version.is_none());

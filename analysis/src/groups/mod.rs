@@ -13,6 +13,7 @@
 //! | `search.rs` | the highest rate that `find-max` found for a configuration |
 //! | `findings.rs` | the peaks, and the effects of the settings |
 //! | `stalls.rs` | the trials in which an operation waited very long |
+//! | `steady_state.rs` | the configurations and trials that did not reach a steady state |
 //! | `limit.rs`, `causes.rs` | what limited a run, and what disturbed several |
 //! | `faults.rs` | the timed faults of a run, and whether they left a quorum |
 
@@ -31,3 +32,4 @@ pub(crate) mod pairing;
 pub(crate) mod search;
 pub(crate) mod settings;
 pub(crate) mod stalls;
+pub(crate) mod steady_state;

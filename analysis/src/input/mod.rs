@@ -4,7 +4,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `op.rs`, `cluster.rs`, `timeline.rs` | what is kept of the large files |
+//! | `op.rs`, `cluster.rs`, `timeline.rs`, `ends.rs` | what is kept of the large files |
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
@@ -26,6 +26,7 @@ pub(crate) mod cluster;
 pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
+pub(crate) mod ends;
 pub(crate) mod hosts;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;

@@ -7,7 +7,7 @@ use telegraft_formats::results::cause::{Cause, causes};
 use telegraft_formats::results::{
     ArrivalModel, AuditResult, ElectionRow, EventKind, EventRow, GeneratorRow, LAST_WRITE,
     Latencies, LatencyUs, LogStorage, Measurement, OrOther, Percentile, PositionRow, RefusalRow,
-    RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
+    RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, SteadyResult, Word as _,
 };
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
@@ -15,6 +15,7 @@ use telegraft_formats::workload::FaultTarget;
 
 use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
+use crate::input::ends::Ends;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, SEND, is_pseudo_operation};
 use crate::input::shards::split_shard_texts;
@@ -28,6 +29,9 @@ pub(crate) const INCOMPLETE: &str = "incomplete: ";
 
 /// In the column `steady` of `runs.csv`, precedes the reason why steadiness was not tested.
 const STEADINESS_NOT_JUDGED: &str = "not judged";
+
+/// In the column `steady`, these begin the description of a change during the run.
+const STEADINESS_CHANGED: [&str; 2] = ["throughput ", "the median response time "];
 
 /// How long after a fault an in-flight write may still succeed, in milliseconds.
 const IN_FLIGHT_MS: f64 = 100.0;
@@ -53,6 +57,35 @@ pub(crate) struct Outage {
     pub(crate) gap_ms: f64,
 }
 
+/// The load generator's verdict in the column `steady`. Among shards, the later variant wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Steadiness {
+    Steady,
+    NotJudged,
+    /// Throughput or response time changed during the run.
+    Changed,
+    /// The run or its warm-up was too short, or another version gave another reason.
+    OtherFailure,
+}
+
+impl Steadiness {
+    fn parse(text: &str) -> Steadiness {
+        if text == SteadyResult::Steady.name() {
+            Steadiness::Steady
+        } else if text == SteadyResult::NotChecked.name() || text.starts_with(STEADINESS_NOT_JUDGED)
+        {
+            Steadiness::NotJudged
+        } else if STEADINESS_CHANGED
+            .iter()
+            .any(|start| text.starts_with(start))
+        {
+            Steadiness::Changed
+        } else {
+            Steadiness::OtherFailure
+        }
+    }
+}
+
 /// A run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Run {
@@ -67,6 +100,8 @@ pub(crate) struct Run {
     pub(crate) cluster: Option<Cluster>,
     /// The per-second values. Only runs that are plotted over time have them.
     pub(crate) timeline: Option<Timeline>,
+    /// The first and the last quarter; none if `intervals.csv` has no 100 ms bins for the run.
+    pub(crate) ends: Option<Ends>,
     /// The times of the replicas' stages; empty if they were not measured.
     pub(crate) stages: Vec<StageRow>,
     /// The refused requests by their reason; empty if there were none, and in older results.
@@ -415,12 +450,16 @@ impl Run {
 
     /// Whether the run, or one of its shards, failed the test for a steady state.
     pub(crate) fn is_unsteady(&self) -> bool {
-        // Any text that is not a known word describes the drift, or says why there was no test.
-        let steady = &self.config().steady;
-        !steady.is_known()
-            && split_shard_texts(steady.as_str())
-                .iter()
-                .any(|text| !text.starts_with(STEADINESS_NOT_JUDGED))
+        matches!(
+            self.steadiness(),
+            Steadiness::Changed | Steadiness::OtherFailure
+        )
+    }
+
+    pub(crate) fn steadiness(&self) -> Steadiness {
+        let texts = split_shard_texts(self.config().steady.as_str());
+        let verdicts = texts.into_iter().map(Steadiness::parse);
+        verdicts.max().unwrap_or(Steadiness::NotJudged)
     }
 
     /// The number of leader changes. The samples miss a change within the first second, which only

@@ -13,6 +13,7 @@ use telegraft_formats::results::{
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::input::data::Data;
+use crate::input::ends::Ends;
 use crate::input::goals::pooled_slo_misses;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{self, Run, Shards, StartSkew, missed, non_default_values};
@@ -257,6 +258,7 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         // All generators scraped the same cluster.
         cluster: runs.iter().find_map(|run| run.cluster.clone()),
         timeline: timelines.map(Timeline::sum),
+        ends: runs.iter().filter_map(|run| run.ends).reduce(Ends::merged),
         stages: first_non_empty(runs, |run| &run.stages),
         refusals: first_non_empty(runs, |run| &run.refusals),
         events: first_non_empty(runs, |run| &run.events),

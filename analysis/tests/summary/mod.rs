@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use telegraft_analysis::report::{self, Draft};
+use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_formats::results::Percentile;
 
 use crate::fixtures::{Variant, sweep};
@@ -63,13 +63,17 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         "a 1 27,500 (",
         "⚠ In 15 of 15 runs",
         "a 27,500 ops/s −50 % (−50 to −50) −70 % (−70 to −70) b – 27,500 ops/s −20 % (",
-        "Replicas Compared with 1 replica, throughput is 50 % lower with 3, and 70 % lower with 5",
-        "Throughput",
-        "Latency",
         "Trials 3 trials of 0.4 s; ranges are 95 % confidence intervals",
         "Page: p",
     ];
-    assert_order(&printed(&draft), &parts);
+    let text = printed(&draft);
+    assert_order(&text, &parts);
+    // Only the terminal leaves out the answers that repeat its tables.
+    for repeated in ["50 % lower with 3", "3 replicas handle", "ms, p99"] {
+        assert!(!text.contains(repeated), "{text}");
+        assert_order(&draft.report().terminal, &[repeated]);
+        assert_order(&draft.json().unwrap(), &["\"answers\"", repeated]);
+    }
     let page = [
         "Consistent",
         parts[2],
@@ -90,7 +94,9 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     let lines = draft.report().markdown.lines();
     let tables: String = lines.filter(|line| line.starts_with("| ")).collect();
     for answer in &draft.summary().answers {
-        assert_order(&text, &[&answer.text]);
+        if ![Question::Replicas, Question::Speed, Question::Latency].contains(&answer.question) {
+            assert_order(&text, &[&answer.text]);
+        }
         assert!(answer.text.matches(". ").count() <= 1, "{}", answer.text);
         let words: Vec<&str> = answer.text.split(' ').collect();
         let has_unit = |pair: &&[&str]| pair[1].starts_with("ms") || pair[1].starts_with("ops/s");
@@ -101,15 +107,16 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     }
     let parts = [
         "write-heavy, cpus 0.1",
-        "At 0.1 CPU",
         "may understate",
+        "Over WebSocket",
         "Actors",
         "Load",
     ];
     assert_order(&text, &parts);
-    // The answer quotes the table's estimate of the loss under CPU limits.
-    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let (_, limited) = words.split_once("CPU per replica, throughput is ").unwrap();
+    assert!(!text.contains("pooled"), "{text}");
+    // The page quotes the table's estimate of the loss under CPU limits.
+    let page = &draft.report().markdown;
+    let (_, limited) = page.split_once("CPU per replica, throughput is ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
     let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
     assert!(row.contains(&format!("−{loss} % (")), "{text}");
@@ -188,6 +195,26 @@ fn background_load_gives_one_warning_that_names_the_distorted_rows() {
 }
 
 #[test]
+fn a_change_during_the_trials_is_a_warning_only_if_it_repeats() {
+    let header = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
+        response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms";
+    let warning = "⚠ The trials did not reach a steady state, so the results depend on --warmup and \
+        --duration. From a trial's start to its end, throughput changed by +50 % on average.";
+    for (last_bins, expected) in [([295, 300, 305], vec![warning]), ([400, 130, 400], vec![])] {
+        let dir = tempfile::tempdir().unwrap();
+        let flagged: Variant =
+            Box::new(|row| row.steady = "throughput rose from 2,000 to 3,000 ops/s".into());
+        sweep(dir.path(), 3, &[flagged]);
+        let mut lines = vec![header.to_owned()];
+        for (trial, last) in (1..).zip(last_bins) {
+            lines.push(format!("1,variant-0-t{trial},0,send,930,0,0,9,9,9,,0,0,9,9,0,200|210|220|{last}|0|0|0|0|0|0"));
+        }
+        fs::write(dir.path().join("intervals.csv"), lines.join("\n") + "\n").unwrap();
+        assert_eq!(draft(dir.path()).summary().warnings, expected);
+    }
+}
+
+#[test]
 fn an_unplanned_election_is_a_warning_above_the_table() {
     let copy = copy("well");
     assert!(!printed(&draft(copy.path())).contains('⚠'));
@@ -212,11 +239,8 @@ fn chosen_percentiles_reach_every_format() {
     crate::fixtures::trials(&paths[0], &[1_000, 2_000, 100_000], 0);
     let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|name| name.parse().unwrap());
     let draft = report::draft_with(&paths, &chosen).unwrap();
-    let parts = [
-        "p9.9 ms p66.66 ms p66.67 ms",
-        "1.00 2.00 100",
-        "p66.67 100 ms",
-    ];
+    let parts = ["p9.9 ms p66.66 ms p66.67 ms", "1.00 2.00 100"];
+    assert_order(&draft.report().terminal, &["p66.67 100 ms"]);
     assert_order(&printed(&draft), &parts);
     assert_order(
         &draft.json().unwrap(),
@@ -290,8 +314,12 @@ fn a_rate_comes_with_the_think_time_that_limits_it() {
     let thinking = r#"clients = 64, think = { uniform = ["50ms", "150ms"] }"#;
     fs::write(suite, text.replace("clients = 64", thinking)).unwrap();
     let pause = "a mean think time of 100 ms";
-    let parts = ["Throughput", pause, "Load", pause];
-    assert_order(&printed(&draft(dir.path())), &parts);
+    let draft = draft(dir.path());
+    assert_order(&printed(&draft), &["Load", pause]);
+    assert_order(
+        &draft.summary().terminal(""),
+        &["Throughput", pause, "Load"],
+    );
 }
 
 #[test]

@@ -95,6 +95,29 @@ fn ratios_are_shown_on_both_sides_of_a_peak_and_null_has_no_peak() {
 }
 
 #[test]
+fn every_value_of_a_single_setting_is_compared_with_the_first() {
+    let variants = [(1, 3_720), (3, 1_860), (5, 930)].map(|(replicas, ok)| {
+        variant(move |row| {
+            row.suite = "mine".to_owned();
+            row.replicas = replicas;
+            row.ok = ok;
+        })
+    });
+    let (dir, draft) = reported(3, &variants);
+    let text = draft.styled_summary("");
+    assert_has(&text, &["1 → 3     0.500", "1 → 5     0.250"]);
+    assert_eq!(text.matches("11,000").count(), 1, "{text}");
+
+    // A key without the values means the whole curve.
+    let write_up = dir.path().join("write-up.md");
+    let marker = "a <!-- telegraft:value effects/replicas/ratio --><!-- /telegraft -->";
+    fs::write(&write_up, marker).unwrap();
+    let results = [dir.path().join("results")];
+    telegraft_analysis::write_up::write_up(&results, &results[0], &write_up, false).unwrap();
+    assert_has(&fs::read_to_string(write_up).unwrap(), &["0.250"]);
+}
+
+#[test]
 fn an_open_loop_is_judged_by_latency_unless_it_falls_behind() {
     for (unfinished, metric) in [(0, "p50_ms"), (465, "ops_per_s")] {
         let variants = [(0, 0), (5_000, unfinished)].map(|(rtt_us, unfinished)| {

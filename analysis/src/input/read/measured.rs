@@ -15,6 +15,7 @@ use telegraft_formats::results::{
 
 use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
 use crate::input::cluster::{Cluster, RunRows};
+use crate::input::ends::Ends;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::input::timeline::Timeline;
@@ -81,6 +82,9 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         for (index, cluster) in content.clusters {
             directory.runs[index].cluster = Some(cluster);
         }
+        for (index, ends) in content.ends {
+            directory.runs[index].ends = Some(ends);
+        }
         for (index, timeline) in content.timelines {
             let kept = directory.runs[index].timeline.get_or_insert_default();
             kept.operations.extend(timeline.operations);
@@ -142,6 +146,8 @@ struct FileContent {
     clusters: BTreeMap<usize, Cluster>,
     /// By the index of the run.
     timelines: BTreeMap<usize, Timeline>,
+    /// By the index of the run.
+    ends: BTreeMap<usize, Ends>,
     /// Runs without a row in `runs.csv`, each with its first line.
     runs_without_row: BTreeMap<String, String>,
     problems: Vec<Problem>,
@@ -216,6 +222,10 @@ impl<'a> SecondsReader<'a> {
                     row.second, row.op, row.run_id
                 )
             });
+        }
+        if let Some(ends) = Ends::from_row(row, rows[op].duration_s) {
+            let sum = self.content.ends.entry(index).or_default();
+            *sum = sum.merged(ends);
         }
         if self.drawn.contains(&index) {
             self.content.timelines.entry(index).or_default().add(row);

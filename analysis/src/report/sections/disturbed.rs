@@ -12,9 +12,10 @@ use crate::groups::causes::{Disturbance, summarise};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::stalls::Waits;
+use crate::groups::steady_state::{self, unsteady_runs};
 use crate::input::run::Run;
-use crate::lists::{distinct, listed};
-use crate::number::{Number, sig3};
+use crate::lists::{distinct, listed, text_if};
+use crate::number::{Number, sig3, signed_percent};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
 use crate::report::wording::cells::ms;
@@ -55,7 +56,37 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
     all.retain(|disturbance| !disturbance.distorted.is_empty());
     all.iter()
         .map(|disturbance| disturbance.text(context, audience))
+        .chain(ramp_warning(context, audience))
         .collect()
+}
+
+/// Warns of the changes that repeat in each trial, and gives the largest.
+fn ramp_warning(context: &Context<'_>, audience: Audience) -> Option<String> {
+    let ramps = steady_state::ramps(&context.groups);
+    let largest = ramps
+        .iter()
+        .max_by(|a, b| a.factor().total_cmp(&b.factor()))?;
+    let groups = distinct(ramps.iter().map(|ramp| ramp.group));
+    let rows =
+        configuration_names(context, &groups).map_or(String::new(), |names| format!(" of {names}"));
+    let place = text_if(
+        groups.len() > 1,
+        format!(" in {}", workload_and_load(context, largest.group)),
+    );
+    Some(format!(
+        "The trials{rows} did not reach a steady state, so the results depend on {}. \
+         From a trial's start to its end, {} changed by {} % on average{place}.",
+        time_options(audience),
+        largest.quantity,
+        signed_percent(largest.ratio)
+    ))
+}
+
+fn time_options(audience: Audience) -> &'static str {
+    match audience {
+        Audience::User => "--warmup and --duration",
+        Audience::Examiner => "the warm-up and the duration",
+    }
 }
 
 /// Describes the harmless disturbances in sentences, without advice.
@@ -161,7 +192,7 @@ impl DisturbedRuns<'_, '_> {
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = context.data.runs.len();
         let runs = some_of(self.runs.len(), total, "run");
-        let distorts = self.distorted_rows(context);
+        let distorts = configuration_names(context, &self.distorted);
         let distorts = distorts.map_or(String::new(), |rows| format!(" This may distort {rows}."));
         match &self.kind {
             Kind::Cause { worst, arrival } => {
@@ -184,10 +215,7 @@ impl DisturbedRuns<'_, '_> {
                 )
             }
             Kind::Unsteady { first } => {
-                let options = match audience {
-                    Audience::User => "--warmup and --duration",
-                    Audience::Examiner => "the warm-up and the duration",
-                };
+                let options = time_options(audience);
                 let (runs, determiner, which) = match total {
                     1 => (capitalized(&runs), "its", "it"),
                     _ => (format!("At least {runs}"), "the", "one"),
@@ -200,23 +228,21 @@ impl DisturbedRuns<'_, '_> {
             }
         }
     }
+}
 
-    /// Names the distorted configurations. Returns `None` if there are none, or if the report has
-    /// only one.
-    fn distorted_rows(&self, context: &Context<'_>) -> Option<String> {
-        let groups = self.distorted.iter();
-        let workloads = distinct(groups.clone().map(|group| group.config().workload.clone()));
-        Some(match self.distorted.len() {
-            count if count == 0 || context.groups.len() == 1 => return None,
-            count if count == context.groups.len() => "every configuration".to_owned(),
-            ..=MAX_CONFIGURATIONS => {
-                let names = distinct(groups.map(|group| workload_and_load(context, group)));
-                listed(&names, "and")
-            }
-            count if workloads.len() > MAX_WORKLOADS => pluralize(count, "configuration"),
-            count => format!("{count} configurations of {}", listed(&workloads, "and")),
-        })
-    }
+/// Names some configurations. Returns `None` if there are none, or if the report has only one.
+fn configuration_names(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let workloads = distinct(groups.iter().map(|group| group.config().workload.clone()));
+    Some(match groups.len() {
+        count if count == 0 || context.groups.len() == 1 => return None,
+        count if count == context.groups.len() => "every configuration".to_owned(),
+        ..=MAX_CONFIGURATIONS => {
+            let names = distinct(groups.iter().map(|group| workload_and_load(context, group)));
+            listed(&names, "and")
+        }
+        count if workloads.len() > MAX_WORKLOADS => pluralize(count, "configuration"),
+        count => format!("{count} configurations of {}", listed(&workloads, "and")),
+    })
 }
 
 /// Whether enough trials are undisturbed, and each result of the group lies within the confidence
@@ -253,16 +279,6 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
             _ => all == undisturbed,
         }
     })
-}
-
-/// Returns the trials of a group that were not steady. A short trial may have met a slow moment of
-/// the machine, so short trials count only if they are the majority.
-fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
-    let mut runs = group.valid_runs.clone();
-    runs.retain(|run| run.is_unsteady() && !run.is_stress());
-    let is_majority = runs.len() * 2 > group.valid_runs.len();
-    runs.retain(|run| is_majority || run.is_long());
-    runs
 }
 
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {

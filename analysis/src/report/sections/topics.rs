@@ -53,6 +53,9 @@ enum Rank {
     Detail,
 }
 
+/// Tells the topic of latency from the other one that answers [`Question::Latency`].
+pub(super) const LATENCY_ANCHOR: &str = "latency";
+
 const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "speed",
@@ -72,7 +75,7 @@ const TOPICS: [Topic; 11] = [
         },
     },
     Topic {
-        anchor: "latency",
+        anchor: LATENCY_ANCHOR,
         title: "How long does an operation take?",
         table: TableId::Results,
         answers: |context, _| {

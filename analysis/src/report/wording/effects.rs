@@ -13,7 +13,7 @@ use crate::stats::{self, Estimate, LogMean, any_is_significant};
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
 const MIN_PEAK_FACTOR: f64 = 1.2;
 
-/// The most comparisons of one setting and metric in a terminal.
+/// The most comparisons of one setting and metric in a terminal, besides intermediate ones.
 const MAX_TERMINAL_ROWS: usize = 8;
 
 /// A longer finding is harder to read than its table.
@@ -73,6 +73,8 @@ pub(crate) struct Comparison {
     pub(crate) from: usize,
     pub(crate) to: usize,
     ratio: Ratio,
+    /// Whether it only adds a point between the ends, the peak and the trough of its curve.
+    is_intermediate: bool,
 }
 
 /// ⚠ Its text is a value in CSV and JSON. Readers see [`Verdict::label`].
@@ -152,9 +154,35 @@ impl Curve {
                 from,
                 to: pair[1],
                 ratio: divide(from, pair[1])?,
+                is_intermediate: false,
             })
         });
         comparisons.collect()
+    }
+
+    /// Like [`Self::comparisons`], but every value is also compared with the first.
+    pub(crate) fn comparisons_of_every_value(
+        &self,
+        divide: impl Fn(usize, usize) -> Option<Ratio>,
+    ) -> Vec<Comparison> {
+        let mut all = self.comparisons(&divide);
+        let mut known = (0..self.points.len()).filter(|at| self.value(*at) > 0.0);
+        let Some(from) = known.next() else { return all };
+        for to in known {
+            if !all.iter().any(|row| (row.from, row.to) == (from, to))
+                && let Some(ratio) = divide(from, to)
+            {
+                all.push(Comparison {
+                    curve: self.clone(),
+                    from,
+                    to,
+                    ratio,
+                    is_intermediate: true,
+                });
+            }
+        }
+        all.sort_by_key(|row| (row.from, row.to));
+        all
     }
 
     pub(crate) fn value(&self, at: usize) -> f64 {
@@ -226,7 +254,15 @@ fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
 
 /// Returns the table for pages and files.
 pub(crate) fn table(all: &[Comparison]) -> Table {
-    tabulate(&judge(all))
+    let judged = judge(all);
+    let mut table = tabulate(&judged);
+    // A write-up's key that names only the setting means the effect along the whole curve.
+    for (at, (row, _)) in judged.iter().enumerate() {
+        if !row.is_intermediate {
+            table.preferred_rows.push(at);
+        }
+    }
+    table
 }
 
 /// Returns the table for a terminal. Of many comparisons, it has the lowest and the highest ratio.
@@ -237,7 +273,8 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
         (&row.curve.setting, &row.curve.metric)
     }) {
         let count = rows.len();
-        if count > MAX_TERMINAL_ROWS {
+        let main_rows = rows.iter().filter(|(row, _)| !row.is_intermediate);
+        if main_rows.count() > MAX_TERMINAL_ROWS {
             let value = |row: &Comparison| row.ratio.estimate().value;
             rows.sort_by(|(a, _), (b, _)| value(a).total_cmp(&value(b)));
             rows.drain(1..count - 1);
@@ -327,6 +364,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
 /// that is not.
 pub(crate) fn largest(all: &[Comparison]) -> Option<(&Comparison, Verdict)> {
     let mut judged = judge(all);
+    judged.retain(|(row, _)| !row.is_intermediate);
     judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
     judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
     judged.pop()

@@ -186,14 +186,19 @@ impl Run {
         let mut derived = derive::derive(self, &audited, self.stop.is_stopped());
         write::write(self, &audited, &derived)?;
         let line = derived.lines.pop().expect("the last is for all operations");
-        let notes = summary::notes(self.workload(), &audited, &derived.judgement, &line);
+        let note = summary::invalid_note(
+            self.workload(),
+            &audited.measured,
+            &derived.judgement,
+            &line,
+        );
         Ok(RunResult {
             audited,
             judgement: derived.judgement,
             unsteady: derived.unsteady,
             line,
             stopped: true,
-            notes,
+            notes: note.into_iter().collect(),
         })
     }
 

@@ -1,6 +1,6 @@
 //! The summary of a run for the terminal.
 
-use telegraft_formats::results::cause::{Cause, why_invalid, why_late};
+use telegraft_formats::results::cause::{Cause, why_invalid};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
 use telegraft_formats::workload::Workload;
 use telegraft_generator::audit;
@@ -8,9 +8,6 @@ use telegraft_generator::audit;
 use super::outage::Outage;
 use super::verdict::sum_of_kinds;
 use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
-
-/// A p99 timer delay above this causes a warning. The generator notices responses equally late.
-const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
 pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
@@ -68,30 +65,9 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
     line
 }
 
-/// Returns the notes on a run that is invalid, or that had a late generator.
-pub(super) fn notes(
-    workload: &Workload,
-    audited: &Audited,
-    judgement: &Judgement,
-    line: &RunLine,
-) -> Vec<String> {
-    let mut notes = Vec::new();
-    if let Some(note) = invalid_note(workload, &audited.measured, judgement, line) {
-        notes.push(note);
-    }
-    if judgement.flaw.is_none()
-        && workload.is_closed()
-        && !workload.overload
-        && let Some(warning) = delay_warning(line)
-    {
-        notes.push(warning);
-    }
-    notes
-}
-
 /// For an invalid run, returns the reason, its numbers, and what to change. The report
 /// does not show these numbers.
-fn invalid_note(
+pub(super) fn invalid_note(
     workload: &Workload,
     measured: &Measured,
     judgement: &Judgement,
@@ -121,30 +97,6 @@ fn invalid_note(
         judgement.reason,
     );
     Some(note.trim_end().to_owned())
-}
-
-/// Warns that the generator of a closed loop was late. The run stays valid: an unsaturated
-/// generator is late when the machine stalls, and leaving out these slow trials would bias the
-/// results upwards.
-fn delay_warning(line: &RunLine) -> Option<String> {
-    // A system may answer hundreds of clients at once. Handling that burst delays even a mostly
-    // idle thread, so a delay below the median response time gets no warning.
-    let LatencyUs::Known(median_us) = line.response_p50_us else {
-        return None;
-    };
-    let delay = line.generator_delay_p99_us?;
-    if delay <= MAX_DELAY_US.max(median_us) {
-        return None;
-    }
-    let cause_text = match why_late(line) {
-        Some(cause) => format!("; {cause}"),
-        None => String::new(),
-    };
-    let id = &line.run_id;
-    let ms = delay as f64 / 1e3;
-    Some(format!(
-        "warning: {id} is valid, but the load generator was {ms:.1} ms late at p99{cause_text}."
-    ))
 }
 
 fn metrics_text(measured: &Measured) -> String {

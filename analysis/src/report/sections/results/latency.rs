@@ -254,6 +254,25 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
 }
 
+/// Returns [`answer`] if it says more than the main configuration's row in the summary.
+pub(crate) fn answer_beyond_row(context: &Context<'_>) -> Option<String> {
+    let says_more = deliveries(context).is_some()
+        || pool_wait_caveat(context).is_some()
+        || missed_rate(main_group(context)?).is_some();
+    if says_more { answer(context) } else { None }
+}
+
+/// Returns the scheduled rate of an open loop, if its throughput was lower.
+fn missed_rate(group: &Group<'_>) -> Option<f64> {
+    let scheduled = |run: &Run| {
+        let operations = run.operations().map(RunRow::scheduled).sum();
+        Some((operations, run.config().duration_s))
+    };
+    let offered = stats::rate(&group.per_trial(scheduled))?.value;
+    let rate = group.ok_per_s(main_op(group))?;
+    (group.is_open() && rate < offered * (1.0 - stats::NOISE)).then_some(offered)
+}
+
 /// Gives the delivery latency, if it was measured.
 pub(crate) fn deliveries(context: &Context<'_>) -> Option<String> {
     delivery::answer(context, main_group(context)?.directory())
@@ -322,13 +341,8 @@ fn percentiles(
 fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
-        let scheduled = |run: &Run| {
-            let operations = run.operations().map(RunRow::scheduled).sum();
-            Some((operations, run.config().duration_s))
-        };
         let rate = group.ok_per_s(op)?;
-        let offered = stats::rate(&group.per_trial(scheduled))?.value;
-        if rate < offered * (1.0 - stats::NOISE) {
+        if let Some(offered) = missed_rate(group) {
             let [rate, offered] = [rate, offered].map(sig3);
             format!("{label} at {rate} of the scheduled {offered}{PER_SECOND}")
         } else {

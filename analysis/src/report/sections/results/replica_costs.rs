@@ -23,6 +23,19 @@ const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 
 
 /// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
+    let (mut table, method_notes) = tabulate(context);
+    table.notes[0] = table.notes[0].clone().then(Text::plain(method_notes));
+    table
+}
+
+/// Returns the table for a terminal, without notes on the method.
+pub(crate) fn short_table(context: &Context<'_>) -> Table {
+    let (table, _method_notes) = tabulate(context);
+    table
+}
+
+/// Returns the table, and a sentence for each row whose changes do not use the pooled values.
+fn tabulate(context: &Context<'_>) -> (Table, String) {
     let main_groups = context.main_groups().into_iter();
     let mut rows: Vec<_> = main_groups
         .filter_map(|group| sizes_of(context, group))
@@ -52,7 +65,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         ));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
-    let mut note = NOTE.to_owned();
+    let mut method_notes = String::new();
     let mut spans_directories = false;
     for groups in rows {
         let base = groups[0];
@@ -88,17 +101,19 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
             let (trials, _) = &same_trials[0];
             let values = listed(same_trials.iter().map(|(_, values)| values), "and");
-            note += &format!(
+            method_notes += &format!(
                 " The changes for {name} use {trials} instead of the pooled values: {values}."
             );
         }
     }
-    note += &text_if(
+    let unpaired = text_if(
         spans_directories,
         format!(" Some changes are {ACROSS_DIRECTORIES}."),
     );
-    table.notes.insert(0, Text::plain(note));
     table
+        .notes
+        .insert(0, Text::plain(format!("{NOTE}{unpaired}")));
+    (table, method_notes)
 }
 
 /// For example `−35 % (−40 to −30)`.

@@ -144,6 +144,21 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     Some(first + &cpu_remarks(context, &curves, CpuLimitComparison::new(&curves)))
 }
 
+/// Returns what [`answer`] says beyond the table of costs.
+pub(crate) fn remarks(context: &Context<'_>) -> Option<String> {
+    let curves = curves(context);
+    let across_loads = finding_across_loads(context, curves.last()?).unwrap_or_default();
+    let text = across_loads + &cpu_remarks(context, &curves, None);
+    (!text.is_empty()).then(|| text.trim_start().to_owned())
+}
+
+/// Whether the table of costs has the curve that [`answer`] is about.
+pub(crate) fn is_answer_on_main_group(context: &Context<'_>) -> bool {
+    let main = context.main_groups();
+    let curve = curves(context).pop().unwrap_or_default();
+    curve.iter().any(|group| main.contains(group))
+}
+
 /// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or
 /// is empty.
 fn cpu_remarks(

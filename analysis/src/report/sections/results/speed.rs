@@ -125,6 +125,19 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     )
 }
 
+/// Returns the part of [`answer`] that is not about a main configuration.
+pub(crate) fn websocket_answer(context: &Context<'_>) -> Option<String> {
+    let main = *comparable_closed_loops(context).first()?;
+    let twin = transports::websocket_twin(context, main)?;
+    let text = format!(
+        "over WebSocket, {} {}{PER_SECOND} ({})",
+        phrases::with_verb(context, main, "handle"),
+        rounded(twin.throughput(main_op(twin))?),
+        main.config().workload
+    );
+    Some(ended_with_load(context, &text, main, &[]))
+}
+
 /// Compares the workload that has the fewest sends with the similar one that has the most.
 pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     let mut groups = comparable_closed_loops(context);

@@ -10,8 +10,8 @@ use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
 };
 use crate::report::sections::results::{
-    actors, capacity, delivery, elections, failover, find_max, floor, growth, places,
-    replica_costs, settings, sweep, transports,
+    actors, capacity, delivery, elections, failover, find_max, floor, growth, latency, places,
+    replica_costs, replicas, settings, speed, sweep, transports,
 };
 use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
@@ -29,7 +29,7 @@ enum ColumnFilter {
 
 /// The tables that can follow the main one.
 const SECONDARY_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
-    (Replicas, replica_costs::table, AllBut(&[])),
+    (Replicas, replica_costs::short_table, AllBut(&[])),
     (
         Speed,
         transports::table,
@@ -92,13 +92,14 @@ pub(crate) struct Layout {
     pub(crate) secondary_tables: Vec<Table>,
     /// The warnings of the tables that are not printed.
     pub(crate) omitted_table_warnings: Vec<Text>,
+    /// What the tables do not say. The tables of a sweep say everything.
     pub(crate) headlines: Vec<Headline>,
     pub(crate) facts: Vec<Fact>,
 }
 
 impl Layout {
     pub(crate) fn new(context: &Context<'_>, summary: &Summary, document: &Document) -> Self {
-        let headlines = topics::headlines(context);
+        let mut headlines = Vec::new();
         let mut results = None;
         let mut tables = Vec::new();
         let mut omitted_table_warnings = Vec::new();
@@ -108,7 +109,8 @@ impl Layout {
             tables.push(sweep::effects::short_table(context));
             tables.retain(|table| !table.is_empty());
         } else {
-            for headline in &headlines {
+            let all_headlines = topics::headlines(context);
+            for headline in &all_headlines {
                 tables.extend(tables_on(headline.answer.question, context.subject_only()));
             }
             if topics::are_replicas_a_setting(context) {
@@ -118,6 +120,14 @@ impl Layout {
             omitted_table_warnings
                 .retain(|note| note.is_marked() && !tables[0].notes.contains(note));
             tables.truncate(1);
+            let second_table = tables.first().and_then(Table::id);
+            for headline in all_headlines {
+                headlines.extend(beyond_tables(
+                    context.subject_only(),
+                    headline,
+                    second_table,
+                ));
+            }
         }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
@@ -128,6 +138,27 @@ impl Layout {
             headlines,
         }
     }
+}
+
+/// Removes the sentences of a headline that only repeat the main table or the second one.
+fn beyond_tables(
+    context: &Context<'_>,
+    mut headline: Headline,
+    second_table: Option<TableId>,
+) -> Option<Headline> {
+    let has_costs = second_table == Some(TableId::ReplicaCosts);
+    headline.answer.text = match headline.answer.question {
+        Replicas if has_costs && replicas::is_answer_on_main_group(context) => {
+            replicas::remarks(context)?
+        }
+        Speed if second_table == Some(TableId::Transports) => return None,
+        Speed => speed::websocket_answer(context)?,
+        Latency if headline.anchor == topics::LATENCY_ANCHOR => {
+            latency::answer_beyond_row(context)?
+        }
+        _ => headline.answer.text,
+    };
+    Some(headline)
 }
 
 /// Keeps only the first confidence interval, because a terminal has no room for more.

@@ -79,13 +79,18 @@ fn curve_effects<'c>(
             .map(|at| point(usable_group(at), setting, metric))
             .collect(),
     };
-    let comparisons = curve.comparisons(|from, to| {
+    let divide = |from, to| {
         let change = difference(usable_group(to), usable_group(from), ALL, metric)?;
         Some(Ratio {
             mean: change.mean,
             noise: change.noise,
         })
-    });
+    };
+    let comparisons = if context.swept().map(|varied| varied.setting).eq([setting]) {
+        curve.comparisons_of_every_value(divide)
+    } else {
+        curve.comparisons(divide)
+    };
     let effects = comparisons.into_iter().map(|comparison| Effect {
         baseline: points[comparison.from],
         changed: points[comparison.to],
@@ -105,12 +110,16 @@ fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     (setting.amount(group.config()), value)
 }
 
+fn all_effects<'c>(context: &'c Context<'c>) -> Vec<Effect<'c>> {
+    let varied = context.varied.iter();
+    varied
+        .flat_map(|varied| setting_effects(context, varied.setting))
+        .collect()
+}
+
 /// Returns the comparisons of all varied settings.
 pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
-    let all = context
-        .varied
-        .iter()
-        .flat_map(|varied| setting_effects(context, varied.setting));
+    let all = all_effects(context).into_iter();
     all.map(|effect| effect.comparison).collect()
 }
 
@@ -124,6 +133,13 @@ pub(crate) fn short_table(context: &Context<'_>) -> Table {
         table.remove_column(at);
         table.columns[at].header = comparisons[0].curve.setting.clone().into();
     }
+    let with_elections: Vec<_> = all_effects(context)
+        .iter()
+        .flat_map(Effect::sides_with_elections)
+        .collect();
+    table
+        .notes
+        .extend(election_timeouts::note(&with_elections).map(Text::plain));
     table
 }
 

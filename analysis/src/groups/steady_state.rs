@@ -1,0 +1,127 @@
+//! Finds the configurations that did not reach a steady state.
+//!
+//! One trial cannot tell a warm-up effect from the machine's drift. But a warm-up effect repeats in
+//! each trial, and drift does not. So with enough trials, a t-test across them replaces the load
+//! generator's verdicts on single runs.
+
+use super::group::Group;
+use crate::input::ends::Ends;
+use crate::input::run::{Run, Steadiness, known_us};
+use crate::stats::{ALPHA, MIN_TRIALS, Sample};
+
+/// What can change during a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum Quantity {
+    #[strum(to_string = "throughput")]
+    Throughput,
+    #[strum(to_string = "the per-second median response time")]
+    ResponseTime,
+}
+
+/// The change from the start to the end of a configuration's trials.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ramp<'c, 'a> {
+    pub(crate) group: &'c Group<'a>,
+    pub(crate) quantity: Quantity,
+    /// The last quarter divided by the first, as the geometric mean over the trials.
+    pub(crate) ratio: f64,
+    p: f64,
+}
+
+/// Returns the changes that are large, and significant after Bonferroni's correction.
+pub(crate) fn ramps<'c, 'a>(groups: &'c [Group<'a>]) -> Vec<Ramp<'c, 'a>> {
+    let mut ramps = Vec::new();
+    for group in groups.iter().filter(|group| is_tested_across_trials(group)) {
+        ramps.extend(Ramp::measure(group, Quantity::Throughput));
+        // In a closed loop, the response time follows from the rate. An overload makes it grow.
+        if group.is_open() && !group.is_overloaded() {
+            ramps.extend(Ramp::measure(group, Quantity::ResponseTime));
+        }
+    }
+    let tests = ramps.len() as f64;
+    ramps.retain(|ramp| ramp.p * tests < ALPHA && ramp.is_large());
+    ramps
+}
+
+/// Returns the trials that were not steady for a reason that [`ramps`] does not test. A short trial
+/// may have met a slow moment of the machine, so short trials count only if they are the majority.
+pub(crate) fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
+    let mut runs = group.valid_runs.clone();
+    runs.retain(|run| run.is_unsteady() && !run.is_stress());
+    if is_tested_across_trials(group) {
+        runs.retain(|run| run.steadiness() != Steadiness::Changed);
+    }
+    let is_majority = runs.len() * 2 > group.valid_runs.len();
+    runs.retain(|run| is_majority || run.is_long());
+    runs
+}
+
+/// Whether a steady state is expected, and enough trials have the data for a test.
+fn is_tested_across_trials(group: &Group<'_>) -> bool {
+    let is_judged = |run: &&Run| run.steadiness() != Steadiness::NotJudged;
+    group.valid_runs.iter().any(is_judged) && group.per_trial(|run| run.ends).len() >= MIN_TRIALS
+}
+
+impl Quantity {
+    /// The smallest factor that matters. The load generator has the same bounds for single runs.
+    fn min_factor(self) -> f64 {
+        match self {
+            Quantity::Throughput => 1.1,
+            Quantity::ResponseTime => 2.0,
+        }
+    }
+
+    fn ratio(self, ends: Ends) -> f64 {
+        let [first, last] = [ends.first, ends.last].map(|quarter| match self {
+            Quantity::Throughput => quarter.ok,
+            Quantity::ResponseTime => quarter.mean_p50_us(),
+        });
+        // A quarter without a success must still have a logarithm.
+        last.max(1.0) / first.max(1.0)
+    }
+}
+
+impl<'c, 'a> Ramp<'c, 'a> {
+    fn measure(group: &'c Group<'a>, quantity: Quantity) -> Option<Self> {
+        let ratios = group.per_trial(|run| Some(quantity.ratio(run.ends?)));
+        let sample = Sample::geometric_mean(&ratios)?;
+        Some(Ramp {
+            group,
+            quantity,
+            ratio: sample.value(),
+            p: sample.mean().p()?,
+        })
+    }
+
+    /// The size of the change in either direction: 1 or more.
+    pub(crate) fn factor(&self) -> f64 {
+        self.ratio.max(self.ratio.recip())
+    }
+
+    fn is_large(&self) -> bool {
+        self.factor() > self.quantity.min_factor()
+            && (self.quantity != Quantity::Throughput || exceeds_one_wave(self.group))
+    }
+}
+
+/// Whether the ends differ by more operations than are in flight at a time. Clients that wait for
+/// a fixed delay finish in waves, and one end can have one more wave in every trial.
+fn exceeds_one_wave(group: &Group<'_>) -> bool {
+    let mut difference = 0.0_f64;
+    let mut in_flight = 0.0;
+    for run in &group.valid_runs {
+        let Some(ends) = run.ends else { continue };
+        difference += ends.last.ok - ends.first.ok;
+        in_flight += if group.is_open() {
+            // Little's law.
+            let service_s = known_us(run.line().service_p50_us).unwrap_or(0) as f64 / 1e6;
+            (run.ok_per_s() * service_s).ceil()
+        } else {
+            run.config().clients as f64
+        };
+    }
+    difference.abs() > in_flight
+}
+
+#[cfg(test)]
+mod tests;

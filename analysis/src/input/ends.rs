@@ -1,0 +1,67 @@
+//! The first and the last quarter of a run, whose difference shows a warm-up effect.
+
+use telegraft_formats::results::IntervalRow;
+
+use crate::input::op::{ALL, is_pseudo_operation};
+
+/// The resolution of `intervals.csv`.
+const BINS_PER_S: u32 = 10;
+
+/// Both ends of the measured time. Each is a quarter of it, rounded up to whole bins.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Ends {
+    pub(crate) first: Quarter,
+    pub(crate) last: Quarter,
+}
+
+/// The successful operations at one end of a run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Quarter {
+    pub(crate) ok: f64,
+    /// The sum over the operations of the median response time of their kind and second.
+    sum_of_p50_us: f64,
+}
+
+impl Quarter {
+    /// Returns the mean of the per-second medians, weighted by their operations.
+    pub(crate) fn mean_p50_us(self) -> f64 {
+        self.sum_of_p50_us / self.ok.max(1.0)
+    }
+
+    fn add(&mut self, other: Quarter) {
+        self.ok += other.ok;
+        self.sum_of_p50_us += other.sum_of_p50_us;
+    }
+}
+
+impl Ends {
+    /// Returns what one row contributes to a run of `duration_s`. Returns `None` if the row has no
+    /// bins or no operation of the clients, or if the run is too short to have two ends.
+    pub(crate) fn from_row(row: &IntervalRow, duration_s: f64) -> Option<Ends> {
+        // A bin in which the run ended would have too few operations.
+        let whole_bins = (duration_s * f64::from(BINS_PER_S)) as u64;
+        if whole_bins < 2 || row.op == *ALL || is_pseudo_operation(row.op.as_str()) {
+            return None;
+        }
+        let length = whole_bins.div_ceil(4);
+        let mut ends = Ends::default();
+        let first_bin = u64::from(row.second) * u64::from(BINS_PER_S);
+        for (bin, ok) in (first_bin..whole_bins).zip(row.ok_per_100ms?.0) {
+            let ok = f64::from(ok);
+            let sum_of_p50_us = ok * row.response_p50_us.unwrap_or(0) as f64;
+            if bin < length {
+                ends.first.add(Quarter { ok, sum_of_p50_us });
+            } else if bin >= whole_bins - length {
+                ends.last.add(Quarter { ok, sum_of_p50_us });
+            }
+        }
+        Some(ends)
+    }
+
+    /// Adds another row or shard of the same run.
+    pub(crate) fn merged(mut self, other: Ends) -> Ends {
+        self.first.add(other.first);
+        self.last.add(other.last);
+        self
+    }
+}
