@@ -125,7 +125,7 @@ fn resample(trials: &[Trial], random: &mut Random) -> Vec<Trial> {
         .collect()
 }
 
-/// Whether `compare` names a difference between two runs that have the default suite's 20 trials of
+/// Whether `compare` names a difference between two runs that have 20 trials of
 /// each configuration.
 fn reports_a_difference(configurations: &[Configuration], random: &mut Random) -> bool {
     let mut pair = |configuration: &Configuration| Pair {

@@ -306,7 +306,7 @@ impl Headline {
     pub(crate) fn labelled(&self) -> (String, &str) {
         let label = match self.anchor {
             "places" => "Placement".to_owned(),
-            "growth" => "Log size".to_owned(),
+            "growth" => "Membership".to_owned(),
             "actors" | "elections" => capitalized(self.anchor),
             _ => self.answer.label(),
         };
