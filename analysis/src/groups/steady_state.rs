@@ -9,6 +9,9 @@ use crate::input::ends::Ends;
 use crate::input::run::{Run, Steadiness, known_us};
 use crate::stats::{ALPHA, MIN_TRIALS, Sample};
 
+/// The longest period in which a replica with a CPU limit uses up its quota.
+const CPU_LIMIT_PERIOD_S: f64 = 0.1;
+
 /// What can change during a trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub(crate) enum Quantity {
@@ -104,23 +107,27 @@ impl<'c, 'a> Ramp<'c, 'a> {
     }
 }
 
-/// Whether the ends differ by more operations than are in flight at a time. Clients that wait for
-/// a fixed delay finish in waves, and one end can have one more wave in every trial.
+/// Whether the ends differ by more than one wave of operations. Clients that wait for a fixed delay
+/// or for a throttled replica finish in waves, and one end can have one more wave in every trial.
 fn exceeds_one_wave(group: &Group<'_>) -> bool {
     let mut difference = 0.0_f64;
-    let mut in_flight = 0.0;
+    let mut waves = 0.0;
     for run in &group.valid_runs {
         let Some(ends) = run.ends else { continue };
         difference += ends.last.ok - ends.first.ok;
-        in_flight += if group.is_open() {
+        let in_flight = if group.is_open() {
             // Little's law.
             let service_s = known_us(run.line().service_p50_us).unwrap_or(0) as f64 / 1e6;
             (run.ok_per_s() * service_s).ceil()
         } else {
             run.config().clients as f64
         };
+        waves += match run.config().cpus() {
+            Some(_) => in_flight.max(run.ok_per_s() * CPU_LIMIT_PERIOD_S),
+            None => in_flight,
+        };
     }
-    difference.abs() > in_flight
+    difference.abs() > waves
 }
 
 #[cfg(test)]
