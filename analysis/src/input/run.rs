@@ -296,13 +296,16 @@ impl Run {
             let ends_fault = later.event == EventKind::Resume || later.event == EventKind::Mend;
             ends_fault && later.replica == event.replica && later.at_s >= end_s
         });
-        // Otherwise the longest outage may be that of another fault.
+        // An outage that is longer than this fault may be that of another one.
         let is_only_one = self
             .events
             .iter()
             .filter(|row| hits_leader(row))
             .eq([event]);
-        is_only_one && is_lifted && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
+        let excess_ms = outage_ms - (end_s - event.at_s) * 1e3;
+        let is_its_outage =
+            excess_ms >= -IN_FLIGHT_MS && (is_only_one || excess_ms <= IN_FLIGHT_MS);
+        hits_leader(event) && is_lifted && is_its_outage
     }
 
     /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This

@@ -396,6 +396,17 @@ fn an_outage_that_the_end_of_the_run_cut_short_is_a_lower_bound() {
 }
 
 #[test]
+fn a_second_fault_that_the_run_cut_short_gives_a_lower_bound_if_the_outage_is_its_own() {
+    for (gap_ms, is_lower_bound) in [(2_010, true), (900, false), (4_000, false)] {
+        let dir = with_fault("kill", "leader", &[run(5, 1, gap_ms)]);
+        append_event(dir.path(), "8.0,partition,2,leader");
+        append_event(dir.path(), "10.001,mend,2,");
+        let flags = table(&query(dir.path()), "", "", "failover")[0]["flags"].to_string();
+        assert_eq!(flags.contains("lower bound"), is_lower_bound, "{gap_ms}");
+    }
+}
+
+#[test]
 fn the_burst_of_a_restarted_replica_is_no_cost_per_operation() {
     let dir = with_fault("kill", "follower", &[run(3, 1, 1)]);
     let rows = [(1, 900.0), (2, 100.0), (3, 100.0)].map(|(replica, per_s)| ClusterRow {

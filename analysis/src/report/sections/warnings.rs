@@ -170,7 +170,7 @@ fn lost_quorum(runs: &[Run]) -> Option<String> {
         return None;
     }
     Some(format!(
-        "In {}, the faults left no quorum. Such an outage lasts until a majority is back, so it is no failover time. Throughput and latency include it.",
+        "In {}, the faults left no quorum. Such an outage lasts at least until a majority is back, so it is no failover time. Throughput and latency include it.",
         some_of(count, runs.len(), "run")
     ))
 }

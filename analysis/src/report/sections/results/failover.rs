@@ -358,7 +358,9 @@ fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
 /// Describes the effect of the faults on one configuration.
 fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let fault = faults(group);
-    let cluster = replicas(context, group);
+    let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
+    let has_grown = events.any(|row| row.event == EventKind::Add);
+    let cluster = text_if(has_grown, "initially ") + &replicas(context, group);
     if !is_outage(group) {
         let range = span(group.per_trial(|run| Some(run.outage()?.gap_ms)), sig3)?;
         let text = format!("After {fault} in a cluster of {cluster}, writes continued");

@@ -278,7 +278,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             text += &format!(": {}", listed(&times, "and"));
         }
         if has_outage(run) {
-            return Some(Text::plain(text + ". The latencies include a write outage."));
+            return Some(Text::plain(text + ". The run also had a write outage, which may affect the latencies."));
         }
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
             if let Some(result) = measure_phase(run, Some(task)) {
