@@ -75,7 +75,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         }
     }
     let served_all_load = run.total(|row| row.unfinished) == 0
-        && row.verdict == RunVerdict::Valid
+        && (row.verdict == RunVerdict::Valid || run.total(|row| row.failed + row.unknown) == 0)
         && !(run.is_long() && run.is_unsteady());
     if row.arrival != CLOSED && served_all_load && !is_behind {
         return Some(Limit::Nothing);

@@ -153,6 +153,19 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     listed(names, "and") + &text_if(lost_quorum(run), " with a loss of quorum")
 }
 
+/// Several faults may cause several outages, and a trial counts with its longest.
+fn has_several_faults(group: &Group<'_>) -> bool {
+    group.valid_runs.iter().any(|run| injected(run).count() > 1)
+}
+
+fn outage_name(group: &Group<'_>) -> &'static str {
+    if has_several_faults(group) {
+        "longest write outage"
+    } else {
+        "write outage"
+    }
+}
+
 /// For example ` of 1.5 s`. It is empty unless all of the faults have a duration.
 fn duration_suffix(run: &Run, faults: &[&EventRow]) -> String {
     let durations: Option<Vec<f64>> = faults.iter().map(|fault| duration_s(run, fault)).collect();
@@ -313,7 +326,8 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
         "about"
     };
     Some(format!(
-        "After {fault}, writes are unavailable for {bound_prefix} {ms} ms.{}",
+        "After {fault}, writes are unavailable for {bound_prefix} {ms} ms{}.{}",
+        text_if(has_several_faults(group), " in the longest outage"),
         new_leader_note(group)
     ))
 }
@@ -377,7 +391,10 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     }
     let timeout =
         election_timeout(group.config()).map_or(String::new(), |text| format!(" ({text})"));
-    let text = format!("After {fault}, the write outage on {cluster} was {time}{timeout}");
+    let text = format!(
+        "After {fault}, the {} on {cluster} was {time}{timeout}",
+        outage_name(group)
+    );
     Some(with_load(context, &text, group) + &explanation(group))
 }
 
@@ -432,7 +449,7 @@ fn comparison_sentence(
         let [min, max] = [&sorted[0], &sorted[sorted.len() - 1]].map(item);
         format!("between {min} and {max}")
     };
-    let text = format!("After {fault}, the write outage was {times}");
+    let text = format!("After {fault}, the {} was {times}", outage_name(first));
     let wait = groups.iter().find_map(|group| retry_timeout_note(group));
     let text = if only_systems_differ {
         with_load(context, &text, first)

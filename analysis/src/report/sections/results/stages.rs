@@ -12,7 +12,7 @@ use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Means over all writes. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
-*Apply*: until the leader has applied it. *Leader's log write*: one append, which may batch many writes; it runs in parallel with \
+*Apply*: until the leader has applied it. *Leader's log write*: one append on a replica that led during the run, which may batch many writes; it runs in parallel with \
 replication, and can end after the commit. *Commit p99*: range over trials, estimated from coarse buckets. The rest of the response time is spent in HTTP and \
 waiting for a CPU.";
 
@@ -48,13 +48,17 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
 }
 
 /// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log,
-/// so log writes are taken only from the replica that led the longest.
+/// so log writes are taken only from those that led at some time.
 pub(super) fn mean_ms(runs: &[&Run], stage: &str) -> Option<f64> {
     let mut sum = 0.0;
     let mut count = 0.0;
     for run in runs {
-        let leader = leader(&run.stages);
-        let is_included = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
+        let commits = run
+            .stages
+            .iter()
+            .filter(|row| row.stage == "commit" && row.count > 0);
+        let leaders: Vec<u64> = commits.map(|row| row.replica).collect();
+        let is_included = |row: &&StageRow| stage != LOG_WRITE || leaders.contains(&row.replica);
         let rows = run.stages.iter().filter(|row| row.stage == stage);
         for row in rows.filter(is_included) {
             if let Some(mean_us) = row.mean_us {
