@@ -1,8 +1,8 @@
-//! The first and the last quarter of a run, whose difference shows a warm-up effect.
+//! The start and the end of a run. They show a warm-up effect, or an outage that did not end.
 
 use telegraft_formats::results::IntervalRow;
 
-use crate::input::op::{ALL, is_pseudo_operation};
+use crate::input::op::{ALL, SEND, is_pseudo_operation};
 
 /// The resolution of `intervals.csv`.
 const BINS_PER_S: u32 = 10;
@@ -12,6 +12,8 @@ const BINS_PER_S: u32 = 10;
 pub(crate) struct Ends {
     pub(crate) first: Quarter,
     pub(crate) last: Quarter,
+    /// The last bin in which a send succeeded.
+    last_send_bin: Option<u64>,
 }
 
 /// The successful operations at one end of a run.
@@ -47,6 +49,9 @@ impl Ends {
         let mut ends = Ends::default();
         let first_bin = u64::from(row.second) * u64::from(BINS_PER_S);
         for (bin, ok) in (first_bin..whole_bins).zip(row.ok_per_100ms?.0) {
+            if ok > 0 && row.op == *SEND {
+                ends.last_send_bin = Some(bin);
+            }
             let ok = f64::from(ok);
             let sum_of_p50_us = ok * row.response_p50_us.unwrap_or(0) as f64;
             if bin < length {
@@ -58,10 +63,16 @@ impl Ends {
         Some(ends)
     }
 
+    /// Returns when the last send succeeded in the measured time, rounded down to a bin.
+    pub(crate) fn last_send_s(self) -> Option<f64> {
+        Some(self.last_send_bin? as f64 / f64::from(BINS_PER_S))
+    }
+
     /// Adds another row or shard of the same run.
     pub(crate) fn merged(mut self, other: Ends) -> Ends {
         self.first.add(other.first);
         self.last.add(other.last);
+        self.last_send_bin = self.last_send_bin.max(other.last_send_bin);
         self
     }
 }

@@ -288,24 +288,38 @@ impl Run {
         })
     }
 
-    /// Whether `event` begins a fault of the leader that was lifted at the end of the run, before
-    /// writes resumed.
+    /// Whether `event` begins a fault that was lifted at the end of the run, before writes resumed.
     fn is_lifted_during_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
         let end_s = self.config().duration_s;
         let is_lifted = self.events.iter().any(|later| {
             let ends_fault = later.event == EventKind::Resume || later.event == EventKind::Mend;
             ends_fault && later.replica == event.replica && later.at_s >= end_s
         });
-        // An outage that is longer than this fault may be that of another one.
+        let can_be_lifted = event.event == EventKind::Pause || event.event == EventKind::Partition;
+        if !can_be_lifted || !is_lifted {
+            return false;
+        }
+        if self.has_no_send_after(event.at_s, outage_ms) {
+            return true;
+        }
+        // Otherwise the longest outage may be that of another fault.
         let is_only_one = self
             .events
             .iter()
             .filter(|row| hits_leader(row))
             .eq([event]);
-        let excess_ms = outage_ms - (end_s - event.at_s) * 1e3;
-        let is_its_outage =
-            excess_ms >= -IN_FLIGHT_MS && (is_only_one || excess_ms <= IN_FLIGHT_MS);
-        hits_leader(event) && is_lifted && is_its_outage
+        is_only_one && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
+    }
+
+    /// Whether clients waited, and only sends that were in flight succeeded after a fault. At a low
+    /// rate, the outage begins only with the next send, so its length does not show this.
+    fn has_no_send_after(&self, fault_s: f64, outage_ms: f64) -> bool {
+        let Some(last_send_s) = self.ends.and_then(Ends::last_send_s) else {
+            return false;
+        };
+        let silence_ms = (self.config().duration_s - last_send_s) * 1e3;
+        let ordinary_ms = OUTAGE_FACTOR * self.ordinary_gap_ms() + IN_FLIGHT_MS;
+        (last_send_s - fault_s) * 1e3 <= IN_FLIGHT_MS && silence_ms.min(outage_ms) > ordinary_ms
     }
 
     /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This

@@ -396,11 +396,19 @@ fn an_outage_that_the_end_of_the_run_cut_short_is_a_lower_bound() {
 }
 
 #[test]
-fn a_second_fault_that_the_run_cut_short_gives_a_lower_bound_if_the_outage_is_its_own() {
-    for (gap_ms, is_lower_bound) in [(2_010, true), (900, false), (4_000, false)] {
+fn a_fault_that_the_run_cut_short_gives_a_lower_bound_if_no_send_followed_it() {
+    for (gap_ms, last_send_s, is_lower_bound) in
+        [(2_010, 8, true), (1_500, 7, true), (2_010, 9, false)]
+    {
         let dir = with_fault("kill", "leader", &[run(5, 1, gap_ms)]);
         append_event(dir.path(), "8.0,partition,2,leader");
         append_event(dir.path(), "10.001,mend,2,");
+        let intervals = format!(
+            "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
+             response_max_us,failures,ok_per_100ms\n\
+             1,{FIRST_RUN},{last_send_s},send,1,0,0,900,900,900,,1|0|0|0|0|0|0|0|0|0\n"
+        );
+        fs::write(dir.path().join("intervals.csv"), intervals).unwrap();
         let flags = table(&query(dir.path()), "", "", "failover")[0]["flags"].to_string();
         assert_eq!(flags.contains("lower bound"), is_lower_bound, "{gap_ms}");
     }

@@ -29,6 +29,9 @@ pub(super) fn paragraphs(
 ) -> [Text; 4] {
     let data = context.data;
     let subject = match &data.subject {
+        _ if data.runs.is_empty() && data.stress.is_empty() && data.situations.is_empty() => {
+            "a chat server".to_owned()
+        }
         Subject::Program(name) => format!("the author's own chat server, {name}, with Telegraft"),
         Subject::Peer(name) => {
             format!("a chat workload on {name}, with Telegraft's load generator")
