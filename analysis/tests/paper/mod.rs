@@ -271,23 +271,23 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 38"),
-        ("replicas-table", "$-$38"),
+        ("abstract", "to 9 replicas lowers throughput by 40"),
+        ("replicas-table", "$-$40"),
         ("replicas-figure", "Set-up: 64 clients; "),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 12300"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 15000"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 11900"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 14700"),
         ("replicas-table", "read-heavy &"),
         ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "to 163~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
+            "to 277~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
-            "split votes: on average, an election takes 1.85 terms",
+            "split votes: on average, an election takes 2.30 terms",
         ),
     ] {
         assert!(
@@ -296,13 +296,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
             generated(name)
         );
     }
-    // In this run, only the interval of the first step excludes 1.
+    // In this run, only the interval of the last step includes 1.
     let steps = generated("replicas-table");
     for step in [
-        "\\num{0.736}, \\num{0.958}",
-        "\\num{0.801}, \\num{1.004}",
-        "\\num{0.798}, \\num{1.01}",
-        "\\num{0.835}, \\num{1.01}",
+        "\\num{0.766}, \\num{0.869}",
+        "\\num{0.825}, \\num{0.975}",
+        "\\num{0.810}, \\num{0.942}",
+        "\\num{0.878}, \\num{1.01}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
