@@ -9,7 +9,7 @@ use serde_json::json;
 use telegraft_test_support::skip;
 use tempfile::TempDir;
 
-use crate::chat::{Chat, Sent, post};
+use crate::chat::{Chat, Sent, get, post};
 use crate::harness::{Cluster, slot, until};
 
 /// Room for a log's first segment (32 MiB) and a replica's other files, but not for a second
@@ -179,11 +179,20 @@ async fn a_follower_with_a_full_disk_delays_no_write_and_catches_up_later() {
             .await
             .map_or(0, |texts| texts.len())
     };
-    assert!(have().await < sent.len(), "its disk is full");
+    // A follower may apply entries before they are durable, so its reads do not show a full disk.
+    let has_stored_all = async || {
+        let leader = cluster.replica(cluster.leader().await).url;
+        let status = get(&chat.http, &format!("{leader}/v1/status")).await.ok()?;
+        let peers = status.body["peers"].as_array()?;
+        let follower = peers.iter().find(|peer| peer["id"] == 2)?;
+        Some(follower["match_index"].as_u64()? >= status.number("last_index"))
+    };
+    let is_stored = until("the leader reports on the follower", &has_stored_all).await;
+    assert!(!is_stored, "its disk is full");
 
     disks[0].make_room();
     until("the follower has caught up", async || {
-        (have().await == sent.len()).then_some(())
+        (has_stored_all().await? && have().await == sent.len()).then_some(())
     })
     .await;
     chat.holds_exactly(&sent).await;
