@@ -358,6 +358,29 @@ async fn a_fault_that_waits_for_a_leader_says_when_it_began() {
 
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
+async fn simultaneous_faults_do_not_wait_for_an_election() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let faults = "action = \"kill\"\nto = \"leader\"\nfor = \"200ms\"\n\n[[workload.sends.faults]]\n\
+                  at = \"2s\"\naction = \"pause\"\nto = \"follower\"\nfor = \"1s\"";
+    let (_, results) = bench(dir.path(), &suite(OPEN, faults)).await;
+    let events = events(&results);
+    let position = |kind: EventKind| {
+        let found = events.iter().position(|(_, event, ..)| *event == kind);
+        found.unwrap_or_else(|| panic!("no {kind:?}: {events:?}"))
+    };
+    assert!(
+        position(EventKind::Pause) < position(EventKind::Start),
+        "{events:?}"
+    );
+    assert!(
+        position(EventKind::Kill) < position(EventKind::Resume),
+        "{events:?}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
 async fn restarting_a_follower_fails_no_operation() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

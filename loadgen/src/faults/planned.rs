@@ -117,6 +117,14 @@ pub(crate) async fn inject(
     let mut fault_starts = Vec::new();
     let mut notes = Vec::new();
     let measures_outage = !is_maintenance(faults);
+    // Each fault waits for a leader, so among simultaneous faults the leader's comes last.
+    let mut faults = faults.to_vec();
+    faults.sort_by_key(|fault| {
+        (
+            fault.at,
+            fault.to == FaultTarget::Leader && fault.action != FaultAction::Add,
+        )
+    });
     let begins =
         (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
     let mut edges: BTreeSet<(Instant, FaultEdge)> = begins.collect();

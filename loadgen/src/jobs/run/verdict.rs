@@ -7,7 +7,9 @@ use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{
     LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, Word as _, slo,
 };
-use telegraft_formats::workload::{Arrival, Kind, SEEN, Share, Slo, Spacing, Stage, Workload};
+use telegraft_formats::workload::{
+    Arrival, Fault, FaultAction, Kind, SEEN, Share, Slo, Spacing, Stage, Workload,
+};
 use telegraft_generator::audit;
 use telegraft_generator::driver::OPERATION_DEADLINE;
 use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
@@ -376,8 +378,10 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
             .flat_map(|stage| [stage.rate, stage.to.unwrap_or(stage.rate)]);
         rates.any(|rate| rate != stages[0].rate)
     };
+    let adds_replica = |fault: &Fault| fault.action == FaultAction::Add;
     match &workload.arrival {
         _ if !facts.fault_periods().is_empty() => Some("replicas were hit by faults"),
+        _ if workload.faults.iter().any(adds_replica) => Some("replicas were added"),
         Arrival::Trace { .. } => Some("the load of a recording varies"),
         Arrival::Open { stages, .. } if rate_changes(stages) => Some("the offered load changes"),
         _ => None,
