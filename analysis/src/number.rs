@@ -58,6 +58,15 @@ impl Number {
             .unwrap_or(self)
     }
 
+    /// Rounds down to the precision, so that a lower bound stays true.
+    pub(crate) fn rounded_down(self) -> Self {
+        if self.rounded() <= self.value {
+            return self;
+        }
+        let value = self.rounded() - 10_f64.powi(-self.decimals);
+        Number { value, ..self }
+    }
+
     /// Returns the value that readers see.
     pub(crate) fn rounded(self) -> f64 {
         self.digits().parse().unwrap_or(self.value)
@@ -214,6 +223,15 @@ pub(crate) struct Spread {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lower_bound_is_never_rounded_up() {
+        let shown = |value| Number::sig3(value).rounded_down().to_string();
+        assert_eq!(
+            [3_016.0, 3_020.0, 3_024.0, 0.29, 44.78, 0.0].map(shown),
+            ["3,010", "3,020", "3,020", "0.290", "44.7", "0"]
+        );
+    }
 
     #[test]
     fn numbers_have_three_significant_digits() {

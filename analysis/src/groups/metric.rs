@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use telegraft_formats::results::{ELECTION, LatencyUs, Percentile};
+use telegraft_formats::results::{ELECTION, EventKind, LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
 use crate::input::cluster::{Rate, ReplicaTotals};
@@ -367,11 +367,22 @@ fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
 /// Returns a counter's growth per second, as the mean over the replicas that no fault hit. The
 /// samples of the others cover only a part of the run. Returns `None` if a rate is unknown.
 pub(crate) fn replica_rate(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
-    let faults = run.events.iter().filter(|row| row.event.is_fault());
+    let faults = run
+        .events
+        .iter()
+        .filter(|row| row.event.is_fault() || row.event == EventKind::Add);
     let faulty: Vec<u64> = faults.map(|row| row.replica).collect();
     let replicas = run.cluster.as_ref()?.replicas.iter();
     let scraped = replicas.filter(|(id, replica)| replica.seconds > 0 && !faulty.contains(id));
-    let rates = scraped.map(|(_, replica)| counter(replica).map(Rate::per_s));
+    let mut healthy: Vec<&ReplicaTotals> = scraped.map(|(_, replica)| replica).collect();
+    // A `replace` event names only the new replica. The killed one has fewer samples.
+    if run.events.iter().any(|row| row.event == EventKind::Replace) {
+        let seconds = healthy.iter().map(|replica| replica.seconds).max()?;
+        healthy.retain(|replica| replica.seconds == seconds);
+    }
+    let rates = healthy
+        .iter()
+        .map(|replica| counter(replica).map(Rate::per_s));
     mean(&rates.collect::<Option<Vec<f64>>>()?)
 }
 

@@ -9,6 +9,7 @@
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
+//! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
@@ -28,6 +29,7 @@ pub(crate) mod data;
 pub(crate) mod definition;
 pub(crate) mod ends;
 pub(crate) mod hosts;
+mod leaders;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;

@@ -1,7 +1,7 @@
 //! The CPU time, memory and Raft messages of a run's replicas.
 
 use super::cluster::{Rate, ReplicaTotals, Usage};
-use super::run::Run;
+use super::run::{Run, hits_leader};
 use crate::number::mean;
 
 /// The replicas whose resources a value covers.
@@ -22,6 +22,10 @@ impl Run {
             // A system that is not scraped has only the total in `runs.csv`, where 0 means unknown.
             let recorded = self.config().cluster_cpu_cores;
             let total = if recorded > 0.0 { Some(recorded) } else { None };
+            // The samples miss the second in which a replica was killed.
+            if self.has_faults() && total.is_some() {
+                return total;
+            }
             return self
                 .cluster_rate(|replica| replica.in_any_role.cpu_cores)
                 .or(total);
@@ -32,6 +36,18 @@ impl Run {
             seconds: one.seconds + other.seconds,
         });
         pooled.map(Rate::per_s)
+    }
+
+    /// Returns the leader's CPU time in the whole run. It is unknown if a fault hit the leader or
+    /// left seconds without one, because the samples then cover only a part of the operations.
+    pub(crate) fn leader_cpu_s(&self) -> Option<f64> {
+        let cluster = self.cluster.as_ref()?;
+        let cores = cluster.leader_cores?;
+        let has_gaps = self.has_faults() && cores.seconds < cluster.sampled_seconds;
+        if has_gaps || self.events.iter().any(hits_leader) {
+            return None;
+        }
+        Some(cores.per_s() * self.config().duration_s)
     }
 
     pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {

@@ -231,26 +231,6 @@ impl Run {
             || self.events.iter().any(|event| event.event.is_fault())
     }
 
-    /// Moves the `leader` event after a single fault of the leader to the time of `new_leader_ms`.
-    /// The event comes from a poll once a second, but that column from much faster polls.
-    pub(super) fn refine_new_leader_time(&mut self) {
-        let faults: Vec<&EventRow> = self
-            .events
-            .iter()
-            .filter(|event| hits_leader(event))
-            .collect();
-        let [fault] = faults[..] else { return };
-        let Some(ms) = self.config().measures.value(Measurement::NewLeaderMs) else {
-            return;
-        };
-        let fault_s = fault.at_s;
-        let mut later = self.events.iter_mut().filter(|event| event.at_s > fault_s);
-        if let Some(elected) = later.find(|event| event.event == EventKind::Leader) {
-            elected.at_s = elected.at_s.min(fault_s + ms / 1e3);
-            self.events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
-        }
-    }
-
     /// Returns the longest time without a successful write after a fault.
     pub(crate) fn outage(&self) -> Option<Outage> {
         let gaps = self.rows.iter().filter_map(|row| row.failover_ms);
@@ -477,21 +457,6 @@ impl Run {
         let texts = split_shard_texts(self.config().steady.as_str());
         let verdicts = texts.into_iter().map(Steadiness::parse);
         verdicts.max().unwrap_or(Steadiness::NotJudged)
-    }
-
-    /// The number of leader changes. The samples miss a change within the first second, which only
-    /// the events record.
-    pub(crate) fn leader_changes(&self) -> u64 {
-        let from_events = self
-            .events
-            .iter()
-            .filter(|event| event.event == EventKind::Leader)
-            .count() as u64;
-        let from_samples = self
-            .cluster
-            .as_ref()
-            .map_or(0, |cluster| cluster.leader_changes);
-        from_events.max(from_samples)
     }
 
     /// Returns the different verdicts of the rows, and what is missing.

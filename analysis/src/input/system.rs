@@ -51,6 +51,11 @@ pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
 }
 
+/// Whether the load generator reaches the system through that system's own client protocol.
+pub(crate) fn has_native_protocol(row: &RunRow) -> bool {
+    !is_null_system(row) && !row.promises().has(Promise::Numbers)
+}
+
 /// Whether two runs may have requested the same read consistency. A row records the consistency
 /// that its system provided, which can be a fallback.
 pub(crate) fn asked_for_same_reads(one: &RunRow, other: &RunRow) -> bool {

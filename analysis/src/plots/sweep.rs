@@ -15,6 +15,7 @@ use super::text::{
 };
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
+use crate::number::Number;
 
 /// The height of the panels if they form one row, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -162,12 +163,11 @@ impl Point {
             return Some("beyond the timeout".to_owned());
         }
         let DrawnEstimate { value, interval } = self.estimate()?;
-        let bound = if self.is_lower_bound() {
-            "more than "
-        } else {
-            ""
-        };
-        Some(format!("{bound}{}", with_interval(value, interval)))
+        if self.is_lower_bound() {
+            let bound = Number::sig3(value).rounded_down().value;
+            return Some(format!("more than {}", with_interval(bound, interval)));
+        }
+        Some(with_interval(value, interval))
     }
 
     fn has_errors(&self) -> bool {

@@ -252,7 +252,9 @@ impl<'a> Marks<'a> {
         }
         let unlabelled = self.labels.iter().filter(|label| label.is_none()).count();
         if unlabelled > 0 {
-            caption.push(format!("{unlabelled} lines have no room for a label."));
+            caption.push(format!(
+                "There is no room for a label on {unlabelled} of the lines."
+            ));
         }
         if self.left_out > 0 {
             caption.push(format!("{} later events are not drawn.", self.left_out));

@@ -261,7 +261,8 @@ fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: boo
             all_digits(bucket_s)
         )
     } else if has_tenths {
-        "Each p99 point covers the preceding second.".to_owned()
+        "Each p99 point covers the preceding second, and the last one also later responses."
+            .to_owned()
     } else {
         "Each point covers the preceding second.".to_owned()
     }];

@@ -111,6 +111,38 @@ fn catch_up_row(dir: &TempDir) -> Value {
 }
 
 #[test]
+fn the_positions_show_each_election_once() {
+    for (target, elections) in [("follower", 0), ("leader", 1)] {
+        let model = Model {
+            action: "partition",
+            target,
+            ..PAUSE
+        };
+        assert_eq!(lag_row(&model.results())["leader_changes"], elections);
+    }
+    let dir = Model {
+        target: "leader",
+        ..PAUSE
+    }
+    .results();
+    append_event(dir.path(), "3.0,leader,2,term 2");
+    assert_eq!(lag_row(&dir)["leader_changes"], 1);
+}
+
+#[test]
+fn a_program_without_terms_has_no_count_of_elections() {
+    let dir = Model {
+        target: "leader",
+        ..PAUSE
+    }
+    .results();
+    let path = dir.path().join("positions.csv");
+    let positions = fs::read_to_string(&path).unwrap();
+    fs::write(path, positions.replace("leader,2,", "leader,1,")).unwrap();
+    assert_eq!(lag_row(&dir)["leader_changes"], Value::Null);
+}
+
+#[test]
 fn lag_and_catch_up_match_the_model_within_one_poll() {
     for action in ["kill", "pause", "partition"] {
         for target in ["leader", "follower"] {

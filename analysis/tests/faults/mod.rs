@@ -252,7 +252,7 @@ fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
     let text = paper(dir.path())("conclusions");
     assert!(
-        text.contains("did not always resume") && text.contains("was more than"),
+        text.contains("did not resume") && text.contains("was more than"),
         "{text}"
     );
 }
@@ -366,7 +366,9 @@ fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
         let effects = json(dir.path())["effects"].to_string();
         assert_eq!(effects.contains("failover_ms"), has_quorum, "{effects}");
         let text = paper(dir.path())("abstract");
-        assert_eq!(text.contains("are unavailable"), has_quorum, "{text}");
+        assert_eq!(text.contains("no write succeeds"), has_quorum, "{text}");
+        let costs = &json(dir.path())["tables"]["replica-costs"]["rows"][0];
+        assert_eq!(costs.get("replicas_5").unwrap().is_string(), has_quorum);
     }
 }
 
@@ -415,21 +417,71 @@ fn a_fault_that_the_run_cut_short_gives_a_lower_bound_if_no_send_followed_it() {
 }
 
 #[test]
-fn the_burst_of_a_restarted_replica_is_no_cost_per_operation() {
-    let dir = with_fault("kill", "follower", &[run(3, 1, 1)]);
-    let rows = [(1, 900.0), (2, 100.0), (3, 100.0)].map(|(replica, per_s)| ClusterRow {
-        schema_version: 1,
-        run_id: FIRST_RUN.to_owned(),
-        replica,
-        role: "follower".into(),
-        fdatasyncs_per_s: Some(per_s),
-        ..ClusterRow::default()
-    });
-    let results = ResultDir::open(dir.path()).unwrap();
-    results.append_cluster(&rows).unwrap();
-    let row = &table(&query(dir.path()), "", "", "throughput fsyncs-per-op")[0];
-    let per_s = row["fsyncs_per_op"].as_f64().unwrap() * row["ops_per_s"].as_f64().unwrap();
-    assert!((per_s - 100.0).abs() < 0.01, "{row}");
+fn the_burst_of_a_restarted_or_new_replica_is_no_cost_per_operation() {
+    for fault in ["kill", "add", "replace"] {
+        let dir = with_fault(fault, "follower", &[run(3, 1, 1)]);
+        let mut samples = vec![(0, 2, 100.0), (1, 1, 900.0), (1, 2, 100.0)];
+        if fault == "replace" {
+            // The replica that is replaced.
+            samples.insert(0, (0, 3, 500.0));
+        }
+        let rows = samples
+            .into_iter()
+            .map(|(second, replica, per_s)| ClusterRow {
+                schema_version: 1,
+                run_id: FIRST_RUN.to_owned(),
+                second,
+                replica,
+                role: "follower".into(),
+                fdatasyncs_per_s: Some(per_s),
+                ..ClusterRow::default()
+            });
+        let results = ResultDir::open(dir.path()).unwrap();
+        results.append_cluster(&rows.collect::<Vec<_>>()).unwrap();
+        let row = &table(&query(dir.path()), "", "", "throughput fsyncs-per-op")[0];
+        let per_s = row["fsyncs_per_op"].as_f64().unwrap() * row["ops_per_s"].as_f64().unwrap();
+        assert!((per_s - 100.0).abs() < 0.01, "{fault}: {row}");
+    }
+}
+
+#[test]
+fn the_leaders_cpu_time_is_not_extrapolated_to_the_time_without_a_leader() {
+    for (target, later_role, is_known) in [
+        ("follower", "leader", true),
+        ("follower", "candidate", false),
+        ("leader", "leader", false),
+    ] {
+        let dir = with_fault("kill", target, &[run(3, 1, 900)]);
+        let rows = [(0, "leader"), (1, later_role)].map(|(second, role)| ClusterRow {
+            schema_version: 1,
+            run_id: FIRST_RUN.to_owned(),
+            second,
+            replica: 2,
+            role: role.into(),
+            cpu_cores: Some(0.5),
+            ..ClusterRow::default()
+        });
+        let results = ResultDir::open(dir.path()).unwrap();
+        results.append_cluster(&rows).unwrap();
+        let row = &json(dir.path())["tables"]["efficiency"]["rows"][0];
+        assert_eq!(row.get("leader_cpu_us").unwrap().is_number(), is_known);
+    }
+}
+
+#[test]
+fn a_peer_is_described_with_its_own_transport_and_each_audited_size() {
+    let dir = with_fault("kill", "leader", &[run(3, 1, 900), run(5, 1, 900)]);
+    for name in [FIRST_RUN, "variant-1-t1"] {
+        set_run_column(dir.path(), name, "system", "nats");
+        set_run_column(dir.path(), name, "audited_replicas", "1");
+    }
+    let verdict = json(dir.path())["summary"]["verdict"].to_string();
+    assert!(verdict.contains("1 of 3 or 1 of 5"), "{verdict}");
+    let method = paper(dir.path())("method");
+    assert!(
+        method.contains("own API") && !method.contains("HTTP"),
+        "{method}"
+    );
 }
 
 #[test]

@@ -232,7 +232,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         directory,
         "machine with",
         "over loopback",
-        "writes are unavailable for",
+        "no write succeeds for",
         "fault injection. Under faults, no acknowledged message was lost",
     ] {
         assert!(generated("abstract").contains(expected), "{expected}");

@@ -8,8 +8,8 @@ use telegraft_test_support::copy_results;
 use tempfile::TempDir;
 
 use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts};
-use crate::data;
 use crate::fixtures::sweep;
+use crate::{data, set_run_column};
 
 const CRASH_RUN: &str = "telegraft-3-kill-leader-t1";
 
@@ -126,9 +126,11 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
             "1,3,follower,0.1,16000000,100",
         ],
     );
+    // The leader ran for half a second after its last sample, which only the total includes.
+    set_run_column(dir.path(), CRASH_RUN, "cluster_cpu_cores", "1.2");
     let query = filtered(dir.path(), "workload=kill-leader trial=1");
     let cluster = &table(&query, "", "", "cpu memory messages-per-op throughput")[0];
-    assert_near(&cluster["cpu_cores"], 1.0);
+    assert_near(&cluster["cpu_cores"], 1.2);
     assert_near(&cluster["memory_mb"], 90.0);
     assert_near(
         &cluster["messages_per_op"],
@@ -155,6 +157,7 @@ fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
             "1,3,follower,0.2",
         ],
     );
+    set_run_column(dir.path(), CRASH_RUN, "cluster_cpu_cores", "0");
     let query = filtered(dir.path(), "workload=kill-leader trial=1");
     assert_near(&table(&query, "", "", "cpu")[0]["cpu_cores"], 0.6);
 }

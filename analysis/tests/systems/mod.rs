@@ -247,7 +247,7 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
     assert_has(
         &draft.report().markdown,
-        "In 1 run of etcd, writes did not resume",
+        "In 1 run of etcd, the end of the run cut the outage short",
     );
     assert_has(&draft.json().unwrap(), "more than 1,300 at etcd");
 }

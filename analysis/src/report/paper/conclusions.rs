@@ -422,6 +422,9 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let is_long = failover::election_timeout_ms(group.config())
         .map(|[_, longest]| ms > longest.value * MUCH_LONGER);
     let effect = match is_long {
+        _ if failover::unrecovered_trials(group) == group.valid_runs.len() => {
+            "did not resume within the trial"
+        }
         _ if failover::unrecovered_trials(group) > 0 => "did not always resume within the trial",
         _ if !failover::is_outage(group) => "continue without an outage",
         _ if failover::early_leader_ms(group).is_some() => {

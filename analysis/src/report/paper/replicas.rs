@@ -11,7 +11,9 @@ use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
 use crate::report::sections::results::replica_costs::change;
-use crate::report::sections::results::replicas::{comparisons_across_loads, curves, sizes_of};
+use crate::report::sections::results::replicas::{
+    comparisons_across_loads, curves, lost_quorum_note, sizes_of,
+};
 use crate::report::sections::results::sharing::leader_cpu_us_per_op;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -83,6 +85,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         + &text_if(has_leader, LEADER_CAPTION)
         + &text_if(omits_latency, CPU_LIMIT_CAPTION);
     let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
+    table.notes.extend(lost_quorum_note(&groups));
     for (nth, group) in groups.iter().enumerate() {
         let config = group.config();
         let op = main_op(group);

@@ -41,14 +41,6 @@ pub(super) fn clients(group: &Group<'_>) -> String {
     Setting::Clients.phrase(group.config())
 }
 
-pub(super) fn transport(group: &Group<'_>) -> &'static str {
-    if phrases::is_websocket(group) {
-        "WebSocket"
-    } else {
-        "HTTP"
-    }
-}
-
 /// Returns the main configuration with a closed loop that is most like a chat.
 pub(super) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     chat_first(context, context.main_closed_loops())
@@ -147,7 +139,7 @@ pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option
         table.row(vec![
             Cell::text(&row.workload),
             Cell::text(settings.join(", ")).only_if(!settings.is_empty()),
-            Cell::text(transport(group)),
+            Cell::text(phrases::transport(group)),
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),
             rate,

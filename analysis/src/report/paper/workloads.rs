@@ -4,14 +4,13 @@ use telegraft_formats::results::{ArrivalModel, Measurement, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Sizes, Workload};
 
-use super::speed::transport;
 use crate::groups::group::Group;
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
 use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, plural, share_of, share_of_sends};
+use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
 
 const CAPTION: &str = "\
 The load is a number of clients (closed loop) or an arrival rate (open loop). A *send* posts a message, a *read* fetches the \

@@ -301,7 +301,7 @@ impl Builder<'_> {
                 plain if is_machine_readable => plain,
                 _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
                 Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
-                    Cell::text(format!("≥{bound}"))
+                    Cell::text(format!("≥{}", bound.rounded_down()))
                 }
                 value => value.marked_if(!flags.is_empty()),
             });

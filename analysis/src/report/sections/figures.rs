@@ -107,7 +107,7 @@ fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     }
     let heading = heading(name, "Write latency breakdown in the leader");
     let means: Vec<_> = groups.iter().map(|group| stages::means(group)).collect();
-    let caption = "Mean times over all writes of the trials.";
+    let caption = "Mean times per write, pooled over trials.";
     let note =
         " The leader's log write is a mean over appends, each of which may carry many writes.";
     let figure = Figure::from_plot(plots::stages::draw(&heading, &means), caption);

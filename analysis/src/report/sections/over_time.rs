@@ -75,7 +75,10 @@ fn timelines<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Figure> {
         let caption = "One run, from the start of the measurement window.";
         let mut figure = Figure::from_plot(plots::timeline::draw(&input), caption);
         // Only a system with metrics reports its leader in each second.
-        if run.config().promises().has(Promise::Metrics) && !input.marks.is_empty() {
+        if run.config().promises().has(Promise::Metrics)
+            && run.positions.is_empty()
+            && !input.marks.is_empty()
+        {
             figure = figure.with_note(Text::plain(" Leader changes are detected up to 1 s late."));
         }
         let note = match election_timeout(run.config()) {
@@ -134,7 +137,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             // Faults make the commit rate uneven, so it cannot convert entries to time.
             input.commits_per_s = None;
             caption = format!(
-                "The highest replication lag of each follower in each second, polled every {} ms.",
+                "Each point is a follower's highest replication lag in the preceding second, polled every {} ms.",
                 PositionRow::POLL_INTERVAL_MS
             );
         }
@@ -142,9 +145,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             caption += " A killed or paused replica has no samples.";
         }
         if follower_count > MAX_LINES {
-            caption += &format!(
-                " Of {follower_count} followers, the plot has the {MAX_LINES} that lagged most."
-            );
+            caption += &format!(" The plot has only the {MAX_LINES} replicas that lagged most.");
             for (nth, replica) in input.replicas.iter_mut().enumerate() {
                 replica.colour = Colour::Hue(nth);
             }

@@ -299,7 +299,7 @@ fn no_failover(runs: &[Run]) -> Option<String> {
         return None;
     }
     Some(format!(
-        "In {} of {}, writes did not resume in the measured time, so the outage is a lower bound.",
+        "In {} of {}, the end of the run cut the outage short, so its length is a lower bound.",
         phrases::pluralize(down.count(), "run"),
         listed(&systems, "and")
     ))

@@ -81,6 +81,16 @@ pub(crate) fn finding(run: &Run) -> &str {
     found.map_or("", |audit| audit.as_str())
 }
 
+/// Says how many replicas the partial audits read, such as `1 of 3 or 1 of 5`.
+pub(crate) fn replicas_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+    let counts = distinct(runs.filter_map(Run::audited_in_part));
+    if counts.is_empty() {
+        return None;
+    }
+    let texts = counts.iter().map(|(read, all)| format!("{read} of {all}"));
+    Some(listed(texts, "or"))
+}
+
 /// Names the systems whose audits read only some replicas, if the runs have other systems too.
 pub(crate) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let audited: Vec<&Run> = runs.filter(|run| run.audited()).collect();

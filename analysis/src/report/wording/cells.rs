@@ -160,7 +160,9 @@ pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
     let [value, interval] = estimate(measured.pooled.known());
     let value = match value {
         _ if measured.pooled == PooledValue::BeyondTimeout => Cell::BeyondTimeout,
-        Cell::Number(number) if measured.is_lower_bound => Cell::text(format!(">{number}")),
+        Cell::Number(number) if measured.is_lower_bound => {
+            Cell::text(format!(">{}", number.rounded_down()))
+        }
         Cell::Number(number) if measured.has_few_samples => Cell::Sparse(number),
         value => value,
     };

@@ -11,7 +11,7 @@ use super::varied::Varied;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
-use crate::input::system::{is_default, is_null_system};
+use crate::input::system::{has_native_protocol, is_default, is_null_system};
 use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
@@ -389,13 +389,19 @@ pub(crate) fn is_websocket(group: &Group<'_>) -> bool {
     Setting::Transport.differs_from_default(group.config())
 }
 
-/// Returns `over HTTP` or `over WebSocket`.
-pub(crate) fn over_transport(group: &Group<'_>) -> &'static str {
-    if is_websocket(group) {
-        "over WebSocket"
+pub(crate) fn transport(group: &Group<'_>) -> &'static str {
+    if has_native_protocol(group.config()) {
+        "the system's own API"
+    } else if is_websocket(group) {
+        "WebSocket"
     } else {
-        "over HTTP"
+        "HTTP"
     }
+}
+
+/// For example `over HTTP`.
+pub(crate) fn over_transport(group: &Group<'_>) -> String {
+    format!("over {}", transport(group))
 }
 
 #[cfg(test)]

@@ -10,7 +10,9 @@ use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, text_if};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::wording::audit::{Audit, finding, systems_audited_in_part};
+use crate::report::wording::audit::{
+    Audit, finding, replicas_audited_in_part, systems_audited_in_part,
+};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -58,8 +60,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let text = format!("The audit of {} {verb} {}.", run.name, finding(run));
         sentences.push(Text::warning(text));
     }
-    let partly_audited: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
-    let fully_audited = runs().filter(|run| run.audited()).count() - partly_audited.len();
+    let partly_audited = runs().filter_map(Run::audited_in_part).count();
+    let fully_audited = runs().filter(|run| run.audited()).count() - partly_audited;
     if fully_audited > 0 {
         let full_audits = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
         let is_single = full_audits.clone().all(|run| run.config().replicas == 1);
@@ -80,19 +82,15 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             ),
         }));
     }
-    if !partly_audited.is_empty() {
-        let replica_counts = partly_audited
-            .iter()
-            .map(|(read, all)| format!("{read} of {all}"));
+    if let Some(counts) = replicas_audited_in_part(runs()) {
         let systems =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let reason = " Without local reads, the audit can read only the leader.";
         let reason = text_if(rows.any(|run| has_system_file(run.config())), reason);
         sentences.push(Text::warning(format!(
-            "In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{reason}",
-            pluralize(partly_audited.len(), "run"),
-            listed(distinct(replica_counts), "or")
+            "In {}{systems}, the audit read only {counts} replicas, and these have every acknowledged message.{reason}",
+            pluralize(partly_audited, "run")
         )));
     }
     let cluster_runs = runs().filter(|run| run.has_replicas_to_audit());
@@ -110,8 +108,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 const CAPTION: &str = "\
 *Lag*: entries by which a replica's log is shorter than the leader's. *Stale*: committed entries that it has \
-not applied yet. *p50* and *max* are over the samples of all trials and of all replicas but the current leader. \
-*Leader changes* are those under load, without timed elections, summed over the trials.";
+not applied yet. *p50* and *max* are over the samples of all valid trials and of all replicas but the current leader. \
+*Leader changes* are the elections won in the measured time, also by the same replica, summed over those trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
@@ -198,6 +196,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
         let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
         let is_scraped = group.valid_runs.iter().any(|run| run.cluster.is_some());
+        let has_terms = !group.valid_runs.is_empty()
+            && group.valid_runs.iter().all(|run| run.has_polled_terms());
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let changes = group.valid_runs.iter().map(|run| run.leader_changes());
         table.row(vec![
@@ -207,7 +207,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Audit::Skipped => Audit::Skipped.cell(),
                 _ => Cell::Of(audited as u64, group.runs.len() as u64),
             },
-            Cell::count(changes.fold(0, u64::saturating_add)).only_if(is_scraped),
+            Cell::count(changes.fold(0, u64::saturating_add)).only_if(is_scraped || has_terms),
             lag_p50,
             lag_max,
             stale_p50,

@@ -6,7 +6,7 @@ use crate::input::cluster::{Rate, ReplicaTotals};
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::Context;
 use crate::stats;
@@ -15,6 +15,9 @@ const CAPTION: &str = "\
 *Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
 operation. *Log per message*: growth of one replica's log. *Memory*: the sum of the replicas' peaks. \
 Cores, memory, log growth and messages per fdatasync are means over trials.";
+
+const FAULTS_NOTE: &str = "\
+Log growth and fdatasyncs are those of the replicas that no fault hit. Leader CPU needs a leader that ran throughout.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
@@ -65,7 +68,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             memory,
         ]);
     }
-    table.without_empty_columns()
+    let mut runs = context.groups.iter().flat_map(|group| &group.valid_runs);
+    let has_faults = runs.any(|run| run.has_faults() && run.cluster.is_some());
+    if has_faults {
+        table.notes.push(Text::plain(FAULTS_NOTE));
+    }
+    // Users' documents may name the column of the leader's CPU, so a fault does not remove it.
+    table.without_columns(|column, cells| {
+        are_unknown(cells) && !(has_faults && column.key == "leader_cpu_us")
+    })
 }
 
 /// Returns the mean of `counter` per second over the replicas, divided by the messages sent per

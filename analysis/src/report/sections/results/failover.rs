@@ -32,7 +32,7 @@ const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until 
 const LONGER_THAN_ELECTION: f64 = 1.5;
 
 /// Follows the caption if writes never resumed in a trial.
-const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecovered* trials, writes did not resume in the measured time.";
+const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecovered* trials, the end of the run cut the outage short.";
 
 /// Follows the caption if the timeouts are known.
 const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
@@ -106,16 +106,16 @@ fn bound_prefix(group: &Group<'_>) -> &'static str {
 }
 
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
-/// A lower bound has no interval.
+/// A lower bound is rounded down, and has no interval.
 pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
+    if unrecovered_trials(group) == 0 {
+        return Some(mean);
+    }
     Some(Estimate {
-        interval: if unrecovered_trials(group) == 0 {
-            mean.interval
-        } else {
-            None
-        },
+        value: rounded(mean).rounded_down().value,
+        interval: None,
         ..mean
     })
 }
@@ -326,7 +326,7 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
         "about"
     };
     Some(format!(
-        "After {fault}, writes are unavailable for {bound_prefix} {ms} ms{}.{}",
+        "After {fault}, no write succeeds for {bound_prefix} {ms} ms{}.{}",
         text_if(has_several_faults(group), " in the longest outage"),
         new_leader_note(group)
     ))
@@ -416,10 +416,7 @@ fn comparison_sentence(
     let first = groups[0];
     let fault = faults(first);
     if !groups.iter().any(|group| is_outage(group)) {
-        return format!(
-            "After {fault}, writes continued in all {} configurations.",
-            groups.len()
-        );
+        return format!("After {fault}, writes continued in every configuration.");
     }
     let item = |group: &&Group<'_>| {
         let mut text = actual_outage_ms(group).map_or("none".to_owned(), |ms| {

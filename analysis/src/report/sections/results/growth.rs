@@ -15,7 +15,7 @@ use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Send latency during maintenance tasks, in the first valid trial. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
-relative to the windows without a task, before the cluster grew.";
+relative to the windows without a task, before the cluster grew. Log entries and duration are those of a task's first occurrence.";
 
 fn columns() -> [Column; 10] {
     [
@@ -234,10 +234,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let ratio =
             |task| Some(measure_phase(run, Some(task))?.p99_ms / measure_phase(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
-        if let Some(restart) = measure_phase(run, Some(Task::Restart))
-            && let Some(duration_s) = restart.duration_s
-        {
-            restarts.push(duration_s);
+        for phase in phases(&run.events) {
+            if phase.task == Task::Restart {
+                restarts.extend(phase.to_s.map(|to_s| to_s - phase.from_s));
+            }
         }
     }
     let ratio = sig3(ratios.into_iter().reduce(f64::max)?);

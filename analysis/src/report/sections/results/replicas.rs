@@ -7,13 +7,14 @@ use telegraft_formats::settings::Setting;
 
 use super::sharing;
 use crate::groups::differences::{differ_only_in_replicas, differ_only_in_settings};
+use crate::groups::faults::any_lost_quorum;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, kind_of_trials};
@@ -59,6 +60,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         &groups,
         &[&COLUMNS[..], &RATIO_COLUMNS].concat(),
     );
+    table.notes.extend(lost_quorum_note(&groups));
     for (group, base) in pairs {
         for op in group.operations() {
             let ratios = ratio_cells(group, base, op);
@@ -69,6 +71,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         }
     }
     table.without_empty_columns()
+}
+
+pub(crate) fn lost_quorum_note(groups: &[&Group<'_>]) -> Option<Text> {
+    if !groups.iter().any(|group| any_lost_quorum(group)) {
+        return None;
+    }
+    Some(Text::plain(
+        "The ratios include the time in which a cluster had no quorum.",
+    ))
 }
 
 /// Returns the ratios of throughput, p50 and p99 with their CIs, and then the values behind them.
@@ -419,6 +430,9 @@ pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
 /// Compares the default and the largest cluster with the smallest, and returns the ratios too. For
 /// open loops, it compares the median of the largest.
 fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
+    if sizes.iter().any(|group| any_lost_quorum(group)) {
+        return None;
+    }
     let smallest = *sizes.first()?;
     let largest = *sizes.last()?;
     let fewest = smallest.config().replicas;

@@ -20,9 +20,8 @@ use crate::stats;
 /// Returns the leader's CPU time per operation, in microseconds.
 pub(crate) fn leader_cpu_us_per_op(group: &Group<'_>) -> Option<f64> {
     let trials = group.per_trial(|run| {
-        let cores = run.cluster.as_ref()?.leader_cores?.per_s();
-        let seconds = run.config().duration_s;
-        Some((run.ok_per_s() * seconds, cores * seconds))
+        let operations = run.ok_per_s() * run.config().duration_s;
+        Some((operations, run.leader_cpu_s()?))
     });
     let per_cpu_s = stats::rate(&trials)?.value;
     if per_cpu_s > 0.0 {

@@ -11,7 +11,7 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Means over all writes. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
+Means over the writes up to each leader's last sample. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
 *Apply*: until the leader has applied it. *Leader's log write*: one append on a replica that led during the run, which may batch many writes; it runs in parallel with \
 replication, and can end after the commit. *Commit p99*: range over trials, estimated from coarse buckets. The rest of the response time is spent in HTTP and \
 waiting for a CPU.";

@@ -145,6 +145,12 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
             common.insert(0, groups[0].config().system.to_string());
         }
+    } else if let [group] = groups
+        && group.has_faults()
+        && Setting::Rate.of(group.config()).is_some()
+    {
+        // A fault may lower the throughput, so the row does not show the offered rate.
+        common.insert(0, shared_phrase(Key::Of(Setting::Rate), group));
     }
     common.extend(defaults(context, groups, columns));
     // With several curves, the table of replica costs also has a row with CPU limits.

@@ -5,7 +5,7 @@ use crate::input::system::has_system_file;
 use crate::lists::text_if;
 use crate::report::document::Text;
 use crate::report::sections::results::{consistency, situations, stress};
-use crate::report::wording::audit::{finding, systems_audited_in_part};
+use crate::report::wording::audit::{finding, replicas_audited_in_part, systems_audited_in_part};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, some_of};
@@ -119,14 +119,14 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
         has_system_file(run.config())
             && run.config().audited_replicas.is_none_or(|count| count == 1)
     };
-    let replicas = match cluster_runs().filter_map(Run::audited_in_part).min() {
+    let replicas = match replicas_audited_in_part(cluster_runs()) {
         None => "every replica".to_owned(),
         Some(_) if cluster_runs().all(has_only_leader) => {
             "the leader, which is the only replica that the audit can read,".to_owned()
         }
-        Some((read, all)) => match systems_audited_in_part(cluster_runs()) {
-            Some(names) => format!("each audited replica ({read} of {all} for {names})"),
-            None => format!("each audited replica ({read} of {all})"),
+        Some(counts) => match systems_audited_in_part(cluster_runs()) {
+            Some(names) => format!("each audited replica ({counts} for {names})"),
+            None => format!("each audited replica ({counts})"),
         },
     };
     // The verdict on a user's program leaves out the runs of other systems, so it names the
