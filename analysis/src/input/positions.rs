@@ -46,6 +46,18 @@ struct LastSeen<'r> {
     first_poll: u64,
 }
 
+impl LastSeen<'_> {
+    /// Returns the replica's applied index at `poll`. A leader may commit entries between its last
+    /// response and its fault. Its followers' next responses show these.
+    fn applied_in(&self, poll: u64, progress: &Progress<'_>) -> u64 {
+        let last_poll = poll_of(self.position);
+        if self.position.role == ReplicaRole::Leader && last_poll < poll {
+            return progress.applied_in(last_poll + 1);
+        }
+        self.highest_applied
+    }
+}
+
 /// The highest index that any replica has applied, over time. Usually that replica is the leader.
 struct Progress<'r> {
     /// The responses that raised the index.
@@ -159,7 +171,7 @@ impl Run {
                 });
                 let is_known = is_stopped || poll_of(seen.position) == poll;
                 if is_known && replica != leader.replica {
-                    let applied = seen.highest_applied;
+                    let applied = seen.applied_in(poll, &progress);
                     let polled_ms = (poll - seen.first_poll) * POLL_INTERVAL_MS;
                     samples.push(LagSample {
                         second: now_ms / 1000,

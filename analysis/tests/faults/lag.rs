@@ -216,6 +216,18 @@ fn a_replica_that_is_still_behind_gets_a_lower_bound() {
 }
 
 #[test]
+fn a_stopped_leader_is_stale_only_once_its_successor_commits() {
+    let model = Model {
+        target: "leader",
+        ..PAUSE
+    };
+    let shown_ms = lag_row(&model.results())["stale_max_ms"].as_f64().unwrap();
+    let error_ms = shown_ms - (model.lasts_ms - ELECTION_MS) as f64;
+    // Each end of this time has the resolution of one poll.
+    assert!(error_ms.abs() <= 2.0 * POLL_MS as f64, "{shown_ms}");
+}
+
+#[test]
 fn truncated_positions_are_reported_and_not_used() {
     let dir = PAUSE.results();
     let path = dir.path().join("positions.csv");
