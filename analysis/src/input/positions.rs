@@ -46,18 +46,6 @@ struct LastSeen<'r> {
     first_poll: u64,
 }
 
-impl LastSeen<'_> {
-    /// Returns the replica's applied index at `poll`. A leader may commit entries between its last
-    /// response and its fault. Its followers' next responses show these.
-    fn applied_in(&self, poll: u64, progress: &Progress<'_>) -> u64 {
-        let last_poll = poll_of(self.position);
-        if self.position.role == ReplicaRole::Leader && last_poll < poll {
-            return progress.applied_in(last_poll + 1);
-        }
-        self.highest_applied
-    }
-}
-
 /// The highest index that any replica has applied, over time. Usually that replica is the leader.
 struct Progress<'r> {
     /// The responses that raised the index.
@@ -161,7 +149,7 @@ impl Run {
             let Some(leader) = leader else { continue };
             let now_ms = responses[0].at_ms;
             let poll = poll_of(&responses[0]);
-            for (&replica, seen) in &last_seen {
+            for (&replica, seen) in &mut last_seen {
                 // A stopped replica keeps its position until it responds again. The position of
                 // one that is merely slow is unknown.
                 let is_stopped = downtimes.iter().any(|down| {
@@ -169,9 +157,15 @@ impl Run {
                         && down.from_ms <= now_ms
                         && seen.position.at_ms < down.to_ms
                 });
+                // A leader may commit entries between its last response and its fault. Its
+                // followers' next responses show these.
+                if is_stopped && seen.position.role == ReplicaRole::Leader {
+                    let next_poll = poll_of(seen.position) + 1;
+                    seen.highest_applied = progress.applied_in(next_poll.min(poll));
+                }
                 let is_known = is_stopped || poll_of(seen.position) == poll;
                 if is_known && replica != leader.replica {
-                    let applied = seen.applied_in(poll, &progress);
+                    let applied = seen.highest_applied;
                     let polled_ms = (poll - seen.first_poll) * POLL_INTERVAL_MS;
                     samples.push(LagSample {
                         second: now_ms / 1000,

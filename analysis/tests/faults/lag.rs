@@ -228,6 +228,31 @@ fn a_stopped_leader_is_stale_only_once_its_successor_commits() {
 }
 
 #[test]
+fn a_restarted_leader_is_not_stale_for_its_own_last_commits() {
+    let model = Model {
+        action: "kill",
+        target: "leader",
+        ..PAUSE
+    };
+    let dir = model.results();
+    let path = dir.path().join("positions.csv");
+    let positions = fs::read_to_string(&path).unwrap();
+    // It has not yet applied its log again.
+    let first_response = format!(
+        "1,{FIRST_RUN},{},1,follower,2,0,{FAULT_MS}\n",
+        model.end_ms()
+    );
+    let before = lag_row(&dir)["stale_max_ms"].take();
+    let old_response = format!(
+        "1,{FIRST_RUN},{},1,follower,2,{FAULT_MS},{FAULT_MS}\n",
+        model.end_ms() + 1
+    );
+    assert!(positions.contains(&old_response));
+    fs::write(path, positions.replace(&old_response, &first_response)).unwrap();
+    assert_eq!(lag_row(&dir)["stale_max_ms"], before);
+}
+
+#[test]
 fn truncated_positions_are_reported_and_not_used() {
     let dir = PAUSE.results();
     let path = dir.path().join("positions.csv");

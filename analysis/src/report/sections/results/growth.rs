@@ -15,7 +15,7 @@ use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Send latency during maintenance tasks, in the first valid trial. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
-relative to the windows without a task, before the cluster grew. Log entries and duration are those of a task's first occurrence.";
+relative to the windows without a task, before the cluster grew. A run with a write outage has no ratios. Log entries and duration are those of a task's first occurrence.";
 
 fn columns() -> [Column; 10] {
     [
@@ -195,7 +195,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let Some(result) = measure_phase(run, task) else {
                 continue;
             };
-            let baseline = if task.is_some() { without_task } else { None };
+            let baseline = if task.is_some() && !has_outage(run) {
+                without_task
+            } else {
+                None
+            };
             table.row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
