@@ -305,7 +305,7 @@ async fn replacing_the_leader_is_an_outage_and_not_the_cost_of_a_new_replica() {
     assert!(outage(&results) >= 100);
     let report = results.text("report.md");
     assert!(
-        !report.contains("While a new replica catches up"),
+        !report.contains("In the seconds in which a new replica joins"),
         "{report}"
     );
 }
@@ -447,7 +447,7 @@ async fn the_report_shows_what_a_new_replica_costs() {
         let report = report.expect("there is a report");
         for words in [
             "Cost of maintenance",
-            "While a new replica catches up",
+            "In the seconds in which a new replica joins",
             meanwhile,
         ] {
             assert!(report.contains(words), "{words}: {report}");

@@ -284,3 +284,23 @@ fn the_paper_explains_a_delayed_ack_once() {
         ["replicas-answer.tex", "speed-answer.tex"]
     );
 }
+
+#[test]
+fn the_method_names_a_system_whose_reads_are_not_linearizable() {
+    let runs = fs::read_to_string(crate::committed("peers").join("runs.csv")).unwrap();
+    let (header, rows) = runs.split_once('\n').unwrap();
+    for (system, has_local_reads) in [("nats", true), ("etcd", false)] {
+        let dir = tempfile::tempdir().unwrap();
+        let rows: String = rows
+            .split_inclusive('\n')
+            .filter(|row| row.contains(system))
+            .collect();
+        fs::write(dir.path().join("runs.csv"), format!("{header}\n{rows}")).unwrap();
+        let method = &paper(&[dir.path().to_owned()])["method.tex"];
+        assert_eq!(
+            method.contains("has local reads"),
+            has_local_reads,
+            "{system}"
+        );
+    }
+}

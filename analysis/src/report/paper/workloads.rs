@@ -92,6 +92,10 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
             faults(same_workload),
         ]);
+        for reads in phrases::weaker_reads(context, same_workload) {
+            let note = format!("The workload {} has {reads}.", row.workload);
+            table.notes.push(Text::plain(note));
+        }
     }
     table.without_empty_columns()
 }

@@ -1,6 +1,6 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_formats::results::{Operation, OrOther, RunLine};
+use telegraft_formats::results::{Operation, OrOther, ReadConsistency, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 
@@ -12,7 +12,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
-use crate::lists::{distinct, join_non_empty, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
@@ -383,6 +383,35 @@ pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) ->
         Some(clause) => versus(difference, &format!("{unit}{side}"), "") + &clause,
         None => change + side + &basis(difference),
     }
+}
+
+/// Names each system whose reads were not all linearizable: `local reads with nats`.
+pub(crate) fn weaker_reads(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
+    let with_reads = groups.iter().filter(|group| {
+        !group.is_stress() && !group.is_null_system() && share_of_sends(context, group) < 1.0
+    });
+    let mut phrases = Vec::new();
+    for rows in grouped_by(with_reads.map(|group| group.config()), |&row| &row.system) {
+        if rows
+            .iter()
+            .any(|row| row.consistency != ReadConsistency::Linearizable)
+        {
+            let kinds = distinct(rows.iter().map(|row| row.consistency.as_str()));
+            phrases.push(format!(
+                "{} reads with {}",
+                listed(kinds, "or"),
+                rows[0].system
+            ));
+        }
+    }
+    phrases
+}
+
+/// Like [`weaker_reads`], for the systems that offer only local reads. No setting shows these.
+pub(crate) fn fallback_reads(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
+    let mut groups = groups.to_vec();
+    groups.retain(|group| group.config().has_only_local_reads());
+    weaker_reads(context, &groups)
 }
 
 pub(crate) fn is_websocket(group: &Group<'_>) -> bool {

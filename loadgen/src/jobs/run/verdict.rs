@@ -8,7 +8,7 @@ use telegraft_formats::results::{
     LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, Word as _, slo,
 };
 use telegraft_formats::workload::{
-    Arrival, Fault, FaultAction, Kind, SEEN, Share, Slo, Spacing, Stage, Workload,
+    Arrival, Fault, Kind, SEEN, Share, Slo, Spacing, Stage, Workload,
 };
 use telegraft_generator::audit;
 use telegraft_generator::driver::OPERATION_DEADLINE;
@@ -378,7 +378,7 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
             .flat_map(|stage| [stage.rate, stage.to.unwrap_or(stage.rate)]);
         rates.any(|rate| rate != stages[0].rate)
     };
-    let adds_replica = |fault: &Fault| fault.action == FaultAction::Add;
+    let adds_replica = |fault: &Fault| fault.action.changes_members();
     match &workload.arrival {
         _ if !facts.fault_periods().is_empty() => Some("replicas were hit by faults"),
         _ if workload.faults.iter().any(adds_replica) => Some("replicas were added"),

@@ -246,7 +246,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
     let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
     let mut text = format!(
-        "While a new replica catches up, the median per-second p99 is up to {ratio} times its baseline"
+        "In the seconds in which a new replica joins, the median per-second p99 is up to {ratio} times its baseline"
     );
     if let Some(longest) = restarts.into_iter().reduce(f64::max) {
         text += &format!("; a restart takes up to {} s", sig3(longest));

@@ -160,6 +160,7 @@ fn throughput_sentence(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
     };
     let mut load = phrases::load(context, groups[0], &[]);
     load.insert(0, mix(context, groups[0]));
+    load.extend(phrases::fallback_reads(context, groups));
     Some(format!(
         "On {} ({}), {}, in {}.",
         Setting::Replicas.phrase(groups[0].config()),

@@ -153,6 +153,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         common.insert(0, shared_phrase(Key::Of(Setting::Rate), group));
     }
     common.extend(defaults(context, groups, columns));
+    exceptions.extend(phrases::fallback_reads(context, groups));
     // With several curves, the table of replica costs also has a row with CPU limits.
     if replicas::curves(context).len() > 1
         && groups.iter().all(|group| group.config().cpus().is_none())
