@@ -3,7 +3,7 @@
 //!
 //! `data/keys/NAME.txt` has the keys of revisions 8779f848 and 8dffa384 for one result directory.
 //! Nothing regenerates these files. Remove a line only if a new committed run no longer measures
-//! what it names.
+//! what it names. `values.rs` pins what the keys stand for.
 //!
 //! | line | what must exist |
 //! |---|---|
@@ -18,7 +18,9 @@
 //! | `table-json ROWS/COLS/METRICS KEYS` | the keys of its rows in JSON |
 //! | `paper files NAMES`, `paper names NAMES` | the paper's files; its labels and macros |
 
+mod directories;
 mod sweeps;
+mod values;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -63,6 +65,10 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
     fs::write(&write_up_path, markers).unwrap();
     if let Err(error) = write_up(&[directory.to_owned()], directory, &write_up_path, false) {
         panic!("{name}: {error}");
+    }
+    // The runs in `results/` are measured again from time to time.
+    if !crate::committed_names().any(|committed| committed == name) {
+        values::Values::of_report(&output.json, directory).check(name);
     }
 }
 
