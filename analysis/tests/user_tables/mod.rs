@@ -1,6 +1,7 @@
 //! Refusals and advice for tables that Telegraft has not written.
 
 mod drawn_outcomes;
+mod jmeter;
 mod outcomes;
 mod sample_names;
 mod sets_and_logs;

@@ -32,7 +32,7 @@ pub(super) fn cdf() -> PlotLayout {
 }
 
 /// Returns the error rates in the order of the table, without repetitions.
-fn error_rates(query: &Query) -> String {
+pub(super) fn error_rates(query: &Query) -> String {
     let rows = table(query, "", "", "error-rate");
     let mut rates: Vec<String> = rows
         .iter()
@@ -40,6 +40,12 @@ fn error_rates(query: &Query) -> String {
         .collect();
     rates.dedup();
     rates.join(" ")
+}
+
+/// Returns the warnings and notes of a table.
+pub(super) fn messages(query: &Query) -> String {
+    let output = query.table(&TableLayout::default()).unwrap();
+    output.messages.join("\n")
 }
 
 #[test]
@@ -52,6 +58,28 @@ fn the_right_columns_decide() {
         ("status", "ok refused timeout ok", "successes=status", "50"),
         ("rc", "200 201 200 503", "errors=rc", "25"),
         ("error", "timeout refused", "", "100"),
+        ("error", "NO_ERROR NO_ERROR NO_ERROR TIMEOUT", "", "25"),
+        ("error", "NoError NoError Timeout Refused", "", "50"),
+        ("error", "NO_ERROR NO_ERROR", "", "0"),
+        ("error", "done done done timeout", "", "25"),
+        ("reply", "done timeout", "", "50"),
+        ("status", "done done done timeout", "label=status", "25"),
+        ("status,ok", "done,1 done,1 queued,1 queued,0", "", "0 50"),
+        ("is_error", "False False False True", "", "25"),
+        ("status,is_error", "200,0 200,0 200,1 503,1", "", "50"),
+        ("status,hasError", "200,no 200,no 200,no 200,yes", "", "25"),
+        ("status,is_success", "200,1 200,1 200,1 200,0", "", "25"),
+        ("is_leader,status", "1,200 1,200 0,200 0,503", "", "50 0"),
+        ("status,ok", "200,1 200,1 404,1 503,1", "", "25"),
+        ("status,ok", "200,1 200,0 503,0 503,1", "", "75"),
+        ("status,ok", "503,1 503,1", "", "100"),
+        ("status,ok", "200,1 200,1 404,1 503,1", "successes=ok", "0"),
+        (
+            "status,ok",
+            "200,1 200,1 404,1 503,1",
+            "errors=status",
+            "50",
+        ),
         ("status,error", "200, 503, ,refused 200,", "", "50"),
         // The client expects the 404, and rejects one 200.
         (
@@ -117,6 +145,7 @@ fn long_blocks_are_an_outage_or_a_scenario() {
     let dir = tempfile::tempdir().unwrap();
     for (header, blocks, expected) in [
         ("reply", "done timeout done done", "25"),
+        ("reply", "done done done timeout", "25"),
         ("ok,reply", "1,stored 0,busy 1,stored 1,stored", "25"),
         ("ok,bytes", "1,512 1,512 1,512 0,0", "25"),
         ("nodes_down,ok", "0,1 2,0", "0 100"),
@@ -138,6 +167,61 @@ fn long_blocks_are_an_outage_or_a_scenario() {
             "{header}"
         );
     }
+}
+
+#[test]
+fn a_code_for_no_error_is_a_success_and_keeps_its_name() {
+    let dir = tempfile::tempdir().unwrap();
+    for code in ["NO_ERROR", "no error"] {
+        let log = format!(
+            "latency_ms,error\n{}9,TIMEOUT\n",
+            format!("4,{code}\n").repeat(9)
+        );
+        let query = write_log(dir.path(), &log, "");
+        assert_eq!(error_rates(&query), "10");
+        assert_eq!(table(&query, "", "", "count")[0]["label_error"], code);
+    }
+}
+
+#[test]
+fn a_success_with_an_error_status_gets_a_warning_with_both_counts() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = |requests: &[(&str, usize)]| {
+        let lines = requests
+            .iter()
+            .map(|(cells, count)| format!("4,{cells}\n").repeat(*count));
+        "latency_ms,op,status,success\n".to_owned() + &lines.collect::<String>()
+    };
+    let mixed = log(&[
+        ("put,200,True", 10),
+        ("put,200,False", 1),
+        ("put,404,True", 2),
+        ("put,503,True", 3),
+        ("get,200,True", 4),
+    ]);
+    let mut query = write_log(dir.path(), &mixed, "");
+    let text = messages(&query);
+    for expected in [
+        r#"Counted as failed: 4 requests of 20, where "success" is "False", or "status" is "503"."#,
+        r#"⚠ The outcomes disagree: 1 request failed according to "success", and 5 according to "status"."#,
+        "Counted as failed: 3 requests with a 5xx status",
+        "Counted as successful: 2 requests with a 4xx status",
+        r#"--columns successes="success" or --columns errors="status""#,
+    ] {
+        assert!(text.contains(expected), "{expected} in {text}");
+    }
+    query.filters = vec!["op=get".parse().unwrap()];
+    assert!(!messages(&query).contains("disagree"));
+    assert!(!messages(&write_log(dir.path(), &mixed, "successes=success")).contains("disagree"));
+
+    let expected_404 = log(&[("get,200,True", 8), ("get,404,True", 2)]);
+    let query = write_log(dir.path(), &expected_404, "");
+    assert_eq!(error_rates(&query), "0");
+    let counts = r#"0 requests failed according to "success", and 2 according to "status""#;
+    assert!(messages(&query).contains(counts));
+
+    let agreeing = log(&[("get,200,True", 8), ("get,503,False", 2)]);
+    assert!(!messages(&write_log(dir.path(), &agreeing, "")).contains("disagree"));
 }
 
 #[test]

@@ -72,8 +72,9 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
     let missing_metrics = [Meaning::Rate, Meaning::Latency]
         .into_iter()
         .filter_map(|meaning| missing_metric_note(table, meaning));
-    request_notes::no_failure_note(table)
+    request_notes::jmeter_note(table)
         .into_iter()
+        .chain(request_notes::no_failure_note(table))
         .chain(confounded)
         .chain(guessed)
         .chain(numbers_read_as_names(table))

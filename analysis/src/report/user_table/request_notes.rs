@@ -2,7 +2,7 @@
 //! may hide.
 
 use telegraft_formats::run_table::{
-    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, option,
+    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, option,
 };
 
 use super::figures::measures;
@@ -23,8 +23,10 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     let Some(requests) = &table.requests else {
         return Vec::new();
     };
+    let conflicts = requests.conflicts.iter();
     failure_warning(table, requests)
         .into_iter()
+        .chain(conflicts.map(|conflict| conflict_warning(table, conflict)))
         .chain(unknown_outcome_warning(table, requests))
         .chain(hidden_tail_warning(table))
         .chain(unused_elapsed_warning(table))
@@ -79,6 +81,49 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
         text += &format!(" {} only {verb} the outcome.", names(&details));
     }
     Some(Text::warning(text).then(Text::parse(OUTCOME_OPTIONS)))
+}
+
+/// Gives the failures according to each of two columns that disagree, and how to choose one.
+fn conflict_warning(table: &RunTable, conflict: &StatusConflict) -> Text {
+    let successes = &table.columns[conflict.successes].name;
+    let status = &table.columns[conflict.status].name;
+    let counts = conflict.total();
+    let mut text = format!(
+        "The outcomes disagree: {} failed according to {successes:?}, and {} according to {status:?}.",
+        pluralize(counts.failed_by_successes, "request"),
+        all_digits(counts.failed_by_status as f64)
+    );
+    for (requests, statuses, is_failure) in [
+        (counts.server_errors, "5xx", conflict.counts_server_errors),
+        (counts.client_errors, "4xx", false),
+    ] {
+        if requests > 0 {
+            let outcome = if is_failure { "failed" } else { "successful" };
+            text += &format!(
+                " Counted as {outcome}: {} with a {statuses} status that {successes:?} accepts.",
+                pluralize(requests, "request")
+            );
+        }
+    }
+    Text::warning(text + " To let one column decide, add ")
+        .then(Text::code(option(Meaning::Successes, successes)))
+        .then(Text::plain(" or "))
+        .then(Text::code(option(Meaning::Errors, status)))
+        .then(Text::plain("."))
+}
+
+/// States how JMeter's standard columns are read.
+pub(super) fn jmeter_note(table: &RunTable) -> Option<Text> {
+    let defaults = table.requests.as_ref()?.jmeter_defaults.as_ref()?;
+    let mut text = Text::plain("This is a JMeter log");
+    if !defaults.is_empty() {
+        text = text
+            .then(Text::plain(", so the default is "))
+            .then(Text::code(format!("--columns {defaults}")));
+    }
+    Some(text.then(Text::parse(
+        ". Its other standard columns are no settings. Your own `--columns` overrides this.",
+    )))
 }
 
 /// For example ` of "write_ms"`, if only some latency columns have failures.

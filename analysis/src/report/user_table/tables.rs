@@ -4,13 +4,14 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Meaning, RunTable};
+use telegraft_formats::run_table::{Basis, Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
     Measure, columns, measures, other_measures, outcome_cell, outcome_measures, setting_name,
 };
 use super::{UserDataset, notes, request_notes};
+use crate::lists::text_if;
 use crate::number::mean;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::query::{TableLayout, View};
@@ -94,9 +95,11 @@ pub(super) fn pooled(log: &RunTable, mut inputs: Vec<String>) -> Option<Table> {
     }
     let dataset = UserDataset::new(&pooled.table);
     let view = View::new(&dataset, inputs);
+    let is_guess = labels.iter().any(|label| label.basis == Basis::Guessed);
     let caption = format!(
-        "The same requests, pooled over {}, because that split is a guess.",
-        notes::names(&labels)
+        "The same requests, pooled over {}{}.",
+        notes::names(&labels),
+        text_if(is_guess, ", because that split is a guess")
     );
     let mut builder = Builder::new(&pooled.table, &view, TableId::Pooled, &caption);
     builder.add_counts();

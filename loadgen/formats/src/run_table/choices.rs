@@ -22,6 +22,10 @@ pub enum RowKind {
 pub struct Choices {
     /// Each meaning with its normalized column name. An empty name says that no column has it.
     pub(super) names: Vec<(Meaning, String)>,
+    /// The `names` that the user has not given.
+    defaults: Vec<String>,
+    /// Whether the files are JMeter's logs.
+    pub(super) is_for_jmeter: bool,
     /// The default unit of latencies.
     pub(super) unit: Option<Unit>,
     /// If `None`, rows are trials, and a likely request log is refused.
@@ -108,6 +112,24 @@ impl Choices {
             .map(|(meaning, _)| *meaning)
     }
 
+    /// Gives a column a meaning, unless the user has given it one.
+    pub(super) fn add_default(&mut self, meaning: Meaning, name: &str) {
+        if self.explicit_meaning(name).is_none() {
+            self.names.push((meaning, normal_name(name)));
+            self.defaults.push(normal_name(name));
+        }
+    }
+
+    /// Whether a column has its meaning from [`Choices::add_default`].
+    pub(super) fn is_default(&self, name: &str) -> bool {
+        self.defaults.contains(&normal_name(name))
+    }
+
+    /// Whether `--columns` says nothing about a meaning, so that a name may suggest it.
+    pub(super) fn is_free(&self, meaning: Meaning) -> bool {
+        self.names.iter().all(|(chosen, _)| *chosen != meaning)
+    }
+
     /// Whether the user has said that no column has this meaning.
     pub(super) fn leaves_out(&self, meaning: Meaning) -> bool {
         self.names.contains(&(meaning, String::new()))
@@ -116,9 +138,9 @@ impl Choices {
     /// Returns the chosen meaning of a column, or else the one that its name suggests, unless the
     /// user has given the suggested meaning to another column.
     pub(super) fn meaning(&self, name: &str) -> Option<Meaning> {
-        let is_free = |inferred: &Meaning| self.names.iter().all(|(chosen, _)| chosen != inferred);
+        let inferred = Words::split(name).meaning();
         self.explicit_meaning(name)
-            .or(Words::split(name).meaning().filter(is_free))
+            .or(inferred.filter(|meaning| self.is_free(*meaning)))
     }
 }
 

@@ -25,6 +25,8 @@ pub enum Basis {
     ByName,
     /// The user has set the meaning with `--columns`.
     Chosen,
+    /// It is a standard column of JMeter, which has a fixed meaning.
+    Standard,
     /// The meaning is an uncertain inference, which the report points out.
     Guessed,
     /// It is a dependent setting: its values change only where other settings do.

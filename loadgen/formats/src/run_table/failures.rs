@@ -6,8 +6,9 @@ use super::column::{Basis, Column, groups};
 use super::files::Source;
 use super::names::is_missing;
 use super::outcome_cells::{Notation, Outcome};
-use super::outcome_columns::OutcomeColumn;
+use super::outcome_columns::{OutcomeColumn, Role};
 use super::outcome_labels;
+use super::status_conflicts::StatusConflict;
 use super::survey::ValueCounts;
 
 /// The requests behind one row of a reduced log.
@@ -53,10 +54,18 @@ pub struct Failures {
     pub unknown_values: Vec<String>,
 }
 
-/// A column that decides, with its outcome in each row; `None` if the row's file lacks the column.
+/// A column that decides, with its outcome in each row; `None` if it has no say in the row, for
+/// example because the row's file lacks the column.
 struct Verdicts {
     position: usize,
+    notation: Notation,
     outcomes: Vec<Option<Outcome>>,
+}
+
+/// Why requests count as failed, and where the columns disagree.
+pub(super) struct Decision {
+    pub(super) failures: Vec<Failures>,
+    pub(super) conflicts: Vec<StatusConflict>,
 }
 
 /// Fills in the failures and error rates of `rows`. The columns have a cell for each of them.
@@ -66,8 +75,14 @@ pub(super) fn decide(
     outcome_columns: &[OutcomeColumn],
     tallies: &[ValueCounts],
     sources: &[Source<'_>],
-) -> Vec<Failures> {
-    let verdicts = read_verdicts(columns, rows, outcome_columns, sources);
+) -> Decision {
+    let mut verdicts = read_verdicts(columns, rows, outcome_columns, sources);
+    let conflicts = find_conflicts(columns, rows, outcome_columns, &verdicts);
+    verdicts.extend(
+        conflicts
+            .iter()
+            .filter_map(|conflict| server_errors(conflict, rows.len())),
+    );
     let mut open_rows = Vec::new();
     for (row, counts) in rows.iter_mut().enumerate() {
         counts.failed = counts.without_latency;
@@ -82,18 +97,70 @@ pub(super) fn decide(
     if rows.iter().all(|row| row.failed == 0)
         && !can_show_success(outcome_columns, columns, tallies)
     {
-        return Vec::new();
+        return Decision {
+            failures: Vec::new(),
+            conflicts,
+        };
     }
     set_error_rates(columns, rows, &open_rows);
     let all_rows: Vec<usize> = (0..rows.len()).collect();
-    verdicts
+    let failures = verdicts
         .iter()
         .map(|verdicts| Failures {
             position: verdicts.position,
             values: verdicts.values(Outcome::Failed, columns, &all_rows),
             unknown_values: verdicts.values(Outcome::Unknown, columns, &open_rows),
         })
+        .collect();
+    Decision {
+        failures,
+        conflicts,
+    }
+}
+
+/// Compares each overruled column of statuses with the successes, unless the user has decided.
+fn find_conflicts(
+    columns: &[Column],
+    rows: &[RowCounts],
+    outcome_columns: &[OutcomeColumn],
+    verdicts: &[Verdicts],
+) -> Vec<StatusConflict> {
+    let Some(successes) = verdicts
+        .iter()
+        .find(|verdicts| verdicts.notation == Notation::Successes)
+    else {
+        return Vec::new();
+    };
+    outcome_columns
+        .iter()
+        .filter(|status| {
+            matches!(
+                status.role,
+                Role::FailsServerErrors | Role::OverruledByDefault
+            )
+        })
+        .filter_map(|status| {
+            StatusConflict::find(
+                columns,
+                rows,
+                [successes.position, status.position],
+                &successes.outcomes,
+                status.role == Role::FailsServerErrors,
+            )
+        })
         .collect()
+}
+
+/// Returns the failures that a column of statuses adds to those of the successes, if any.
+fn server_errors(conflict: &StatusConflict, row_count: usize) -> Option<Verdicts> {
+    let outcomes: Vec<Option<Outcome>> = (0..row_count)
+        .map(|row| conflict.fails(row).then_some(Outcome::Failed))
+        .collect();
+    outcomes.iter().any(Option::is_some).then_some(Verdicts {
+        position: conflict.status,
+        notation: Notation::Status,
+        outcomes,
+    })
 }
 
 /// Whether a log without known failures gets a rate of 0 %. An unknown column may hold the
@@ -121,7 +188,10 @@ fn read_verdicts(
         .map(|row| row.without_latency < row.requests)
         .collect();
     let mut all = Vec::new();
-    for deciding in outcome_columns.iter().filter(|column| column.decides) {
+    for deciding in outcome_columns
+        .iter()
+        .filter(|column| column.role == Role::Decides)
+    {
         let position = deciding.position;
         let column = &columns[position];
         let mut outcomes = Vec::new();
@@ -134,7 +204,11 @@ fn read_verdicts(
                 column.is_from_path || sources[line.source].positions.contains(&position);
             outcomes.push(has_cell.then_some(outcome));
         }
-        all.push(Verdicts { position, outcomes });
+        all.push(Verdicts {
+            position,
+            notation: deciding.notation,
+            outcomes,
+        });
     }
     all
 }

@@ -14,7 +14,7 @@ use super::choices::{Choices, RowKind};
 use super::column::Column;
 use super::error::Refusal;
 use super::names::{Meaning, Words};
-use super::{long_form, paths};
+use super::{jmeter, long_form, paths};
 use crate::csv_reader::number::DecimalMark;
 use crate::csv_reader::{self, Cause, CsvFile, Failure, HeaderScore, normal_name};
 use crate::workload::printable;
@@ -387,6 +387,8 @@ struct RemarkFinder<'s> {
     total_positions: Vec<usize>,
     /// The positions of the rates and latencies.
     metric_positions: Vec<usize>,
+    /// The positions of JMeter's times. Empty for other files.
+    time_positions: Vec<usize>,
 }
 
 impl<'s> RemarkFinder<'s> {
@@ -397,6 +399,7 @@ impl<'s> RemarkFinder<'s> {
             is_long_form: long_form::value_column(header, source.choices).is_some(),
             total_positions: Vec::new(),
             metric_positions: Vec::new(),
+            time_positions: Vec::new(),
         };
         for (name, &position) in zip(header, &source.positions) {
             if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
@@ -404,6 +407,9 @@ impl<'s> RemarkFinder<'s> {
             }
             if names_metric(name, source.choices) {
                 finder.metric_positions.push(position);
+            }
+            if source.choices.is_for_jmeter && jmeter::is_time(name) {
+                finder.time_positions.push(position);
             }
         }
         finder
@@ -425,8 +431,12 @@ impl<'s> RemarkFinder<'s> {
                 .metric_positions
                 .iter()
                 .all(|at| cells[*at].ends_with(['%', 'x', '×']));
+        let has_digit = |at: &usize| cells[*at].contains(char::is_numeric);
+        let lacks_times =
+            !self.time_positions.is_empty() && !self.time_positions.iter().any(has_digit);
         is_header
             || is_comment
+            || lacks_times
             || is_relative
             || self
                 .total_positions

@@ -6,6 +6,8 @@
 //! | `files.rs`, `paths.rs`, `path_fields.rs`, `path_aliases.rs`, `run_names.rs` | the rows of the files, and the labels in their paths |
 //! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
+//! | `status_conflicts.rs` | successes with the HTTP status of an error |
+//! | `jmeter.rs` | the fixed meanings of JMeter's columns |
 //! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
@@ -21,6 +23,7 @@ mod decimal;
 mod error;
 mod failures;
 mod files;
+mod jmeter;
 mod labels;
 mod latencies;
 mod long_form;
@@ -38,6 +41,7 @@ mod request_labels;
 mod requests;
 mod run_names;
 mod spelling;
+mod status_conflicts;
 mod survey;
 
 use std::iter::zip;
@@ -59,6 +63,7 @@ pub use names::Meaning;
 use names::Words;
 pub use pooling::Pooled;
 pub use requests::Requests;
+pub use status_conflicts::{ConflictCounts, StatusConflict};
 
 /// The most configurations. Each is drawn once for each of its settings.
 const MAX_CONFIGURATIONS: usize = 1_000;
@@ -93,8 +98,17 @@ impl RunTable {
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
         let (sources, columns, from_paths) = files::open(paths, choices)?;
+        let is_jmeter_log = jmeter::is_log(&sources, &columns);
         let mut table = match choices.each_row {
+            Some(RowKind::Request) if is_jmeter_log => {
+                let choices = jmeter::with_defaults(choices);
+                let (sources, columns, _) = files::open(paths, &choices)?;
+                requests::read(&sources, &columns, &choices)?
+            }
             Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
+            None if is_jmeter_log && choices.arguments().is_empty() => {
+                read_trials(&sources, columns, choices).map_err(jmeter::ask_for_row_kind)?
+            }
             _ => read_trials(&sources, columns, choices)?,
         };
         table.label_aliases = path_aliases::labels(&from_paths, &table.columns);
@@ -166,6 +180,11 @@ impl RunTable {
             skipped: self.skipped.clone(),
             requests: self.requests.clone().map(|requests| Requests {
                 rows: pick(&requests.rows, &rows),
+                conflicts: requests
+                    .conflicts
+                    .iter()
+                    .filter_map(|conflict| conflict.select(&rows))
+                    .collect(),
                 ..requests
             }),
             may_be_requests: self.may_be_requests,

@@ -399,6 +399,13 @@ impl Words {
     }
 }
 
+/// Returns `error` for `is_error` or `hasError`, and `None` for a name without such a verb.
+pub(super) fn without_verb(name: &str) -> Option<String> {
+    let Words(words) = Words::split(name);
+    let (first, rest) = words.split_first()?;
+    list_contains("is was has had", first).then(|| rest.join("_"))
+}
+
 /// A unit of latencies. Its discriminant is the power of ten that converts it to milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]

@@ -1,7 +1,7 @@
 //! Reads what a cell says about the success of its request or run.
 
 use super::column::Column;
-use super::names::{Meaning, RATIO_WORDS, is_missing, list_contains};
+use super::names::{Meaning, RATIO_WORDS, Words, is_missing, list_contains};
 
 const SUCCESS_WORDS: &str = "success successful ok passed valid";
 const FAILURE_WORDS: &str = "fail failed error crashed timeout";
@@ -31,13 +31,13 @@ pub(super) enum Notation {
 }
 
 impl Notation {
-    pub(super) fn by_name(column: &Column) -> Notation {
-        let words = column.words();
-        if is_success_word(&column.name) {
+    pub(super) fn by_name(name: &str) -> Notation {
+        let words = Words::split(name);
+        if is_success_word(name) {
             Notation::Successes
         } else if words.meaning() == Some(Meaning::Errors) && !words.has(RATIO_WORDS) {
             Notation::Errors
-        } else if words.has("status code") && !column.name.contains(char::is_numeric) {
+        } else if words.has("status code") && !name.contains(char::is_numeric) {
             Notation::Status
         } else {
             Notation::Words
@@ -51,7 +51,7 @@ impl Notation {
         let is_false = is_word_or_initial("false no 0", &text);
         match (self, text.parse::<u16>()) {
             _ if list_contains(FAILURE_WORDS, &text) => Outcome::Failed,
-            _ if is_success_word(&text) => Outcome::Succeeded,
+            _ if is_success_word(&text) || is_done(&text) => Outcome::Succeeded,
             (Notation::Successes, _) if is_false => Outcome::Failed,
             (Notation::Successes, _) if is_true || text.parse::<u64>().is_ok() => {
                 Outcome::Succeeded
@@ -76,7 +76,9 @@ impl Column {
     pub fn failed_runs(&self) -> Vec<usize> {
         let notation = match self.meaning {
             Meaning::Errors => Notation::Errors,
-            _ if self.meaning == Meaning::Successes || self.is_unknown() => Notation::by_name(self),
+            _ if self.meaning == Meaning::Successes || self.is_unknown() => {
+                Notation::by_name(&self.name)
+            }
             _ => return Vec::new(),
         };
         (0..self.texts.len())
@@ -95,10 +97,28 @@ pub(super) fn is_success_word(text: &str) -> bool {
     list_contains(SUCCESS_WORDS, &text.to_lowercase())
 }
 
+/// `done` is a success beside a failure. Elsewhere it may be a phase.
+pub(super) fn is_done(text: &str) -> bool {
+    text.eq_ignore_ascii_case("done")
+}
+
 /// Whether a cell in a column of errors says that there was none.
 pub(super) fn means_no_error(text: &str) -> bool {
     let words = ["false", "no", "0", "0.0", "ok", "nil", "<nil>"];
-    is_missing(text) || words.iter().any(|word| word.eq_ignore_ascii_case(text))
+    is_missing(text)
+        || words.iter().any(|word| word.eq_ignore_ascii_case(text))
+        || is_no_error_code(text)
+}
+
+pub(super) fn is_no_error_code(text: &str) -> bool {
+    let codes = ["no_error", "no error", "no-error", "noerror"];
+    codes.iter().any(|code| code.eq_ignore_ascii_case(text))
+}
+
+/// Reads a cell as an HTTP status. pandas writes 200.0 beside an empty cell.
+pub(super) fn http_status(text: &str) -> Option<u16> {
+    let code = text.trim_end_matches(".0").parse().ok();
+    code.filter(|code| (100..600).contains(code))
 }
 
 /// Clients write 0 or -1 if there was no response, and pandas writes 200.0 beside an empty cell.

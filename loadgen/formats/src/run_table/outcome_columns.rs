@@ -3,14 +3,15 @@
 //! 1. If `--columns` names errors or successes, only these columns decide. A chosen label is no
 //!    outcome, unless it can be nothing else: `label=success` only asks for rows.
 //! 2. Otherwise the columns decide that are named like successes, errors or a status. Successes
-//!    overrule HTTP statuses, because a client may expect a 404.
+//!    overrule HTTP statuses below 500, because a client may expect a 404. They do not overrule a
+//!    server error, because many scripts write a success whenever a response arrives.
 //! 3. Under another name, a word such as `timeout` may be a scenario, and needs more evidence.
 
 use super::choices::Choices;
 use super::column::Column;
-use super::names::{Meaning, is_missing};
+use super::names::{Meaning, is_missing, without_verb};
 use super::outcome_cells::{
-    Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_status_code, means_no_error,
+    Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_done, is_status_code, means_no_error,
 };
 use super::survey::ValueCounts;
 use super::{MAX_TRIALS, long_form};
@@ -20,8 +21,18 @@ pub(super) struct OutcomeColumn {
     pub(super) position: usize,
     pub(super) notation: Notation,
     is_chosen: bool,
-    /// False if other columns overrule this one.
-    pub(super) decides: bool,
+    pub(super) role: Role,
+}
+
+/// How much a column decides.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Decides,
+    /// It has HTTP statuses beside a column of successes, and decides only from 500.
+    FailsServerErrors,
+    /// It has HTTP statuses, and a default of `--columns` overrules it.
+    OverruledByDefault,
+    Overruled,
 }
 
 /// Finds the outcomes. Each column holds only its distinct values, from the first pass.
@@ -67,10 +78,22 @@ pub(super) fn find(
             _ => has_success || !tally.is_clearly_planned(),
         }
     });
+    let has_default = found
+        .iter()
+        .any(|outcome| outcome.is_chosen && choices.is_default(&columns[outcome.position].name));
     for outcome in &mut found {
-        let is_overruled =
-            has_chosen || has_successes && has_http_statuses(&columns[outcome.position]);
-        outcome.decides = outcome.is_chosen || !is_overruled;
+        let is_http = has_http_statuses(&columns[outcome.position]);
+        outcome.role = if outcome.is_chosen {
+            Role::Decides
+        } else if has_default && is_http {
+            Role::OverruledByDefault
+        } else if has_chosen {
+            Role::Overruled
+        } else if has_successes && is_http {
+            Role::FailsServerErrors
+        } else {
+            Role::Decides
+        };
     }
     found
 }
@@ -85,25 +108,37 @@ fn candidate(
     let notation = match chosen_meaning {
         Some(Meaning::Errors) => Notation::Errors,
         Some(Meaning::Successes) => Notation::Successes,
-        None | Some(Meaning::Label) if !column.is_from_path => Notation::by_name(column),
+        None | Some(Meaning::Label) if !column.is_from_path => notation_by_name(&column.name),
         _ => return None,
     };
     let outcome = OutcomeColumn {
         position,
         notation,
         is_chosen: chosen_meaning.is_some_and(Meaning::is_outcome),
-        decides: true,
+        role: Role::Decides,
     };
     let is_candidate = match notation {
         _ if outcome.is_chosen => true,
         Notation::Successes if choices.leaves_out(Meaning::Successes) => false,
         _ if chosen_meaning == Some(Meaning::Label) => outcome.is_unmistakable(column, tally),
-        Notation::Errors => choices.meaning(&column.name) == Some(Meaning::Errors),
+        Notation::Errors => choices.is_free(Meaning::Errors),
         _ if !column.is_unknown() || column.texts.len() > MAX_TRIALS => false,
         _ if notation.finds(Outcome::Failed, column) => true,
-        _ => outcome.is_named(column) && notation.finds(Outcome::Succeeded, column),
+        _ => {
+            let is_success =
+                |text: &String| notation.read(text) == Outcome::Succeeded && !is_done(text);
+            outcome.is_named(column) && column.texts.iter().any(is_success)
+        }
     };
     is_candidate.then_some(outcome)
+}
+
+/// `is_error` means the same as `error`.
+fn notation_by_name(name: &str) -> Notation {
+    match without_verb(name).map(|rest| Notation::by_name(&rest)) {
+        Some(notation @ (Notation::Errors | Notation::Successes)) => notation,
+        _ => Notation::by_name(name),
+    }
 }
 
 impl OutcomeColumn {

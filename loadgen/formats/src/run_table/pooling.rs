@@ -27,7 +27,8 @@ enum Evidence {
 }
 
 /// Returns the positions of the least certain guesses that split the log. So `retries` is pooled
-/// for each `system`, although both are guesses.
+/// for each `system`, although both are guesses. JMeter's labels count too, because the user has
+/// not asked for them.
 pub(super) fn weakest_guesses(columns: &[Column], tallies: &[ValueCounts]) -> Vec<usize> {
     let evidence = |at: usize| {
         if tallies[at].looks_planned() || columns[at].words().is_setting() {
@@ -41,7 +42,8 @@ pub(super) fn weakest_guesses(columns: &[Column], tallies: &[ValueCounts]) -> Ve
     for limit in [Evidence::FewNumbers, Evidence::Words, Evidence::Planned] {
         let mut guesses: Vec<usize> = (0..columns.len())
             .filter(|at| {
-                columns[*at].meaning == Meaning::Label && columns[*at].basis == Basis::Guessed
+                columns[*at].meaning == Meaning::Label
+                    && matches!(columns[*at].basis, Basis::Guessed | Basis::Standard)
             })
             .filter(|at| evidence(*at) <= limit)
             .collect();

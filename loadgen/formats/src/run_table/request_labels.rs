@@ -6,7 +6,9 @@ use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::names::{Meaning, RATIO_WORDS, is_missing};
-use super::outcome_cells::{Notation, OUTCOME_NAMES, Outcome, is_status_code, means_no_error};
+use super::outcome_cells::{
+    Notation, OUTCOME_NAMES, Outcome, is_no_error_code, is_status_code, means_no_error,
+};
 use super::outcome_columns::OutcomeColumn;
 use super::survey::ValueCounts;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
@@ -32,8 +34,16 @@ pub(super) fn find(
         {
             column.meaning = Meaning::Ignore;
         }
-        let meaning_by_name = choices.meaning(&column.name);
-        let is_outcome = outcomes.iter().any(|outcome| outcome.position == at);
+        let meaning_by_name = if choices.is_default(&column.name) {
+            None
+        } else {
+            choices.meaning(&column.name)
+        };
+        let is_outcome =
+            column.basis == Basis::Outcome || outcomes.iter().any(|outcome| outcome.position == at);
+        if column.basis == Basis::Standard && !is_outcome {
+            continue;
+        }
         if is_outcome && column.varies() || resembles_outcome(column, meaning_by_name) {
             // Failed requests are often quick, so they get their own rows.
             column.is_flag = meaning_by_name == Some(Meaning::Errors)
@@ -73,13 +83,17 @@ pub(super) fn find(
 fn resembles_outcome(column: &Column, meaning_by_name: Option<Meaning>) -> bool {
     let has_failure_value = column.is_unknown()
         && column.texts.len() <= MAX_TRIALS
-        && Notation::by_name(column).finds(Outcome::Failed, column);
+        && Notation::by_name(&column.name).finds(Outcome::Failed, column);
     has_failure_value || meaning_by_name.is_some_and(Meaning::is_outcome) && !column.is_from_path
 }
 
 /// Whether a column of errors can be reduced to `yes` and `no` without pooling all its outcomes.
 fn can_be_flag(column: &Column) -> bool {
-    let has_success = column.texts.iter().any(|text| means_no_error(text));
+    // `NO_ERROR` is a code like the others, and they keep their names.
+    let has_success = column
+        .texts
+        .iter()
+        .any(|text| means_no_error(text) && !is_no_error_code(text));
     let would_pool = column.varies() && may_be_outcome(column) && !has_success;
     let would_fail_a_success = column
         .texts
@@ -136,12 +150,10 @@ fn is_setting(column: &Column, tally: &ValueCounts) -> bool {
     if distinct > MAX_CONFIGURATIONS || is_id || words.is_clock() || has_long_text {
         return false;
     }
-    let rarest = tally.rarest();
-    let is_in_blocks = rarest > MAX_TRIALS && rows > MAX_TRIALS * tally.blocks;
     let has_few_values = distinct <= MAX_TRIALS && distinct < rows;
     let is_word = |text: &String| !is_number(text.trim_start_matches('-')) && !is_missing(text);
     // A measurement such as `retries` has few values too, but they are not equally frequent.
     let looks_chosen =
-        rarest * distinct == rows || words.is_setting() || column.texts.iter().any(is_word);
-    is_in_blocks || has_few_values && looks_chosen && !labels::is_counter(column)
+        tally.rarest() * distinct == rows || words.is_setting() || column.texts.iter().any(is_word);
+    tally.is_in_blocks() || has_few_values && looks_chosen && !labels::is_counter(column)
 }

@@ -16,8 +16,11 @@ use super::files::{Line, Source};
 use super::latencies::{Latencies, PERCENTILES, statistic};
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
+use super::status_conflicts::StatusConflict;
 use super::survey::Survey;
-use super::{MAX_CONFIGURATIONS, RunTable, meanings, outcome_columns, pooling, request_labels};
+use super::{
+    MAX_CONFIGURATIONS, RunTable, jmeter, meanings, outcome_columns, pooling, request_labels,
+};
 use crate::csv_reader::number::DecimalMark;
 
 /// The most latencies. All stay in memory.
@@ -33,6 +36,10 @@ pub struct Requests {
     pub rows: Vec<RowCounts>,
     /// The columns that say which requests failed.
     pub failures: Vec<Failures>,
+    /// The columns of statuses that contradict the successes.
+    pub conflicts: Vec<StatusConflict>,
+    /// For a log of JMeter, the defaults that apply, as a value of `--columns`. May be empty.
+    pub jmeter_defaults: Option<String>,
     /// The positions of the labels that [`RunTable::pooled`] drops.
     pub(super) weakest_guesses: Vec<usize>,
     /// The positions of the columns that vary and are not labels, the most likely setting first.
@@ -113,6 +120,9 @@ pub(super) fn read(
         columns[metric.position].meaning = Meaning::Label;
     }
     let outcomes = outcome_columns::find(&columns, &survey.tallies, choices);
+    let jmeter_defaults = choices
+        .is_for_jmeter
+        .then(|| jmeter::assign_labels(&mut columns, &survey.tallies, choices));
     let pooled = request_labels::find(&mut columns, &survey.tallies, &outcomes, choices);
     let doubtful_label = match survey.metric {
         Some(_) => None,
@@ -131,10 +141,12 @@ pub(super) fn read(
     }
     let mut rows: Vec<RowCounts> = grouping.groups.iter().map(|group| group.counts).collect();
     let mut columns = grouping.reduce()?;
-    let failures = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
+    let decision = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
     let requests = Requests {
         rows,
-        failures,
+        failures: decision.failures,
+        conflicts: decision.conflicts,
+        jmeter_defaults,
         weakest_guesses: pooling::weakest_guesses(&columns, &survey.tallies),
         pooled,
         doubtful_label,

@@ -155,6 +155,11 @@ impl ValueCounts {
         self.rarest() * self.counts.len() > MAX_TRIALS * self.blocks
     }
 
+    /// Whether every value has many rows, and the blocks are long on average.
+    pub(super) fn is_in_blocks(&self) -> bool {
+        self.rarest() > MAX_TRIALS && self.counts.iter().sum::<usize>() > MAX_TRIALS * self.blocks
+    }
+
     /// Returns the number of rows with the rarest value.
     pub(super) fn rarest(&self) -> usize {
         self.counts.iter().copied().min().unwrap_or(0)

@@ -1,0 +1,272 @@
+//! JMeter's standard columns have fixed meanings.
+
+use std::path::Path;
+
+use serde_json::Value;
+use telegraft_analysis::report::ForeignReport;
+use telegraft_analysis::report::query::Query;
+
+use super::outcomes::{cdf, error_rates, messages, write_log};
+use crate::query::{points, table};
+
+const HEADER: &str = "timeStamp,elapsed,label,responseCode,responseMessage,threadName,dataType,success,\
+    failureMessage,bytes,sentBytes,grpThreads,allThreads,URL,Latency,IdleTime,Connect";
+
+const OK: &str = "200,OK";
+
+#[derive(Clone)]
+struct Sample {
+    label: &'static str,
+    elapsed: usize,
+    /// The code and the message.
+    response: &'static str,
+    success: bool,
+    failure_message: String,
+    threads: usize,
+    url: &'static str,
+    connect: usize,
+}
+
+fn sample(label: &'static str, elapsed: usize) -> Sample {
+    Sample {
+        label,
+        elapsed,
+        response: OK,
+        success: true,
+        failure_message: String::new(),
+        threads: 4,
+        url: "http://chat.example/rooms",
+        connect: 0,
+    }
+}
+
+fn text(samples: impl IntoIterator<Item = Sample>) -> String {
+    let mut text = format!("{HEADER}\n");
+    for (nth, sample) in samples.into_iter().enumerate() {
+        let Sample {
+            label,
+            elapsed,
+            response,
+            success,
+            failure_message,
+            threads,
+            url,
+            connect,
+        } = sample;
+        let start = 1_790_000_000_000 + 7 * nth;
+        let thread = ["Readers 1-1", "Writers 2-1"][nth % 2];
+        let bytes = [310, 640][nth % 2];
+        text += &format!(
+            "{start},{elapsed},{label},{response},{thread},text,{success},{failure_message},\
+             {bytes},120,{threads},{threads},{url},{},0,{connect}\n",
+            elapsed / 2
+        );
+    }
+    text
+}
+
+/// Each sampler has the times 1 to 200 ms, times its factor. The slowest requests open connections.
+fn two_samplers() -> Vec<Sample> {
+    let requests = (1..=200).flat_map(|ms| {
+        [("list", 1), ("post", 2)].map(|(label, factor)| Sample {
+            connect: if ms > 195 { 90 } else { 0 },
+            threads: if ms < 3 { 1 } else { 4 },
+            ..sample(label, ms * factor)
+        })
+    });
+    requests.collect()
+}
+
+/// Returns the labels and one metric of each row.
+fn rows(query: &Query, metric: &str, key: &str) -> Vec<String> {
+    let describe = |row: &Value| {
+        let cells = row.as_object().unwrap().iter();
+        let mut labels: Vec<String> = cells
+            .filter_map(|(name, cell)| Some(format!("{}={cell} ", name.strip_prefix("label_")?)))
+            .collect();
+        labels.sort();
+        format!("{}{}", labels.concat().replace('"', ""), row[key])
+    };
+    table(query, "", "", metric).iter().map(describe).collect()
+}
+
+fn p99(dir: &Path, log: &str, columns: &str) -> Vec<String> {
+    rows(&write_log(dir, log, columns), "p99", "p99_ms")
+}
+
+fn report(query: &Query) -> Value {
+    let report = ForeignReport::of_tables(&query.paths, query.choices.as_ref().unwrap());
+    serde_json::from_str(&report.unwrap().json()).unwrap()
+}
+
+#[test]
+fn only_the_label_splits_a_log_and_elapsed_is_the_latency() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = text(two_samplers());
+    let expected = ["label=list 198", "label=post 396"];
+    for columns in ["", "latency=elapsed", "latency=elapsed,unit=ms"] {
+        assert_eq!(p99(dir.path(), &log, columns), expected, "{columns}");
+    }
+    let with_units = log.replacen('\n', &format!("\nms,ms{}\n", ",".repeat(15)), 1);
+    let with_spaces = log.replace("timeStamp", "Time Stamp");
+    for saved in [log.to_lowercase(), with_units, with_spaces] {
+        assert_eq!(p99(dir.path(), &saved, ""), expected);
+    }
+    let curves = points(&write_log(dir.path(), &log, ""), cdf());
+    assert_eq!(curves.last().unwrap()["x"], 400.0);
+}
+
+#[test]
+fn the_report_prints_the_default_and_names_no_guess() {
+    let dir = tempfile::tempdir().unwrap();
+    let report = report(&write_log(dir.path(), &text(two_samplers()), ""));
+    let text = report.to_string();
+    let default = "--columns latency=elapsed,unit=ms,label=label,successes=success";
+    assert!(text.contains(default), "{text}");
+    assert!(
+        !text.contains("guess") && !text.contains("is read as"),
+        "{text}"
+    );
+    // Of 400 times, 400, 398, 396 and 394 ms are above the p99.
+    assert_eq!(report["tables"]["pooled"]["rows"][0]["p99_ms"], 392);
+}
+
+#[test]
+fn the_users_columns_override_the_default() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = text(two_samplers());
+    for columns in ["latency=Latency", "unit=ms"] {
+        let first_byte = p99(dir.path(), &log, columns);
+        assert_eq!(first_byte, ["label=list 99", "label=post 198"], "{columns}");
+    }
+    let only_unit = messages(&write_log(dir.path(), &log, "unit=ms"));
+    assert!(
+        only_unit.contains(r#""elapsed" is not used"#),
+        "{only_unit}"
+    );
+    assert_eq!(p99(dir.path(), &log, "ignore=label"), ["392"]);
+    assert_eq!(
+        p99(dir.path(), &log, "ignore=label,label=threadName"),
+        ["threadName=Readers 1-1 198", "threadName=Writers 2-1 396"]
+    );
+}
+
+#[test]
+fn failures_have_their_own_rows_but_no_url_splits_the_error_rate() {
+    let dir = tempfile::tempdir().unwrap();
+    let redirected = (0..40).map(|nth| match nth % 4 {
+        0 => Sample {
+            response: "504,Gateway Timeout",
+            success: false,
+            url: "http://chat.example/",
+            ..sample("home", 900)
+        },
+        _ => sample("home", 20),
+    });
+    let log = text(redirected.chain(vec![sample("list", 5); 10]));
+    let query = write_log(dir.path(), &log, "");
+    assert_eq!(
+        rows(&query, "error-rate", "errors_percent"),
+        [
+            "label=home responseCode=200 responseMessage=OK success=true 25",
+            "label=home responseCode=504 responseMessage=Gateway Timeout success=false 25",
+            "label=list responseCode=200 responseMessage=OK success=true 0",
+        ]
+    );
+}
+
+#[test]
+fn success_decides_and_a_contradicting_status_gets_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut samples = vec![sample("post", 5); 10];
+    samples[3].response = "503,Service Unavailable";
+    let log = text(samples);
+    let query = write_log(dir.path(), &log, "");
+    assert_eq!(error_rates(&query), "0");
+    let warning = "Counted as successful: 1 request with a 5xx status";
+    assert!(messages(&query).contains(warning));
+    let by_status = write_log(dir.path(), &log, "errors=responseCode");
+    assert_eq!(error_rates(&by_status), "10");
+}
+
+#[test]
+fn many_or_long_assertion_messages_are_pooled() {
+    let dir = tempfile::tempdir().unwrap();
+    let messages: [fn(usize) -> String; 2] = [|ms| format!("It took {ms} ms"), |_| "x".repeat(600)];
+    for message in messages {
+        let samples = (0..200).map(|ms| Sample {
+            success: ms < 150,
+            failure_message: if ms < 150 { String::new() } else { message(ms) },
+            ..sample("post", ms)
+        });
+        let query = write_log(dir.path(), &text(samples), "");
+        assert_eq!(
+            rows(&query, "count", "requests"),
+            ["success=true 150", "success=false 50"]
+        );
+    }
+}
+
+#[test]
+fn the_threads_split_a_stepped_test_but_no_ramp_up() {
+    let dir = tempfile::tempdir().unwrap();
+    let counts = |plateaus: &[(usize, usize)]| {
+        let samples = plateaus.iter().flat_map(|&(threads, requests)| {
+            let sample = Sample {
+                threads,
+                ..sample("post", 5)
+            };
+            vec![sample; requests]
+        });
+        let query = write_log(dir.path(), &text(samples), "");
+        rows(&query, "count", "requests").join(", ")
+    };
+    assert_eq!(
+        counts(&[(1, 40), (50, 900)]),
+        "allThreads=1 40, allThreads=50 900"
+    );
+    assert_eq!(
+        counts(&[(1, 40), (2, 80), (3, 120)]),
+        "allThreads=1 40, allThreads=2 80, allThreads=3 120"
+    );
+    assert_eq!(counts(&[(1, 40), (2, 80), (3, 900)]), "1020");
+    assert_eq!(counts(&[(10, 900), (5, 3)]), "903");
+}
+
+#[test]
+fn a_single_sampler_without_failures_adds_no_column() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = text((1..=100).map(|ms| sample("post", ms)));
+    let report = report(&write_log(dir.path(), &log, ""));
+    assert_eq!(report["tables"]["summary"]["columns"][0]["key"], "requests");
+}
+
+#[test]
+fn a_further_column_is_still_guessed_at() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = "timeStamp,elapsed,label,success,system\n1,4,post,true,raft\n2,6,post,true,paxos\n";
+    assert_eq!(
+        rows(&write_log(dir.path(), log, ""), "mean", "mean_ms"),
+        ["system=raft 4", "system=paxos 6"]
+    );
+}
+
+#[test]
+fn another_log_with_similar_names_gets_no_default() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = "timestamp,elapsed,label,success,latency_ms\n1,60,post,true,4\n2,61,post,true,6\n\
+        3,62,post,true,8\n";
+    assert_eq!(
+        rows(&write_log(dir.path(), log, ""), "mean", "mean_ms"),
+        ["6"]
+    );
+}
+
+#[test]
+fn without_each_row_the_advice_names_elapsed() {
+    let error = super::report(&text(two_samplers()))
+        .unwrap_err()
+        .to_string();
+    let advice = r#"--each-row request gives the count, mean and percentiles of "elapsed""#;
+    assert!(error.contains(advice), "{error}");
+}

@@ -1,0 +1,200 @@
+//! JMeter's request logs. Their standard columns have fixed meanings, so none is guessed.
+
+use std::iter::zip;
+
+use super::cells::is_too_long;
+use super::choices::Choices;
+use super::column::{Basis, Column};
+use super::error::Refusal;
+use super::files::Source;
+use super::names::{Meaning, Unit};
+use super::survey::ValueCounts;
+use super::{MAX_CONFIGURATIONS, MAX_TRIALS};
+
+/// The response time. JMeter's `Latency` is only the time to the first byte.
+const ELAPSED: &str = "elapsed";
+const TIME_STAMP: &str = "timeStamp";
+const LABEL: &str = "label";
+const SUCCESS: &str = "success";
+const ALL_THREADS: &str = "allThreads";
+
+/// The columns by which a log is recognized.
+const REQUIRED: [&str; 4] = [TIME_STAMP, ELAPSED, LABEL, SUCCESS];
+
+/// The columns that describe how a request ended.
+const OUTCOME_DETAILS: [&str; 4] = [
+    "responseCode",
+    "responseMessage",
+    "failureMessage",
+    "ErrorCount",
+];
+
+/// The remaining standard columns. They split nothing.
+const UNUSED: [&str; 13] = [
+    "threadName",
+    "dataType",
+    "bytes",
+    "sentBytes",
+    "grpThreads",
+    "URL",
+    "Filename",
+    "Latency",
+    "Encoding",
+    "SampleCount",
+    "Hostname",
+    "IdleTime",
+    "Connect",
+];
+
+/// A ramp-up ends in a plateau with more than this many times the requests of any step before it.
+const RAMP_UP_FACTOR: usize = 4;
+
+/// Whether every file is a log of JMeter.
+pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column]) -> bool {
+    sources.iter().all(|source| {
+        let header = || source.positions.iter().map(|at| &columns[*at].name);
+        let has_required = REQUIRED
+            .iter()
+            .all(|required| header().any(|name| is_among(name, &[required])));
+        has_required && header().any(|name| is_distinctive(name))
+    })
+}
+
+/// Users' own scripts write `timestamp`, `elapsed` and `response_code` too, and not always in ms.
+fn is_distinctive(name: &str) -> bool {
+    name == TIME_STAMP
+        || name.eq_ignore_ascii_case("responseCode")
+        || is_among(name, &["threadName", ALL_THREADS])
+}
+
+/// Whether a column has a time. A line without any time is no request.
+pub(super) fn is_time(name: &str) -> bool {
+    is_among(name, &[TIME_STAMP, ELAPSED])
+}
+
+/// Replaces advice to name the latency, which has a default, by advice to add `--each-row`.
+pub(super) fn ask_for_row_kind(refusal: Refusal) -> Refusal {
+    match refusal {
+        Refusal::Requests(_) | Refusal::NoMetric(_) => Refusal::Requests(ELAPSED.to_owned()),
+        other => other,
+    }
+}
+
+fn is_among(name: &str, standard_names: &[&str]) -> bool {
+    let name = name.replace([' ', '_', '-'], "");
+    standard_names
+        .iter()
+        .any(|standard| standard.eq_ignore_ascii_case(&name))
+}
+
+fn is_standard(name: &str) -> bool {
+    [&REQUIRED[..], &OUTCOME_DETAILS, &UNUSED, &[ALL_THREADS]]
+        .iter()
+        .any(|names| is_among(name, names))
+}
+
+/// Adds the defaults to `--columns`. None applies where the user has decided.
+pub(super) fn with_defaults(chosen: &Choices) -> Choices {
+    let names_any = |is_wanted: fn(Meaning) -> bool| {
+        chosen.names.iter().any(|(meaning, _)| is_wanted(*meaning))
+    };
+    let mut choices = chosen.clone();
+    choices.is_for_jmeter = true;
+    if !names_any(Meaning::is_latency) && chosen.unit.is_none() {
+        choices.add_default(Meaning::Latency, ELAPSED);
+    }
+    choices.add_default(Meaning::Label, LABEL);
+    if !names_any(Meaning::is_outcome) {
+        choices.add_default(Meaning::Successes, SUCCESS);
+    }
+    let mut latencies = choices
+        .names
+        .iter()
+        .filter(|(meaning, _)| meaning.is_latency())
+        .peekable();
+    if latencies.peek().is_some() && latencies.all(|(_, name)| is_standard(name)) {
+        choices.unit.get_or_insert(Unit::Ms);
+    }
+    choices
+}
+
+/// Decides which standard columns split the log. Each column holds only its distinct values, from
+/// the first pass. Returns the defaults that apply, as a value of `--columns`.
+pub(super) fn assign_labels(
+    columns: &mut [Column],
+    tallies: &[ValueCounts],
+    choices: &Choices,
+) -> String {
+    let mut defaults = Vec::new();
+    for (column, tally) in zip(columns, tallies) {
+        let name = column.name.clone();
+        let is_default = choices.is_default(&name);
+        if column.is_from_path
+            || !is_standard(&name)
+            || column.basis == Basis::Chosen && !is_default
+        {
+            continue;
+        }
+        match column.meaning {
+            Meaning::Latency if is_default => defaults.push(format!("latency={name},unit=ms")),
+            Meaning::Successes if is_default => {
+                defaults.push(format!("successes={name}"));
+                // Like any outcome that the user has not named, it is a label only if needed.
+                column.meaning = Meaning::Ignore;
+                column.basis = Basis::ByName;
+            }
+            Meaning::Latency => {}
+            _ if is_among(&name, &[SUCCESS]) => {}
+            _ if is_among(&name, &OUTCOME_DETAILS) && !column.varies() => {}
+            _ if is_among(&name, &OUTCOME_DETAILS) && can_split(column, MAX_TRIALS) => {
+                column.meaning = Meaning::Label;
+                column.basis = Basis::Outcome;
+            }
+            _ if is_among(&name, &[LABEL]) && can_split(column, MAX_CONFIGURATIONS)
+                || is_among(&name, &[ALL_THREADS]) && is_stepped(column, tally) =>
+            {
+                defaults.push(format!("label={name}"));
+                // A single sampler is a condition, and gets no column.
+                column.meaning = if column.varies() {
+                    Meaning::Label
+                } else {
+                    Meaning::Ignore
+                };
+                column.basis = Basis::Standard;
+            }
+            _ => {
+                column.meaning = Meaning::Ignore;
+                column.basis = Basis::Standard;
+            }
+        }
+    }
+    defaults.join(",")
+}
+
+/// Whether each value can have a row. An assertion's message may quote the whole response.
+fn can_split(column: &Column, max_values: usize) -> bool {
+    column.texts.len() <= max_values && !column.texts.iter().any(|text| is_too_long(text))
+}
+
+/// Whether the number of threads has several long plateaus, as in a stepped test.
+fn is_stepped(threads: &Column, tally: &ValueCounts) -> bool {
+    threads.varies()
+        && can_split(threads, MAX_CONFIGURATIONS)
+        && tally.is_in_blocks()
+        && !is_ramp_up(threads, tally)
+}
+
+/// Whether the threads start one by one, and then run together for most of the test.
+fn is_ramp_up(threads: &Column, tally: &ValueCounts) -> bool {
+    let mut levels: Vec<u64> = threads
+        .texts
+        .iter()
+        .filter_map(|text| text.parse().ok())
+        .collect();
+    levels.sort_unstable();
+    let mut requests = tally.counts.clone();
+    requests.sort_unstable();
+    let has_one_plateau =
+        matches!(requests[..], [.., second, most] if most > RAMP_UP_FACTOR * second);
+    has_one_plateau && levels.windows(2).all(|pair| pair[1] - pair[0] == 1)
+}
