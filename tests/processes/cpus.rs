@@ -36,7 +36,6 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     for text in [
         "At 0.05 CPU per replica, throughput is ",
         "Compared with 1 replica, throughput is",
-        "With fewer than 8 clients",
         "plots/cost-replicas",
     ] {
         assert!(report.contains(text), "{text}: {report}");

@@ -19,7 +19,7 @@ pub(crate) enum Cap {
     MaxRate,
     #[strum(to_string = "above that, the generator could not keep up")]
     Generator,
-    #[strum(to_string = "above that, the generator had too few connections")]
+    #[strum(to_string = "above that, all connections were busy")]
     Connections,
 }
 

@@ -10,6 +10,10 @@ use crate::input::run::{Run, known_us};
 /// The shortest wait that is called a stall, in microseconds.
 const STALL_US: u64 = 100_000;
 
+/// What a CPU limit can add to a wait by design: a write may sit out one period of 100 ms at the
+/// leader, and another at a follower.
+const THROTTLING_US: u64 = 200_000;
+
 /// A stall is at least this multiple of the median response time of the best trial.
 const STALL_MEDIANS: u64 = 20;
 
@@ -20,6 +24,7 @@ pub(crate) struct Waits {
     median_us: Option<u64>,
     /// `None` if a closed loop got no response at all.
     pub(crate) longest_us: Option<u64>,
+    has_cpu_limit: bool,
 }
 
 impl Waits {
@@ -44,6 +49,7 @@ impl Waits {
         let longest_us = longest(|row| row.response_max_us).max(histogram_max_us);
         let had_no_response = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {
+            has_cpu_limit: run.config().cpus().is_some(),
             median_us: longest(|row| row.response_p50_us),
             longest_us: if had_no_response {
                 None
@@ -62,8 +68,14 @@ impl Waits {
         STALL_US.max(best_median_us.saturating_mul(STALL_MEDIANS))
     }
 
-    /// Whether the longest wait is at least `stall_us`, or no response came at all.
+    /// Whether the longest wait is at least `stall_us` and is too long for throttling alone, or no
+    /// response came at all.
     pub(crate) fn has_stall(self, stall_us: u64) -> bool {
-        self.longest_us.is_none_or(|us| us >= stall_us)
+        let shortest_us = if self.has_cpu_limit {
+            stall_us.max(STALL_US + THROTTLING_US)
+        } else {
+            stall_us
+        };
+        self.longest_us.is_none_or(|us| us >= shortest_us)
     }
 }

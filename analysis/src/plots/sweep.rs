@@ -39,9 +39,6 @@ const MAX_AXIS_STRETCH: f64 = 1.5;
 /// Lines get a logarithmic axis if their values differ by more than this factor.
 pub(super) const LOG_AXIS_RATIO: f64 = 40.0;
 
-/// The caption for points without a confidence interval.
-const NO_CI_CAPTION: &str = "Values without an error bar have too few trials for a CI.";
-
 /// The data for the plot of a sweep.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sweep {
@@ -455,9 +452,6 @@ fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
     }
     if has_clipped_interval(input, custom) {
         sentences.push("A faint error bar extends beyond the axis.");
-    }
-    if estimates.iter().any(|estimate| estimate.interval.is_none()) {
-        sentences.push(NO_CI_CAPTION);
     }
     if input.points().any(Point::beyond_timeout) {
         sentences.push(

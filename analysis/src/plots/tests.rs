@@ -243,7 +243,7 @@ fn intervals_and_trials_are_drawn_and_described() {
         }
     }
     let without_intervals = sweep::draw(&without_intervals);
-    assert!(without_intervals.caption.contains("too few trials"));
+    assert!(!without_intervals.caption.contains("Error bars"));
     // An interval has a stem and two ends.
     assert_eq!(
         count_polylines(&plot, "l-s") - count_polylines(&without_intervals, "l-s"),

@@ -187,7 +187,15 @@ fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
     for (fifo, judgement) in [
         (
             fifo(1_000, &[("queue", 300.0), ("commit", 400.0)]),
-            "lowers the mean time from proposal to commit, but sends wait longer to be proposed.",
+            "commit, but the wait only moves into the mailbox, so clients gain nothing here.",
+        ),
+        (
+            fifo(500, &[("queue", 300.0), ("commit", 400.0)]),
+            "commit, but sends wait longer to be proposed.",
+        ),
+        (
+            fifo(1_000, &[("queue", 300.0), ("commit", 900.0)]),
+            "commit, but sends wait longer to be proposed.",
         ),
         (
             fifo(1_000, &[("queue", 500.0), ("commit", 400.0)]),
@@ -205,23 +213,13 @@ fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
         let section = report_of(&[lanes, fifo]);
         assert!(section.contains(judgement), "{judgement}\n{section}");
         for wait in [
-            "commit is 0.200 ms",
+            "proposal to commit is 0.200 ms",
             "mailbox is 0.500 ms",
+            "plus the time to commit is 0.700 ms",
             "delay is 2.00 ms",
         ] {
             assert_eq!(section.matches(wait).count(), 1, "{wait}\n{section}");
         }
-    }
-    for (busy, is_saturated) in [("0.99", true), ("0.3", false)] {
-        let results = results_of(&[lanes, fifo(1_000, lanes.stages_us)]);
-        let path = results.path().join("results");
-        set_cells(&path.join("runs.csv"), "machine_busy", busy, |line, _| {
-            line > 1
-        });
-        assert_eq!(
-            actor_section(&path).contains("waits for a CPU"),
-            is_saturated
-        );
     }
 }
 
@@ -312,35 +310,21 @@ fn unplanned_elections_get_a_warning_with_and_without_a_cpu_limit() {
 }
 
 #[test]
-fn runs_without_fsync_separate_the_gains_of_batching_and_group_commit() {
+fn the_batching_control_gives_the_rates_with_and_without_fsync() {
     let unbatched = |sends| with_setting(Setting::Batch, "1", sends);
     let without_fsync = |overload| Overload {
         has_fsync: false,
         ..overload
     };
-    for (sends, name, factors) in [
-        (
-            500,
-            "group commit raises throughput",
-            "of 2, and the shared fsync a further factor of 5.",
-        ),
-        (
-            200,
-            "batching raises throughput",
-            "of 5, and the shared fsync a further factor of 2.",
-        ),
-    ] {
-        let section = report_of(&[
-            BASELINE,
-            unbatched(100),
-            without_fsync(BASELINE),
-            without_fsync(unbatched(sends)),
-        ]);
-        assert!(
-            section.contains(name) && section.contains(factors),
-            "{section}"
-        );
-    }
+    let section = report_of(&[
+        BASELINE,
+        unbatched(100),
+        without_fsync(BASELINE),
+        without_fsync(unbatched(500)),
+    ]);
+    let rates = "throughput is 2,960 ops/s, compared with 295. \
+        With fsync off in both configurations, throughput is 2,960 ops/s, compared with 1,480.\n";
+    assert!(section.contains(rates), "{section}");
     let section = report_of(&[BASELINE, unbatched(100)]);
     assert!(section.contains("No run here separates"), "{section}");
     let section = report_of(&[BASELINE, unbatched(100)].map(without_fsync));

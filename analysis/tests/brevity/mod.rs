@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Question};
-use telegraft_formats::results::{OrOther, RunRow};
+use telegraft_formats::results::{ArrivalModel, OrOther, RunRow};
 use telegraft_formats::systems::System;
 
 use crate::committed;
@@ -18,7 +18,14 @@ fn default_suite_report(trials: u32, out: &Path) -> String {
             Box::new(move |row: &mut RunRow| {
                 row.workload = workload.to_owned();
                 row.replicas = replicas;
+                // Only an open loop's response time includes the schedule lag.
                 row.generator_delay_p99_us = Some(5_000);
+                row.schedule_lag_p99_us = Some(5_000);
+                if workload == "chat" {
+                    row.arrival = ArrivalModel::Open.into();
+                    row.target_rate_per_s = Some(2_750.0);
+                    row.schedule_lag_p99_us = Some(if replicas == 3 { 5_000 } else { 10 });
+                }
                 if replicas == 0 {
                     row.system = OrOther::Known(System::Null);
                 }
@@ -44,7 +51,7 @@ fn a_report_like_the_default_one_is_short_and_its_files_have_the_details() {
     assert!(file.contains(send_row) && !many.contains(send_row));
 
     let (results, threats) = many.split_once("## Threats to validity").unwrap();
-    let delay = "Over a quarter of the p99 may be the load generator's own delay.";
+    let delay = "Over a quarter of the p99 may be the load generator's own delay in 1 of 12 configurations.";
     assert_eq!(results.matches(delay).count(), 1, "{results}");
     assert_eq!(
         results.matches("may be load generator delay").count(),

@@ -12,6 +12,7 @@ use telegraft_analysis::report::{self, write_paper};
 use telegraft_formats::results::{OrOther, RunRow};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Transport;
+use telegraft_test_support::set_cells;
 
 use crate::fixtures::{Variant, steady_sweep, sweep};
 
@@ -133,7 +134,7 @@ fn a_sweep_gets_its_set_up_tables_and_figures_but_no_findings() {
     assert!(figures.contains("Response time vs throughput"), "{figures}");
     let tables = generated("speed-table");
     assert!(
-        tables.contains("82500") && tables.contains("1650"),
+        tables.contains("41200") && tables.contains("1650"),
         "{tables}"
     );
     assert!(generated("latency-table").contains("tab:latency\\"));
@@ -147,15 +148,6 @@ fn the_conclusions_follow_from_the_data() {
             load(3, 64, 930, 1.0),
             variant(System::Null, Transport::Http, sends),
         ]
-    };
-    let with_80_ms_rtt = |median_ms: f64| -> Vec<Variant> {
-        let delayed = move |row: &mut RunRow| {
-            row.clients = 1;
-            row.rtt_us = Some(80_000);
-            row.client_rtt_us = Some(0);
-            row.response_mean_us = Some(median_ms * 1e3);
-        };
-        vec![Box::new(delayed)]
     };
     for (trials, variants, conclusion) in [
         (1, replicas(3, 465), "(1 trial, too few for a CI)."),
@@ -191,26 +183,6 @@ fn the_conclusions_follow_from_the_data() {
         ),
         (
             3,
-            with_80_ms_rtt(90.0),
-            "With the emulated delays, users would",
-        ),
-        (
-            3,
-            with_80_ms_rtt(90.0),
-            "A slow network or disk matters more than the software.",
-        ),
-        (
-            3,
-            vec![load(3, 64, 930, 1.0)],
-            "Over loopback, users would hardly notice",
-        ),
-        (
-            3,
-            vec![load(3, 64, 930, 200.0)],
-            "would notice the tail latency",
-        ),
-        (
-            3,
             vec![load(3, 64, 930, 1.0)],
             "no stress run has checked consistency",
         ),
@@ -224,7 +196,7 @@ fn the_conclusions_follow_from_the_data() {
 }
 
 #[test]
-fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_lessons() {
+fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five_lessons() {
     let exam = crate::committed("exam");
     let generated = paper(&exam);
     let directory = exam.file_name().unwrap().to_str().unwrap();
@@ -254,12 +226,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     }
     assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
     let conclusions = generated("conclusions");
-    assert_eq!(conclusions.matches("\\item").count(), 6, "{conclusions}");
-    for condition in [
-        "After a leader crash",
-        "faults of the stress test",
-        "set a lower bound of 80.1",
-    ] {
+    assert_eq!(conclusions.matches("\\item").count(), 5, "{conclusions}");
+    for condition in ["After a leader crash", "faults of the stress test"] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }
 
@@ -277,6 +245,13 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
+        ("method", "& a seeded schedule \\\\"),
+        ("method", "& leader kills after the load \\\\"),
+        (
+            "actors-answer",
+            "the time to commit is 59.5~ms, compared with 60.3",
+        ),
+        ("conclusions", "so clients gain nothing here"),
         ("replicas-table", "write-heavy & all & 5 & 64 & 11900"),
         ("replicas-table", "read-heavy & all & 5 & 64 & 14700"),
         ("replicas-table", "read-heavy &"),
@@ -287,7 +262,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         (
             "elections-answer",
-            "split votes: on average, an election takes 2.30 terms",
+            "On average, an election takes 2.30 terms",
         ),
     ] {
         assert!(
@@ -319,6 +294,46 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     let (_, rows) = method.split_once("\\midrule").unwrap();
     let rows = rows.split("\\bottomrule").next().unwrap().matches("\\\\\n");
     assert!(before.ends_with(&format!(" {}", rows.count())), "{method}");
+}
+
+#[test]
+fn the_section_on_speed_has_every_part_of_the_plot_of_workloads() {
+    let workload = |clients: usize| -> Variant {
+        Box::new(move |row| {
+            load(3, clients, 930, 1.0)(row);
+            row.suite = "exam".to_owned();
+            row.workload = format!("workload-with-a-long-name-{clients}");
+        })
+    };
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 1, &(1..=14).map(workload).collect::<Vec<_>>());
+    let markdown = report::write(dir.path()).unwrap().markdown;
+    let parts = markdown.matches("(plots/throughput-workload").count();
+    assert!(parts > 1, "{markdown}");
+    let figures = paper(dir.path())("speed-figure");
+    assert_eq!(figures.matches("Throughput by workload").count(), parts);
+}
+
+#[test]
+fn an_election_time_is_not_called_the_timeout_if_that_is_unknown() {
+    let dir = tempfile::tempdir().unwrap();
+    for file in ["runs.csv", "elections.csv"] {
+        fs::copy(
+            crate::committed("elections").join(file),
+            dir.path().join(file),
+        )
+        .unwrap();
+    }
+    for column in ["election_min_ms", "election_max_ms"] {
+        set_cells(&dir.path().join("runs.csv"), column, "", |line, _| line > 1);
+    }
+    let answer = paper(dir.path())("elections-answer");
+    let (_, times) = answer.split_once("The median election takes").unwrap();
+    let (times, _) = times.split_once(" with ").unwrap();
+    assert!(
+        times.ends_with("~ms") && !times.contains("timeout"),
+        "{answer}"
+    );
 }
 
 #[test]

@@ -8,8 +8,8 @@ use telegraft_formats::results::{ArrivalModel, RunRow};
 use telegraft_formats::suite::{self, Overrides};
 use telegraft_test_support::{ensure_column, set_cells};
 
-use super::{load, paper, paper_of, paper_with};
-use crate::fixtures::{Variant, steady_sweep, sweep};
+use super::{load, paper, paper_of};
+use crate::fixtures::{Variant, sweep};
 
 fn set_column(results: &Path, column: &str, value: &str) {
     let path = results.join("runs.csv");
@@ -91,35 +91,6 @@ fn a_cpu_limit_is_advised_only_where_bench_accepts_it() {
 }
 
 #[test]
-fn only_a_reliable_lower_bound_of_a_single_client_explains_the_latency() {
-    for (clients, bandwidth, median_ms, is_explained) in [
-        (1, None, 90.0, true),
-        (1, None, 400.0, false),
-        (1, None, 40.0, false),
-        (1, Some(1_000_000), 90.0, false),
-        (16, None, 90.0, false),
-    ] {
-        let with_rtt: Variant = Box::new(move |row| {
-            load(3, clients, 930, median_ms)(row);
-            row.rtt_us = Some(80_000);
-            row.client_rtt_us = Some(0);
-            row.bandwidth_bytes_per_s = bandwidth;
-        });
-        let generated = paper_with(steady_sweep, 1, &[with_rtt]);
-        let text = generated("conclusions");
-        assert_eq!(
-            text.contains("network or disk matters"),
-            is_explained,
-            "{text}"
-        );
-        assert_eq!(
-            generated("latency-table").contains("unreliable"),
-            median_ms < 80.0
-        );
-    }
-}
-
-#[test]
 fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
     for (rates, is_advised) in [([5_000.0, 5_000.0], true), ([5_000.0, 9_000.0], false)] {
         let variants = rates.map(|rate| -> Variant {
@@ -140,9 +111,9 @@ fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
 }
 
 #[test]
-fn a_lower_bound_between_the_p10_and_the_median_is_unreliable() {
+fn a_lower_bound_above_the_p10_is_unreliable() {
     // The fixture's p10 is about 0.6 times its median.
-    for (median_ms, is_unreliable) in [(90.0, true), (160.0, false)] {
+    for (median_ms, is_unreliable) in [(40.0, true), (90.0, true), (160.0, false)] {
         let with_rtt: Variant = Box::new(move |row| {
             load(3, 1, 930, median_ms)(row);
             row.rtt_us = Some(80_000);
@@ -158,7 +129,6 @@ fn a_delivery_paper_leads_with_delivery_latency() {
     let generated = paper(&crate::committed("delivery"));
     assert!(generated("abstract").contains("delivery latency"));
     assert!(generated("latency-table").contains("tab:delivery"));
-    assert!(!generated("conclusions").contains("users would"));
 }
 
 fn other_workload(clients: usize) -> Variant {

@@ -1,5 +1,7 @@
 //! The summary shows all findings, and warns only if a result may be wrong.
 
+mod warnings;
+
 use std::fs;
 use std::path::Path;
 
@@ -60,7 +62,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
     let draft = sweep_draft(3, &variants);
     let parts = [
         "Consistent",
-        "a 1 27,500 (",
+        "a 1 ⚠ 27,500 (",
         "⚠ In 15 of 15 runs",
         "a 27,500 ops/s −50 % (−50 to −50) −70 % (−70 to −70) b – 27,500 ops/s −20 % (",
         "Trials 3 trials of 0.4 s; ranges are 95 % confidence intervals",
@@ -105,13 +107,7 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
             assert!(!is_number || tables.contains(pair[0]), "{pair:?}");
         }
     }
-    let parts = [
-        "write-heavy, cpus 0.1",
-        "may understate",
-        "Over WebSocket",
-        "Actors",
-        "Load",
-    ];
+    let parts = ["write-heavy, cpus 0.1", "Over WebSocket", "Actors", "Load"];
     assert_order(&text, &parts);
     assert!(!text.contains("pooled"), "{text}");
     // The page quotes the table's estimate of the loss under CPU limits.
@@ -120,11 +116,6 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     let loss = limited.split_whitespace().next().unwrap();
     let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
     assert!(row.contains(&format!("−{loss} % (")), "{text}");
-    let explanation = [
-        "CPU contention causes an estimated",
-        "more than was measured under CPU limits",
-    ];
-    assert_order(&draft.report().markdown, &explanation);
 }
 
 #[test]

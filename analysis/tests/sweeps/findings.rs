@@ -358,7 +358,6 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
             let conclusions = generated("conclusions");
             assert_eq!(generated("speed-table").contains("tab:results"), is_sweep);
             assert_eq!(conclusions.contains("tab:effects"), is_sweep);
-            assert_eq!(conclusions.contains("users would"), !is_sweep);
             if question == Question::Replicas {
                 assert_eq!(
                     conclusions.contains("from 3 to 5 replicas"),

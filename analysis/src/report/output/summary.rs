@@ -4,7 +4,7 @@ use anstyle::{AnsiColor, Style};
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::systems::System;
 
-use crate::lists::{join_non_empty, text_if};
+use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN};
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
@@ -88,11 +88,15 @@ impl Summary {
     /// Explains the marks below the table, because a terminal has no room for another column.
     fn row_notes(&self) -> String {
         let marked = self.rows.iter().filter(|row| row.remark.is_marked());
-        let remarks = join_non_empty(marked.map(|row| row.remark.shown()), "; ");
-        let remarks = text_if(
-            !remarks.is_empty(),
-            note(&format!("Marked ops/s, from the top: {remarks}.")),
-        );
+        let remarks: Vec<String> = marked.map(|row| row.remark.shown()).collect();
+        let remarks = match distinct(&remarks)[..] {
+            [] => String::new(),
+            [only] => note(&format!("Marked rows: {only}.")),
+            _ => note(&format!(
+                "Marked rows, from the top: {}.",
+                remarks.join("; ")
+            )),
+        };
         let is_sparse = self.rows.iter().any(|row| !row.sparse.is_empty());
         remarks + &text_if(is_sparse, note(FEW_SAMPLES))
     }

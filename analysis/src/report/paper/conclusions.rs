@@ -1,32 +1,25 @@
 //! Draws the paper's conclusions from the results, each with its conditions, evidence and caveats.
 
-use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
-use super::latency::{main_groups, sentence};
 use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
-use crate::input::run::P99;
 use crate::lists::{listed, present, text_if};
 use crate::number::{percent_off, sig3, signed_percent};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
-    actors, consistency, failover, floor, replicas, sharing, stress, transports,
+    actors, consistency, failover, replicas, sharing, stress, transports,
 };
-use crate::report::wording::cells::{self, ms};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{caveats, site};
-
-/// People do not notice a shorter wait.
-const IMMEDIATE_MS: f64 = 100.0;
 
 /// A time is much longer than another from this factor on.
 const MUCH_LONGER: f64 = 1.5;
@@ -69,7 +62,6 @@ pub(super) fn conclusions(
         actor_design_conclusion(context),
         consistency_conclusion(context, verdict),
         consensus_conclusion(context),
-        latency_conclusion(context),
         outage_conclusion(context),
         replicas_conclusion(context),
         versions.and_then(versions_conclusion),
@@ -360,55 +352,6 @@ fn other_losses<'c, 'a>(
         losses => format!(" Throughput drops by {}.", listed(losses, "and")),
     };
     (others, sentence)
-}
-
-/// Judges the latency under the main load, and then with the slowest network or disk.
-fn latency_conclusion(context: &Context<'_>) -> Option<Conclusion> {
-    let group = *main_groups(context).first()?;
-    if !Claim::PerceivedLatency.is_allowed(context, group) {
-        return None;
-    }
-    let set_up = match group.runs[0] {
-        run if site::is_simulated(run) => "With the emulated delays",
-        run if site::is_local(run) => "Over loopback",
-        _ => "In this set-up",
-    };
-    let notice = match cells::response(group, main_op(group), P99) {
-        LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the latency",
-        LatencyUs::None => return None,
-        _ => "notice the tail latency",
-    };
-    let mut lesson = format!("{set_up}, users would {notice}.");
-    let evidence = dominant_delay(context);
-    if evidence.is_some() {
-        lesson += " A slow network or disk matters more than the software.";
-    }
-    let reasons = [
-        sentence(context, group),
-        evidence.or_else(|| floor::answer(context)),
-    ];
-    Conclusion::new(context, &[group], lesson, reasons)
-}
-
-/// Gives the highest lower bound and its median, if the bound explains most of that median.
-fn dominant_delay(context: &Context<'_>) -> Option<String> {
-    let mut bounds = floor::with_lower_bounds(context);
-    let unreliable = floor::unreliable_directories(context);
-    bounds.retain(|(group, _)| !unreliable.contains(&group.directory()));
-    bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));
-    let (group, bound_ms) = bounds
-        .into_iter()
-        .max_by(|(_, one_ms), (_, other_ms)| one_ms.total_cmp(other_ms))?;
-    let p50_ms = floor::p50_ms(group)?;
-    if !(bound_ms..bound_ms * MUCH_LONGER).contains(&p50_ms) {
-        return None;
-    }
-    Some(format!(
-        "With {}, network and disk set a lower bound of {} ms, and the median send takes {} ms.",
-        listed(phrases::load(context, group, &[]), "and"),
-        sig3(bound_ms),
-        sig3(p50_ms)
-    ))
 }
 
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress

@@ -1,4 +1,4 @@
-//! The response times that users of a chat would see.
+//! The paper's sentences and table on response times.
 
 use telegraft_formats::settings::Setting;
 

@@ -228,14 +228,13 @@ fn throughput_section(
         .swept()
         .find(|varied| varied.is_general_setting() && context.is_sweep());
     let plot = |metric| figure(document, &format!("{metric}-{}", swept?.setting.name()));
+    let mut figures = sweep_figures::workloads(context);
+    figures.extend(sweep_figures::saturation(context));
+    figures.extend(plot("throughput").or_else(|| plot("latency")));
     PaperSection {
         name: "speed",
         answer: [rates, secondary_findings].map(paragraph).concat(),
-        figures: present([
-            sweep_figures::workloads(context).into_iter().next(),
-            sweep_figures::saturation(context),
-            plot("throughput").or_else(|| plot("latency")),
-        ]),
+        figures,
         tables: with_ack_caveat(
             context,
             present([throughput, overview, table(document, TableId::Sweep)]),
@@ -311,7 +310,7 @@ fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection
         name: "elections",
         answer: paragraph(present([
             elections::answer(context),
-            elections::split_votes(context),
+            elections::term_counts(context),
             elections::contrast_with_failover(context),
         ])),
         figures: present([figure(document, "elections")]),
@@ -322,8 +321,7 @@ fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection
 }
 
 fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
-    let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
-        .chain(results::replicas::explanation(context));
+    let sentences = summary.answers_to(Question::Replicas).map(str::to_owned);
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = non_empty(replicas::table(context));
     let steps = steps.or_else(|| table(document, TableId::Replicas));

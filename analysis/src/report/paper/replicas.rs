@@ -25,8 +25,7 @@ const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: 
 
 const LEADER_CAPTION: &str = " *Leader*: the leader's CPU time per operation.";
 
-const CPU_LIMIT_CAPTION: &str =
-    " Latency is omitted under a CPU limit, where it mostly reflects the throttling period.";
+const CPU_LIMIT_CAPTION: &str = " Latency is omitted under a CPU limit.";
 
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),

@@ -112,10 +112,23 @@ fn users_and_rooms(row: &RunLine, workload: Option<&Workload>) -> [Option<u64>; 
 }
 
 fn faults(groups: &[&Group<'_>]) -> Cell {
-    let rows = || groups.iter().map(|group| group.config());
-    let schedules = distinct(rows().filter_map(|row| Setting::Fault.of(row)));
-    let has_faults = rows().any(|row| Setting::Fault.differs_from_default(row));
-    Cell::text(listed(schedules, "or")).only_if(has_faults)
+    let faults = distinct(groups.iter().map(|group| fault(group)));
+    let has_faults = faults.iter().any(Option::is_some);
+    let names = faults.iter().map(|name| name.as_deref().unwrap_or("none"));
+    Cell::text(listed(names, "or")).only_if(has_faults)
+}
+
+fn fault(group: &Group<'_>) -> Option<String> {
+    let row = group.config();
+    if group.is_stress() {
+        Some("a seeded schedule".to_owned())
+    } else if Setting::Fault.differs_from_default(row) {
+        Some(Setting::Fault.of(row)?.to_string())
+    } else if group.has_elections() {
+        Some("leader kills after the load".to_owned())
+    } else {
+        None
+    }
 }
 
 /// For example `replay of day.csv at 2× speed (mean 98.8 ops/s)`.

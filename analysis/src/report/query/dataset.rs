@@ -200,6 +200,8 @@ pub(crate) enum Flag {
     RunsWithErrors,
     #[strum(to_string = "overloaded")]
     Overloaded,
+    #[strum(to_string = "may be distorted")]
+    Distorted,
     #[strum(to_string = "an audit failed")]
     FailedAudit,
     #[strum(to_string = "the search found no rate")]

@@ -11,7 +11,7 @@ use crate::plots::{Heading, MAX_LINES, WIDTH, sweep};
 use crate::report::document::{Figure, Table, Text};
 use crate::report::wording::cells::{self, numbered};
 
-const CEILING_NOTE: &str = " The ceiling is `null`: the same server without consensus or a log.";
+const CEILING_NOTE: &str = " The ceiling is `null`: Telegraft's server without consensus or a log.";
 
 /// A dataset, with the options that `table` and `plot` share.
 #[derive(Clone)]

@@ -76,20 +76,18 @@ faults are healed, every room is read again, and the history is checked.";
 
 /// How the numbers are computed.
 const METHOD: [&str; 3] = [
-    "Latency is *response time*, measured from an operation's scheduled start. *Service time* is measured from when it gets a \
-     connection. In a closed loop, each client waits for a response before its next request, so the two are equal. In an open \
+    "Latency is *response time*, measured from an operation's scheduled start. In a closed loop, each client \
+     waits for a response before its next request. In an open \
      loop, requests are scheduled independently of responses, which avoids coordinated omission.",
     "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all valid trials, including slow ones. \
      In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
      logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
-     pooled value. A run without faults or planned overload counts as *stalled* if an operation took at least 100 ms, and at least 20 times the \
-     median latency of the slowest operation type in the best trial. Measured rates and times are rounded to 3 significant digits.",
+     pooled value. Measured rates and times are rounded to 3 significant digits.",
     "Comparisons pair trials that ran close together in time, to control for drift in the machine's performance. Unpaired trials are dropped; without \
      any pairs, Welch's interval is used. Because one stall can dominate a pooled percentile, percentiles are compared by their \
      geometric mean over trials. So a ratio can differ from the quotient of the pooled values in the tables. \
-     A difference is *significant* if the 95 % CI of the ratio excludes 1, so 1 in 20 comparisons of identical configurations \
-     is a false positive. If the whole CI is within 2 % of 1, the difference counts as *negligible* instead. \
-     In the table of effects, it counts as *borderline* instead if it fails the correction for multiple comparisons. \
+     A difference is *significant* if the 95 % CI of the ratio excludes 1 and extends more than 2 % from it, \
+     so up to 1 in 20 comparisons of identical configurations is a false positive. \
      A result is *inconclusive* if its CI includes 1 and extends \
      more than 10 % from it.",
 ];
@@ -102,7 +100,7 @@ ceiling lines. Run it in the result directory or, for a report of several direct
 parent.";
 
 /// Follows the name of the `null` system.
-const NULL_SYSTEM: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \
+const NULL_SYSTEM: &str = "is Telegraft's HTTP server without consensus or a log. It parses the same requests and sends responses \
      of the same size. Its throughput is the *ceiling*: the upper bound that the transport and the load generator set on this \
      machine, for the same clients and workload.";
 

@@ -3,8 +3,8 @@
 //! The results include these trials. They get a warning if they may have distorted a result, and a
 //! note otherwise.
 
-use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{ArrivalModel, RunVerdict};
 use telegraft_formats::settings::Setting;
 
 use super::warnings::advice;
@@ -22,6 +22,9 @@ use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalized, main_op, pluralize, some_of};
 use crate::stats::MIN_TRIALS;
+
+/// Marks a result of the configurations in [`distorted`].
+pub(crate) const DISTORTED: &str = "may be distorted";
 
 /// A warning names up to this many configurations. Above that, it names only their workloads.
 const MAX_CONFIGURATIONS: usize = 2;
@@ -58,6 +61,22 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
         .map(|disturbance| disturbance.text(context, audience))
         .chain(ramp_warning(context, audience))
         .collect()
+}
+
+/// Returns the configurations whose results the warnings put in doubt.
+pub(crate) fn distorted<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut all = disturbances(context);
+    all.retain(|disturbance| !disturbance.is_stall_under_loss());
+    let mut groups: Vec<_> = all
+        .into_iter()
+        .flat_map(|disturbance| disturbance.distorted)
+        .collect();
+    groups.extend(
+        steady_state::ramps(&context.groups)
+            .iter()
+            .map(|ramp| ramp.group),
+    );
+    groups
 }
 
 /// Warns of the changes that repeat in each trial, and gives the largest.
@@ -121,12 +140,7 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
 
 /// Groups the disturbed runs by the kind of disturbance.
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> {
-    let runs = || {
-        context
-            .groups
-            .iter()
-            .flat_map(|group| group.runs.iter().copied())
-    };
+    let runs = || context.groups.iter().flat_map(relevant_runs);
     let mut runs_by_kind: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
     for Disturbance { worst, arrival, .. } in summarise(runs()) {
         // An overload has its own warning, above the table.
@@ -147,7 +161,8 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> 
         };
         runs_by_kind.push((kind, stalls.iter().map(|stall| stall.run).collect()));
     }
-    let unsteady: Vec<_> = context.groups.iter().flat_map(unsteady_runs).collect();
+    let mut unsteady: Vec<_> = context.groups.iter().flat_map(unsteady_runs).collect();
+    unsteady.retain(|run| !was_suspended(run));
     if let Some(&first) = unsteady.first() {
         runs_by_kind.push((Kind::Unsteady { first }, unsteady));
     }
@@ -164,6 +179,22 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> 
         }
     };
     runs_by_kind.into_iter().map(disturbance).collect()
+}
+
+/// Returns the runs behind a group's results. Without any, the disturbances may explain why.
+fn relevant_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
+    let mut runs = group.valid_runs.clone();
+    if runs.is_empty() {
+        runs.extend(&group.runs);
+        runs.retain(|run| run.line().verdict != RunVerdict::Interrupted);
+    }
+    runs
+}
+
+/// Whether the command was suspended. That has its own warning, and explains a stall or a change.
+fn was_suspended(run: &Run) -> bool {
+    let mut causes = run.causes().into_iter();
+    causes.any(|cause| matches!(cause, Cause::Pause(_)))
 }
 
 impl Kind<'_> {
@@ -188,6 +219,12 @@ impl Kind<'_> {
 }
 
 impl DisturbedRuns<'_, '_> {
+    /// Under message loss, stalls may be a result of the experiment.
+    fn is_stall_under_loss(&self) -> bool {
+        let has_loss = |run: &&Run| Setting::Loss.differs_from_default(run.config());
+        matches!(self.kind, Kind::Stall { .. }) && self.runs.iter().all(has_loss)
+    }
+
     /// Says what happened in how many runs, which results it may distort, and what a user can do.
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = context.data.runs.len();
@@ -200,9 +237,7 @@ impl DisturbedRuns<'_, '_> {
                 format!("In {runs}, {worst:#}.{distorts}{advice}")
             }
             Kind::Stall { worst, wait_ms } => {
-                // Under message loss, stalls may be a result of the experiment.
-                let has_loss = |run: &&Run| Setting::Loss.differs_from_default(run.config());
-                let remark = if self.runs.iter().all(has_loss) {
+                let remark = if self.is_stall_under_loss() {
                     " Every stall was in a run with message loss."
                 } else {
                     &distorts
@@ -250,13 +285,14 @@ fn configuration_names(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
 fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
     let drifts = !unsteady_runs(group).is_empty();
+    let trials = relevant_runs(group).len();
     let mut undisturbed = group.valid_runs.clone();
     undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
     undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
-    if undisturbed.len() == group.runs.len() {
+    if undisturbed.len() == trials {
         return true;
     }
-    if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= group.runs.len() {
+    if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= trials {
         return false;
     }
     let undisturbed = Group::new(undisturbed);
@@ -290,7 +326,7 @@ fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
     let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
     let mut stalls = Vec::new();
     for (run, waits) in trials {
-        if waits.has_stall(stall_us) {
+        if waits.has_stall(stall_us) && !was_suspended(run) {
             let wait_ms = waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
             stalls.push(Stall { run, wait_ms });
         }

@@ -41,10 +41,6 @@ pub(crate) enum Claim {
     CpuLimitHelps,
     /// A hypothesis on the consensus actor is supported or contradicted.
     ActorDesign,
-    /// Users would, or would not, notice the latency.
-    PerceivedLatency,
-    /// RTT and fsync explain the latency.
-    LatencyCause,
     /// The outage is about one election timeout, or longer.
     FailoverTime,
 }
@@ -68,9 +64,6 @@ impl Claim {
             Claim::CpuCost => [REQUESTS, TIMERS, &[Durability, Cpus]].concat(),
             Claim::CpuLimitHelps => [REQUESTS, &[Durability]].concat(),
             Claim::ActorDesign => [REQUESTS, TIMERS, DELAYS, ACTOR, &[Durability]].concat(),
-            Claim::PerceivedLatency | Claim::LatencyCause => {
-                [REQUESTS, TIMERS, DELAYS, &[Durability]].concat()
-            }
             Claim::FailoverTime => [REQUESTS, TIMERS, DELAYS, &[Durability, Fault]].concat(),
         }
     }
@@ -83,12 +76,6 @@ impl Claim {
             Claim::ReplicationCost | Claim::CpuCost => is_normal && is_closed,
             Claim::CpuLimitHelps => is_normal && group.config().replicas <= MAX_LIMITED_REPLICAS,
             Claim::ActorDesign => is_overload && is_closed && !group.has_faults(),
-            Claim::PerceivedLatency => {
-                let is_about_requests = group.leading_metric() == group.load_metric();
-                is_normal && is_about_requests && (is_closed || group.keeps_up())
-            }
-            // Only a single client never queues.
-            Claim::LatencyCause => is_normal && is_closed && group.config().clients == 1,
             Claim::FailoverTime => {
                 !is_overload
                     && !group.is_overloaded()

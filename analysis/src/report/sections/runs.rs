@@ -5,7 +5,7 @@ use telegraft_formats::results::cause::Cause;
 
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
-use crate::input::run::{Run, non_default_values};
+use crate::input::run::{Run, Steadiness, non_default_values};
 use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
@@ -97,15 +97,22 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             .any(|cause| matches!(cause, Cause::Host(_)));
         cells.extend([busy, stolen.marked_if(has_steal)]);
         cells.push(bottleneck(run));
-        let is_judged = row.steady.is_known() || run.is_unsteady();
-        let is_shown = !steady.is_empty() && (is_judged || run.is_long());
-        cells.push(Cell::text(&steady).only_if(is_shown));
+        cells.push(steady_state(run, &steady));
         table.row(cells);
     }
     if !has_measurements {
         table.rows.clear();
     }
     table.without_empty_columns()
+}
+
+fn steady_state(run: &Run, text: &str) -> Cell {
+    // The bursts of a throttled replica hide even a large ramp in a short trial.
+    if run.steadiness() == Steadiness::Steady && run.config().cpus().is_some() && !run.is_long() {
+        return Cell::text("not tested");
+    }
+    let is_judged = run.config().steady.is_known() || run.is_unsteady();
+    Cell::text(text).only_if(!text.is_empty() && (is_judged || run.is_long()))
 }
 
 fn bottleneck(run: &Run) -> Cell {

@@ -108,10 +108,6 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.figures(plots(context, |varied| varied.setting == Setting::Replicas));
-            if !are_replicas_a_setting(context) {
-                let explanation = replicas::explanation(context.subject_only());
-                section.list(explanation.map(Text::plain).into_iter().collect());
-            }
             section.table(replica_costs::table(context));
             add_table_as_answer(section, replicas::table(context));
         },

@@ -17,9 +17,6 @@ use crate::report::wording::cells::{has_many_invalid, invalid_reason_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
 
-/// With fewer clients, a slow leader would often wait for its followers.
-const MIN_CLIENTS_WITH_CPU_LIMIT: usize = 8;
-
 /// Finding the leader delays every fault a little. A longer delay than this gets a warning.
 const MAX_FAULT_DELAY_S: f64 = 0.25;
 
@@ -82,7 +79,6 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(runs.iter().filter_map(staggered_shards));
     warnings.extend(runs.iter().filter_map(uneven_shards));
     warnings.extend(no_failover(runs));
-    warnings.extend(few_clients(context));
     warnings.extend(own_program::warnings(context, audience));
     warnings.extend(delivery::undelivered_warning(context));
     warnings.extend(context.data.warnings());
@@ -101,7 +97,8 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     if tmpfs_runs > 0 {
         let runs = phrases::capitalized(&some_of(tmpfs_runs, total, "run"));
         let their = if tmpfs_runs == 1 { "its" } else { "their" };
-        warnings.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
+        warnings.push(format!(
+            "{runs} kept {their} logs in memory (tmpfs), which gives no durability."
         ));
     }
     warnings
@@ -228,30 +225,10 @@ fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
         .filter(|run| has_unplanned_election(run))
         .collect();
     let worst = affected.iter().max_by_key(|run| run.leader_changes())?;
-    let advice = match worst.config().cpus() {
-        Some(_) => audience.advice("Raise --cpus or lower --clients."),
-        None => String::new(),
-    };
     Some(format!(
-        "In {}, there was an unplanned election, so the results are not steady-state{}.{advice}",
+        "In {}, there was an unplanned election, so the results are not steady-state{}.",
         some_of(affected.len(), runs.len(), "run"),
         audience.reference(&worst.name)
-    ))
-}
-
-/// Warns of CPU limits with few clients. A follower that has not used up its quota responds at full
-/// speed, unlike a slow machine.
-fn few_clients(context: &Context<'_>) -> Option<String> {
-    let closed = context.groups.iter().filter(|group| !group.is_open());
-    let mut limited = closed
-        .map(|group| group.config())
-        .filter(|row| row.cpus().is_some() && row.replicas > 1);
-    if limited.all(|row| row.clients >= MIN_CLIENTS_WITH_CPU_LIMIT) {
-        return None;
-    }
-    Some(format!(
-        "With fewer than {MIN_CLIENTS_WITH_CPU_LIMIT} clients, CPU limits hide the wait for followers, and so understate \
-             the cost of replication."
     ))
 }
 

@@ -8,7 +8,7 @@ use std::fmt;
 use std::mem::discriminant;
 
 use super::{ArrivalModel, LatencyUs, Measurement, RunLine, RunRow, RunVerdict};
-use crate::workload::{AS_NEEDED, with_commas};
+use crate::workload::{AS_NEEDED, counted, with_commas};
 
 /// A generator thread with a higher CPU utilisation is the bottleneck.
 pub const MAX_BUSY: f64 = 0.95;
@@ -350,15 +350,15 @@ impl fmt::Display for Cause {
             Cause::Overload(overload) => return overload.fmt(f),
             Cause::Pause(seconds) => format!("this command was suspended for {up_to}{seconds:.1} s, which the measured times may include"),
             Cause::Connections(us, count) => format!("{} for the load generator's connections ({count}), which counts as latency", wait(us)),
-            Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),
-            Cause::ListenQueue(count) => format!("a listen queue overflow delayed {up_to}{count} connections by 1 s or more"),
+            Cause::Opening(us) => format!("{} for a free connection", wait(us)),
+            Cause::ListenQueue(count) => format!("a listen queue overflowed {up_to}{}", counted(count as usize, "time")),
             Cause::Generator(fraction) => format!("a load generator thread was {} busy", percent(fraction)),
             Cause::OtherPrograms(fraction) => format!("background load took {} of the CPU time", percent(fraction)),
             Cause::OverShare(excess) => format!("a replica exceeded its CPU limit by {}", percent(excess)),
             Cause::Host(fraction) => format!("CPU steal reached {}", percent(fraction)),
             Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
             Cause::FullMachine(fraction) => format!("the load generator's CPUs were {} busy", percent(fraction)),
-            Cause::Stall(fraction) => format!("the machine stalled, although its CPUs were {} idle", percent(fraction)),
+            Cause::Stall(fraction) => format!("the load generator was late, although its CPUs were {} idle", percent(fraction)),
         })
     }
 }

@@ -26,9 +26,7 @@ impl fmt::Display for FoundMax {
             Limit::Generator => format!(
                 "at least {met}: above that, the load generator could not keep up. {GENERATOR_ADVICE}"
             ),
-            Limit::Connections => {
-                format!("at least {met}: above that, the load generator had too few connections")
-            }
+            Limit::Connections => format!("at least {met}: above that, all connections were busy"),
             Limit::MaxRate => format!("at least {met}: the search stops at --max-rate"),
             Limit::MinRate => "no rate meets the SLO".to_owned(),
             Limit::Probes => format!("at least {met}: {MAX_PROBES} probes did not find the limit"),

@@ -11,7 +11,9 @@ use entry::Entry;
 pub(crate) use entry::Split;
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
+use super::dataset::{
+    Annotations, Dataset, Dimension, Distribution, Flag, MetricInfo, Reading, Row,
+};
 use crate::groups::differences::are_comparable;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
@@ -36,6 +38,8 @@ pub(crate) struct Results<'a> {
     split: Split,
     entries: Vec<Entry<'a>>,
     review: Option<Review>,
+    /// The rows that the report's warnings put in doubt.
+    distorted: Vec<Row>,
 }
 
 impl<'a> Results<'a> {
@@ -50,11 +54,18 @@ impl<'a> Results<'a> {
             split,
             entries: split.entries(context),
             review: None,
+            distorted: Vec::new(),
         }
     }
 
     pub(crate) fn with_review(mut self, review: Review) -> Self {
         self.review = Some(review);
+        self
+    }
+
+    /// Flags the values of these groups.
+    pub(crate) fn with_distorted(mut self, groups: &[&Group<'_>]) -> Self {
+        self.distorted = self.rows_of(groups);
         self
     }
 
@@ -90,7 +101,11 @@ impl Dataset for Results<'_> {
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
-        self.entries[row].read(metric)
+        let mut reading = self.entries[row].read(metric)?;
+        if reading.estimate.is_some() && self.distorted.contains(&row) {
+            reading.flags.push(Flag::Distorted);
+        }
+        Some(reading)
     }
 
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {

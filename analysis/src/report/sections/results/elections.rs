@@ -8,7 +8,7 @@ use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::input::run::Run;
-use crate::lists::{distinct, text_if};
+use crate::lists::distinct;
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
@@ -41,9 +41,6 @@ const COLUMNS: [Column; 13] = [
     Column::number("uncertainty_ms", "polling error", "ms"),
     Column::text("trials", "trials"),
 ];
-
-/// Split votes are named as a cause if the mean number of terms is higher by at least this much.
-const MIN_EXTRA_TERMS: f64 = 0.5;
 
 const SEPARATE_EXPERIMENT: &str = "\
 The write outage comes from a separate experiment under load, whose cluster and election timeout \
@@ -80,8 +77,10 @@ impl Elections<'_, '_> {
             ms if ms.is_finite() => sig3(ms),
             _ => format!("over {}", all_digits(self.limit_ms())),
         };
-        let name = text_if(self.group.config().election_min_ms.is_some(), "timeout ");
-        format!("{time} ms ({name}{})", timeout_label(self.group))
+        match self.group.config().election_min_ms {
+            Some(_) => format!("{time} ms (timeout {})", timeout_label(self.group)),
+            None => format!("{time} ms"),
+        }
     }
 
     /// Returns the mean election time of each trial, if every election had a winner.
@@ -264,9 +263,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-/// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms
-/// than those of the widest.
-pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
+/// Gives the terms per election for the narrowest and the widest range of timeouts.
+pub(crate) fn term_counts(context: &Context<'_>) -> Option<String> {
     let mut all = keep_first_directory(by_configuration(context), |elections| {
         elections.group.directory()
     });
@@ -283,18 +281,14 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     };
     let narrow = all.iter().min_by_key(width)?;
     let wide = all.iter().max_by_key(width)?;
-    let narrow_terms = narrow.mean_terms()?;
-    let wide_terms = wide.mean_terms()?;
-    let has_more_split_votes =
-        width(&narrow) < width(&wide) && narrow_terms >= wide_terms + MIN_EXTRA_TERMS;
-    if !has_more_split_votes {
+    if width(&narrow) == width(&wide) {
         return None;
     }
     Some(format!(
-        "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
-        sig3(narrow_terms),
+        "On average, an election takes {} terms with {}, and {} with {}.",
+        sig3(narrow.mean_terms()?),
         narrow.label,
-        sig3(wide_terms),
+        sig3(wide.mean_terms()?),
         wide.label
     ))
 }

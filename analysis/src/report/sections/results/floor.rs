@@ -109,7 +109,7 @@ pub(super) fn beats_bound(group: &Group<'_>, op: &Op, bound_ms: f64) -> bool {
 
 /// Returns the directories whose runs contradict a bound. All bounds of a directory rest on one
 /// timing of its disk.
-pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
+fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
     let mut rows = with_lower_bounds(context);
     rows.retain(|(group, bound_ms)| beats_bound(group, SEND, *bound_ms));
     rows.iter().map(|(group, _)| group.directory()).collect()

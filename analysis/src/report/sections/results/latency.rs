@@ -12,6 +12,7 @@ use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::listed;
 use crate::number::{Number, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::sections::disturbed::{self, DISTORTED};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
@@ -196,8 +197,8 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
     table
 }
 
-/// Counts the groups in which the load generator's own delay was a large part of the p99. Response
-/// times include this delay.
+/// Counts the open loops whose schedule lag was a large part of the p99. Their response times
+/// include this lag.
 pub(crate) fn count_with_late_generator(groups: &[&Group<'_>]) -> usize {
     groups
         .iter()
@@ -205,17 +206,16 @@ pub(crate) fn count_with_late_generator(groups: &[&Group<'_>]) -> usize {
         .count()
 }
 
-/// Whether the load generator's delay exceeded a quarter of the p99 in most trials.
+/// Whether an open loop's schedule lag exceeded a quarter of the p99 in most trials.
 fn has_late_generator(group: &Group<'_>) -> bool {
     let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), P99) else {
         return false;
     };
     let late = group.per_trial(|run| {
-        let rows = run.rows.iter();
-        let delays = rows.map(|row| row.schedule_lag_p99_us.max(row.generator_delay_p99_us));
-        delays.max()?.filter(|us| *us > p99_us / 4)
+        let lags = run.rows.iter().map(|row| row.schedule_lag_p99_us);
+        lags.max()?.filter(|us| *us > p99_us / 4)
     });
-    late.len() * 2 > group.valid_runs.len()
+    group.is_open() && late.len() * 2 > group.valid_runs.len()
 }
 
 /// Returns a note if the load generator was late in any of the groups.
@@ -315,21 +315,30 @@ fn implied_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
     implied
 }
 
-/// Calls `phrase` with the name and the value of each percentile that the tables show. Returns
-/// `None` if none is known.
+/// Calls `phrase` with the name and the value of each percentile that the tables show. A value that
+/// may be distorted comes with its CI. Returns `None` if none is known.
 fn percentiles(
     context: &Context<'_>,
     group: &Group<'_>,
     phrase: fn(&str, &str) -> String,
 ) -> Option<Vec<String>> {
-    let pooled = group.latencies(main_op(group), "")?;
-    let shown = context.data.percentiles_or(&[P50, P99]).into_iter();
-    let known = shown.filter_map(|percentile| match pooled.at(percentile) {
-        LatencyUs::Known(us) => Some(phrase(&percentile.name(), &format!("{} ms", sig3(ms(us))))),
-        LatencyUs::BeyondTimeout => Some(phrase(&percentile.name(), "above the timeout")),
-        LatencyUs::None => None,
-    });
-    let times: Vec<String> = known.collect();
+    let op = main_op(group);
+    let pooled = group.latencies(op, "")?;
+    let is_distorted = disturbed::distorted(context).contains(&group);
+    let mut times = Vec::new();
+    for percentile in context.data.percentiles_or(&[P50, P99]) {
+        let time = match pooled.at(percentile) {
+            LatencyUs::Known(us) => format!("{} ms", sig3(ms(us))),
+            LatencyUs::BeyondTimeout => "above the timeout".to_owned(),
+            LatencyUs::None => continue,
+        };
+        let mut text = phrase(&percentile.name(), &time);
+        let [_, interval] = cells::measurement(&group.measure(op, Metric::Response(percentile)));
+        if is_distorted && interval != Cell::Unknown {
+            text += &format!(" (95 % CI {})", interval.shown());
+        }
+        times.push(text);
+    }
     if times.is_empty() {
         return None;
     }
@@ -359,6 +368,9 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     let mut shown = context.data.percentiles_or(&[P99]).into_iter();
     if let Some(percentile) = shown.find(|percentile| pooled.has_few_samples(*percentile)) {
         parts.push(format!("too few samples for a {}", percentile.name()));
+    }
+    if disturbed::distorted(context).contains(&group) {
+        parts.push(DISTORTED.to_owned());
     }
     Some(parts.join(", "))
 }

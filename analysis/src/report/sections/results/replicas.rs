@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::sharing;
@@ -15,12 +14,9 @@ use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, kind_of_trials};
 use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
-
-const UNDERSTATED: &str = "CPU limits may understate the drop";
 
 const COLUMNS: [Column; 4] = [
     Column::text("workload", "workload"),
@@ -152,7 +148,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let Some(others) = finding_across_loads(context, main) {
         first = format!("{first} {others}");
     }
-    Some(first + &cpu_remarks(context, &curves, CpuLimitComparison::new(&curves)))
+    Some(first + &cpu_remarks(context, &curves, effect_under_cpu_limit(&curves)))
 }
 
 /// Returns what [`answer`] says beyond the table of costs.
@@ -175,11 +171,10 @@ pub(crate) fn is_answer_on_main_group(context: &Context<'_>) -> bool {
 fn cpu_remarks(
     context: &Context<'_>,
     curves: &[Vec<&Group<'_>>],
-    limited: Option<CpuLimitComparison<'_>>,
+    limited_effect: Option<String>,
 ) -> String {
     let clauses = present([
-        limited.map(CpuLimitComparison::effect),
-        understatement(curves).map(|_| UNDERSTATED.to_owned()),
+        limited_effect,
         curves
             .first()
             .and_then(|sizes| sharing::contention(context, sizes))
@@ -280,125 +275,29 @@ pub(crate) fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) 
     ))
 }
 
-/// Says how much of the loss comes from CPU contention, and why CPU limits may understate the loss.
-pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
-    let curves = curves(context);
-    if !Claim::CpuCost.is_allowed(context, curves.first()?.last()?) {
-        return None;
-    }
-    let cause = CpuLimitComparison::new(&curves).and_then(CpuLimitComparison::cause);
-    let understatement_note = understatement(&curves).and_then(Understatement::reason);
-    let sentences = cause.into_iter().chain(understatement_note);
-    sentences.reduce(|first, next| format!("{first} {next}"))
-}
-
 fn sentence(clause: &str) -> String {
     phrases::capitalized(clause) + "."
 }
 
-/// The largest cluster that was measured both with and without CPU limits.
-#[derive(Clone, Copy)]
-struct CpuLimitComparison<'a> {
-    row: &'a RunLine,
-    /// Its throughput relative to that of the smallest cluster.
-    without_limits: Difference,
-    with_limits: Difference,
-}
-
-impl<'a> CpuLimitComparison<'a> {
-    fn new(curves: &[Vec<&Group<'a>>]) -> Option<Self> {
-        let [limited, main] = curves else {
-            return None;
-        };
-        let twin = |unlimited: &Group<'_>| {
-            let mut limited = limited.iter();
-            limited.find(|group| group.config().replicas == unlimited.config().replicas)
-        };
-        let largest = main[1..].iter().rfind(|group| twin(group).is_some())?;
-        let ratio = |large, small| difference(large, small, main_op(largest), Metric::OkPerS);
-        Some(CpuLimitComparison {
-            row: twin(largest)?.config(),
-            without_limits: ratio(largest, main[0])?,
-            with_limits: ratio(twin(largest)?, twin(main[0])?)?,
-        })
-    }
-
-    /// For example `at 0.1 CPU per replica, throughput is 26 % lower with 5`.
-    fn effect(self) -> String {
-        let size_phrase = format!(" with {}", self.row.replicas);
-        format!(
-            "at {} CPU per replica, throughput is {}{}",
-            Setting::Cpus.amount(self.row),
-            phrases::lower_or_higher(self.with_limits, PER_SECOND, &size_phrase),
-            phrases::caveat_clause(&[self.with_limits])
-        )
-    }
-
-    /// Estimates the part of the drop that CPU contention causes.
-    fn cause(self) -> Option<String> {
-        let limited = self.with_limits.ratio.interval?;
-        let unlimited = self.without_limits.ratio.interval?;
-        if unlimited.high >= limited.low.min(1.0) {
-            return Some("These trials do not show that CPU contention causes a drop.".to_owned());
-        }
-        // Round first, so that the result matches what readers get from the printed values.
-        let [total_drop, limited_drop] = [self.without_limits, self.with_limits]
-            .map(|change| ((1.0 - change.ratio.value).max(0.0) * 100.0).round());
-        Some(format!(
-            "CPU contention causes an estimated {} percentage points of the {total_drop} % drop with {} replicas.",
-            total_drop - limited_drop,
-            self.row.replicas
-        ))
-    }
-}
-
-/// Why CPU limits may understate the loss of the largest cluster. Throttling costs each leader
-/// about the same CPU time, which narrows the gap in throughput.
-#[derive(Clone, Copy)]
-enum Understatement {
-    /// The leader's CPU time per operation without limits suggests this loss.
-    Suggested { percent: f64, replicas: usize },
-    /// The leader's CPU time without limits was not measured.
-    Unchecked,
-}
-
-impl Understatement {
-    fn reason(self) -> Option<String> {
-        let Understatement::Suggested { percent, replicas } = self else {
-            return None;
-        };
-        Some(format!(
-            "In the runs without CPU limits, the leader's CPU time per operation suggests a throughput drop of {percent} % with \
-             {replicas} replicas, more than was measured under CPU limits."
-        ))
-    }
-}
-
-fn understatement(curves: &[Vec<&Group<'_>>]) -> Option<Understatement> {
-    let limited = curves
-        .first()
-        .filter(|curve| curve[0].config().cpus().is_some() && !curve[0].is_open())?;
-    let unlimited_us = |twin: &Group<'_>| {
-        let mut unlimited = curves.get(1)?.iter();
-        sharing::leader_cpu_us_per_op(
-            unlimited.find(|group| group.config().replicas == twin.config().replicas)?,
-        )
+/// Compares the largest cluster that was measured both with and without CPU limits with the
+/// smallest: `at 0.1 CPU per replica, throughput is 26 % lower with 5`.
+fn effect_under_cpu_limit(curves: &[Vec<&Group<'_>>]) -> Option<String> {
+    let [limited, main] = curves else {
+        return None;
     };
-    let mut larger = limited[1..].iter().rev();
-    let Some((largest, expected)) =
-        larger.find_map(|group| Some((group, unlimited_us(limited[0])? / unlimited_us(group)?)))
-    else {
-        return Some(Understatement::Unchecked);
+    let twin = |unlimited: &Group<'_>| {
+        let mut limited = limited.iter();
+        limited.find(|group| group.config().replicas == unlimited.config().replicas)
     };
-    let measured = difference(largest, limited[0], main_op(largest), Metric::OkPerS)?;
-    let [measured_percent, percent] =
-        [measured.ratio.value, expected].map(|ratio| ((1.0 - ratio) * 100.0).round());
-    let replicas = largest.config().replicas;
-    if percent > measured_percent.max(0.0) {
-        Some(Understatement::Suggested { percent, replicas })
-    } else {
-        None
-    }
+    let largest = main[1..].iter().rev().find_map(|group| twin(group))?;
+    let change = difference(largest, twin(main[0])?, main_op(largest), Metric::OkPerS)?;
+    let size_phrase = format!(" with {}", largest.config().replicas);
+    Some(format!(
+        "at {} CPU per replica, throughput is {}{}",
+        Setting::Cpus.amount(largest.config()),
+        phrases::lower_or_higher(change, PER_SECOND, &size_phrase),
+        phrases::caveat_clause(&[change])
+    ))
 }
 
 /// Gives the replication cost without CPU limits, or says that the replicas competed for CPU.
@@ -415,10 +314,7 @@ pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
             phrases::caveat_clause(&ratios)
         ))
     });
-    let understatement_note = understatement(&curves)
-        .map(|evidence| evidence.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
     let sentences = [
-        understatement_note,
         sharing::contention(context, curves.first()?).map(sentence),
         unlimited_effect,
     ]

@@ -18,7 +18,7 @@ use crate::report::wording::phrases::{
 const MAX_WORKLOADS: usize = 2;
 
 const CAPTION: &str = "\
-Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to the same server \
+Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to Telegraft's server \
 without consensus, under the same load. Open loops have a given rate, and so no ceiling.";
 
 const COLUMNS: [Column; 11] = [

@@ -60,7 +60,7 @@ impl Fact {
     }
 }
 
-const CEILING: &str = "throughput of the same HTTP server without consensus or a log";
+const CEILING: &str = "throughput of Telegraft's HTTP server without consensus or a log";
 
 const DELIVERY: &str =
     "time from a send until a room member receives it; other latencies are per request";

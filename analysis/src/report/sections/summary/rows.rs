@@ -13,6 +13,7 @@ use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, join_non_empty, text_if};
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
+use crate::report::sections::disturbed::{self, DISTORTED};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
@@ -256,6 +257,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let needs_directory = groups
         .iter()
         .any(|group| is_repeated_in_other_directory(group, &groups));
+    let distorted = disturbed::distorted(context);
     let row = |&group: &&Group<'_>| {
         let op = main_op(group);
         let shown = context.data.percentiles_or(&[P50, P99]);
@@ -290,19 +292,21 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             directory: needs_directory.then(|| context.source(group).name.clone()),
             is_main: main.contains(&group),
             interrupted: Interrupted::from_group(group, &shown),
-            remark: remark(group),
+            remark: remark(group, distorted.contains(&group)),
         }
     };
     groups.iter().map(row).collect()
 }
 
-/// Marks a row that was overloaded, or whose results come from only a part of its trials.
-fn remark(group: &Group<'_>) -> Cell {
+/// Marks a row that was overloaded or disturbed, or whose results come from only a part of its
+/// trials.
+fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
     let valid = format!("{}/{} valid", group.valid_runs.len(), group.runs.len());
     let is_partial = cells::has_many_invalid(group) && group.runs.len() > 1;
     let parts = [
         text_if(group.is_overloaded(), "overloaded"),
         text_if(is_partial, valid),
+        text_if(is_distorted && !group.valid_runs.is_empty(), DISTORTED),
     ];
     let text = join_non_empty(parts, ", ");
     Cell::text(&text).marked().only_if(!text.is_empty())

@@ -10,11 +10,9 @@ use super::{
 };
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
-use crate::groups::limit::has_saturated_cpus;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
 use crate::lists::{listed, text_if};
-use crate::number::times;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::Figure;
@@ -51,12 +49,17 @@ const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
 };
 const COMMIT_TIME: NamedMetric = NamedMetric {
     name: "the mean time from proposal to commit",
-    measure: RunMetric::Stage("commit"),
+    measure: RunMetric::Stages(&["commit"]),
     unit: "ms",
 };
 const MAILBOX_WAIT: NamedMetric = NamedMetric {
     name: "a send's mean wait in the mailbox",
-    measure: RunMetric::Stage("queue"),
+    measure: RunMetric::Stages(&["queue"]),
+    unit: "ms",
+};
+const WAIT_AND_COMMIT: NamedMetric = NamedMetric {
+    name: "that wait plus the time to commit",
+    measure: RunMetric::Stages(&["queue", "commit"]),
     unit: "ms",
 };
 
@@ -197,7 +200,7 @@ impl<'c, 'a> Control<'c, 'a> {
         match measure {
             RunMetric::Throughput => client_difference(Metric::OkPerS),
             RunMetric::P99 => client_difference(Metric::P99),
-            RunMetric::OfActor(_) | RunMetric::Stage(_) => {
+            RunMetric::OfActor(_) | RunMetric::Stages(_) => {
                 let sides = [self.with, self.without].map(means);
                 SharedTrials::new([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
             }
@@ -233,34 +236,19 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
-    /// Returns the name of the batching hypothesis, and a sentence that splits the gain between
-    /// batching itself and the shared fsync.
+    /// Returns the name of the batching hypothesis, and a sentence on the same control without
+    /// fsync.
     fn batching_breakdown(&self, context: &'c Context<'a>) -> (&'static str, String) {
-        let gain = |control: &Self| Some(control.difference(RunMetric::Throughput)?.ratio.value);
-        if let Some(unsynced) = self.unsynced(context)
-            && let Some(batch_gain) = gain(&unsynced)
-            && let Some(rates) = unsynced.clause(THROUGHPUT)
-            && let Some(total_gain) = gain(self)
-        {
-            let fsync_gain = total_gain / batch_gain;
-            let [batch_factor, fsync_factor] = [batch_gain, fsync_gain].map(times);
-            let text = format!(
-                " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {batch_factor}, and the \
-                     shared fsync a further factor of {fsync_factor}."
-            );
-            let name = if fsync_gain > batch_gain {
-                "group commit"
-            } else {
-                "batching"
-            };
-            (name, text)
-        } else if self.has_fsync() {
-            let text =
-                " No run here separates the effect of batching from that of the shared fsync.";
-            ("group commit", text.to_owned())
-        } else {
-            ("batching", String::new())
+        if !self.has_fsync() {
+            return ("batching", String::new());
         }
+        let unsynced = self.unsynced(context);
+        let text = match unsynced.and_then(|control| control.clause(THROUGHPUT)) {
+            Some(rates) => format!(" With fsync off in both configurations, {rates}."),
+            None => " No run here separates the effect of batching from that of the shared fsync."
+                .to_owned(),
+        };
+        ("group commit", text)
     }
 
     /// Gives the waits that the order of the mailbox can change, apart from the deciding metric.
@@ -269,13 +257,29 @@ impl<'c, 'a> Control<'c, 'a> {
         let sentence = |metric| Some(format!(" {}.", phrases::capitalized(&self.clause(metric)?)));
         let mut text = text_if(throughput_decides, sentence(COMMIT_TIME)?);
         text += &sentence(MAILBOX_WAIT)?;
-        if let Some(heartbeat) = sentence(HEARTBEAT_DELAY) {
-            text += &heartbeat;
-            if has_saturated_cpus(&self.with.valid_runs) {
-                text += " The CPUs were saturated, so that delay includes the replicas' waits for a CPU, which no mailbox order removes.";
-            }
+        text.extend(sentence(WAIT_AND_COMMIT));
+        if !throughput_decides {
+            text.extend(sentence(THROUGHPUT));
         }
+        text.extend(sentence(HEARTBEAT_DELAY));
         Some(text)
+    }
+
+    /// Returns a clause on what the priority mailbox's faster commits cost. It may be empty.
+    fn moved_wait(&self) -> &'static str {
+        let outcome = |metric: NamedMetric| Some(self.difference(metric.measure)?.verdict());
+        // In a closed loop, equal throughput means an equal mean response time.
+        let has_no_gain = is_unchanged(self.difference(THROUGHPUT.measure))
+            && outcome(WAIT_AND_COMMIT) != Some(stats::Verdict::Faster);
+        if self.choice != DesignChoice::Lanes
+            || outcome(MAILBOX_WAIT) != Some(stats::Verdict::Slower)
+        {
+            ""
+        } else if has_no_gain {
+            ", but the wait only moves into the mailbox, so clients gain nothing here"
+        } else {
+            ", but sends wait longer to be proposed"
+        }
     }
 
     /// Judges the design choice by the metric that it should improve. Lower throughput always
@@ -307,22 +311,16 @@ impl<'c, 'a> Control<'c, 'a> {
             RunMetric::Throughput => ["raises", "lowers"],
             _ => ["lowers", "raises"],
         };
-        let significance = self
-            .difference(measure)
-            .map(|difference| difference.change());
-        let has_moved_wait = self.choice == DesignChoice::Lanes
-            && outcome(MAILBOX_WAIT.measure) == Some(stats::Verdict::Slower);
-        let cost = text_if(has_moved_wait, ", but sends wait longer to be proposed");
         let (outcome, judgement) = match outcome(measure) {
             Some(stats::Verdict::Faster) => (
                 "hypothesis is supported",
-                format!("{name} {better} {metric}{cost}"),
+                format!("{name} {better} {metric}{}", self.moved_wait()),
             ),
             Some(stats::Verdict::Slower) => (
                 "hypothesis is contradicted",
                 format!("{name} {worse} {metric}"),
             ),
-            _ if matches!(significance, Some(Change::Small(_) | Change::Negligible(_))) => (
+            _ if is_unchanged(self.difference(measure)) => (
                 "hypothesis is not supported",
                 format!(
                     "{name} {}",
@@ -377,7 +375,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 nonzero(BATCH)?
             ),
             DesignChoice::SmallMailbox if is_slower => format!(
-                "A small mailbox sheds no load here, because rejected clients retry: the leader rejects {} requests/s.{}",
+                "With a small mailbox, the leader rejects {} requests/s.{}",
                 nonzero(REJECTIONS)?,
                 self.quicker_heartbeats().unwrap_or_default()
             ),
@@ -385,7 +383,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 if is_undecided && [self.with, self.without].map(elections) == [0, 0] =>
             {
                 format!(
-                    "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
+                    "In FIFO order, heartbeat delay is {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
                     rounded_value(self.without, HEARTBEAT)?
                 )
             }
@@ -399,7 +397,7 @@ impl<'c, 'a> Control<'c, 'a> {
             return None;
         }
         let clause = self.clause(HEARTBEAT_DELAY)?;
-        Some(format!(" It does keep the queue short: {clause}."))
+        Some(format!(" That keeps the queue short: {clause}."))
     }
 
     /// Counts the elections with the priority mailbox and with FIFO. Late heartbeats may cause
@@ -410,6 +408,12 @@ impl<'c, 'a> Control<'c, 'a> {
             [lanes, fifo] => format!(" Elections: {lanes} with priorities, {fifo} with FIFO."),
         }
     }
+}
+
+/// Whether the trials rule out a large change, and show no small one.
+fn is_unchanged(difference: Option<Difference>) -> bool {
+    let change = difference.map(|difference| difference.change());
+    matches!(change, Some(Change::Small(_) | Change::Negligible(_)))
 }
 
 /// Returns the verdict on each design choice that has a control.

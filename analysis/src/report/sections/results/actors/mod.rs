@@ -83,8 +83,8 @@ const PAPER_COLUMNS: [Column; 10] = [
 enum RunMetric {
     /// A metric of the consensus actor. A group's value is the mean of its trials.
     OfActor(fn(&ActorMetrics) -> Option<f64>),
-    /// The mean time of a write in this stage of `stages.csv`, averaged over trials likewise.
-    Stage(&'static str),
+    /// The mean time of a write in these stages of `stages.csv`, averaged over trials likewise.
+    Stages(&'static [&'static str]),
     Throughput,
     P99,
 }
@@ -103,7 +103,9 @@ impl RunMetric {
     fn value(self, run: &Run, group: &Group<'_>) -> Option<f64> {
         match self {
             RunMetric::OfActor(read) => read(&run.cluster.as_ref()?.actor),
-            RunMetric::Stage(stage) => stages::mean_ms(&[run], stage),
+            RunMetric::Stages(names) => {
+                names.iter().map(|name| stages::mean_ms(&[run], name)).sum()
+            }
             RunMetric::Throughput => Some(run.ok_per_s()),
             RunMetric::P99 => Some(Metric::P99.trial_value(run, main_op(group))?.known()? / 1e3),
         }
@@ -113,7 +115,7 @@ impl RunMetric {
 /// Returns the value over all trials.
 fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
-        RunMetric::OfActor(_) | RunMetric::Stage(_) => mean(&measure.by_trial(group)),
+        RunMetric::OfActor(_) | RunMetric::Stages(_) => mean(&measure.by_trial(group)),
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
         RunMetric::P99 => Some(group.pooled(main_op(group), Metric::P99).known()?.value / 1e3),
     }
