@@ -1,39 +1,47 @@
-//! What `/proc` says about a process: its processor time, memory, reads and signals.
+//! What the kernel says about a process: its processor time, memory, reads and signals.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
+use std::time::Duration;
 
+use nix::time::ClockId;
 use rustix::process::Signal;
 
 /// Clock ticks per second in `/proc/<pid>/stat`. This is a part of the kernel's interface and does not
 /// depend on the kernel's own tick. It is 100 on all architectures that Telegraft supports.
 const TICKS_PER_SECOND: f64 = 100.0;
-/// `utime` and `stime` in `/proc/<pid>/stat`. Index 0 is `state`, the third field of the file.
-const OWN_TIMES: [usize; 2] = [11, 12];
-/// The same fields, together with those of reaped children: `cutime` and `cstime`.
-const ALL_TIMES: [usize; 4] = [11, 12, 13, 14];
-/// `cutime` and `cstime` alone.
+/// `cutime` and `cstime` in `/proc/<pid>/stat`: the time of reaped children. Index 0 is `state`, the third field of the file.
 const CHILDREN_TIMES: [usize; 2] = [13, 14];
 /// `pgrp`.
 const GROUP: usize = 2;
 /// `num_threads`.
 const THREADS: usize = 17;
+/// The kernel's highest process id.
+const MAX_PID: u32 = 1 << 22;
 
 /// Returns the processor time that all threads of a process have used since its start, in seconds. It
-/// includes user and system time, in steps of 10 ms.
+/// includes user and system time. It comes from the process's CPU clock, because `/proc` has steps of 10 ms.
 ///
 /// # Errors
-/// There is no such process, or no `/proc`.
+/// There is no such process.
 pub fn cpu_seconds(pid: u32) -> io::Result<f64> {
-    seconds_in(&stat_fields(pid)?, &OWN_TIMES).ok_or_else(|| unreadable(pid, "stat"))
+    Ok(Duration::from(cpu_clock(pid)?.now()?).as_secs_f64())
+}
+
+pub(crate) fn cpu_clock(pid: u32) -> nix::Result<ClockId> {
+    // A clock's id has only 29 bits for the process, and 0 means the caller.
+    if !(1..=MAX_PID).contains(&pid) {
+        return Err(nix::Error::ESRCH);
+    }
+    ClockId::pid_cpu_clock_id(nix::unistd::Pid::from_raw(pid.cast_signed()))
 }
 
 /// Returns the processor time of each process group, in seconds. It includes children that have ended.
 pub(crate) fn cpu_seconds_by_group() -> BTreeMap<u32, f64> {
     let mut groups = BTreeMap::new();
-    for (_, group, fields) in processes() {
-        *groups.entry(group).or_default() += seconds_in(&fields, &ALL_TIMES).unwrap_or(0.0);
+    for (pid, group, children_s) in children_seconds() {
+        *groups.entry(group).or_default() += cpu_seconds(pid).unwrap_or(0.0) + children_s;
     }
     groups
 }
@@ -176,7 +184,6 @@ mod tests {
 
     #[test]
     fn a_missing_process_is_an_error() {
-        // The kernel's highest process id is 2^22.
         assert!(cpu_seconds(u32::MAX).is_err());
         assert!(anonymous_memory_bytes(u32::MAX).is_err());
     }

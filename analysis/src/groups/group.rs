@@ -10,9 +10,9 @@ use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
-use super::id;
 use super::metric::{Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
+use super::{cpu, id};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, ascending, missed, recorded_percentile, sum};
@@ -201,6 +201,9 @@ impl<'a> Group<'a> {
     pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Rc<PooledValue> {
         let mut cache = self.cache.pooled_values.borrow_mut();
         let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
+            if !cpu::is_resolved(&self.valid_runs, |run| metric.cpu_time(run)) {
+                return Rc::new(PooledValue::Missing);
+            }
             let trials = self.per_trial(|run| metric.trial_value(run, op));
             let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
             // Without histograms, use the median trial's percentile, as `Pooled::at` does, so that

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::cause::{Cause, SCARCE, processors_used};
-use telegraft_formats::results::{RunVerdict, SettingValue};
+use telegraft_formats::results::cause::{Cause, SCARCE, is_load_unjudged, processors_used};
+use telegraft_formats::results::{ReadConsistency, RunVerdict, SettingValue};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::systems::Promise;
 
 use crate::groups::settings::CLOSED;
 use crate::input::hosts;
@@ -49,7 +48,8 @@ pub(crate) enum Limit {
     Connections,
     /// No resource was saturated, or the run served all of its offered load.
     Nothing,
-    /// The run had simulated delays whose part in the latency is not measured.
+    /// The run had simulated delays whose part in the latency is not measured, or it was an open
+    /// loop that was not tested for overload.
     Undetermined,
 }
 
@@ -58,6 +58,9 @@ pub(crate) enum Limit {
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.config();
     let cpu_used = processors_used(row)?;
+    if is_load_unjudged(run.line()) {
+        return Some(Limit::Undetermined);
+    }
     let mut cpu_bottleneck = (Resource::Processor, cpu_used);
     let mut is_behind = false;
     for cause in run.causes() {
@@ -81,7 +84,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         return Some(Limit::Nothing);
     }
     let network = network_fraction(run);
-    let disk = quorum_disk(run).map_or(0.0, |disk| disk.utilization);
+    let disk = quorum_disk(run).map(|disk| disk.utilization);
     // A throttled replica seems to wait for its disk, so check the CPU limit first.
     let (resource, utilization) = if let Some(used) = cpu_limit_used(run)
         && used >= SCARCE
@@ -89,7 +92,9 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         (Resource::CpuLimit, used)
     } else if network >= NETWORK_THRESHOLD {
         (Resource::Network, network)
-    } else if disk >= DISK_THRESHOLD {
+    } else if let Some(disk) = disk
+        && disk >= DISK_THRESHOLD
+    {
         (Resource::Disk, disk)
     } else if has_unmeasured_delays(run) {
         // Busy CPUs prove nothing if the replicas may have waited for the network.
@@ -97,7 +102,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     } else if cpu_used >= SCARCE {
         cpu_bottleneck
     } else {
-        let is_disk_use_known = is_null_system(row) || row.promises().has(Promise::Metrics);
+        let is_disk_use_known = is_null_system(row) || disk.is_some();
         return if is_disk_use_known {
             Some(Limit::Nothing)
         } else {
@@ -110,7 +115,8 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
 /// Whether the run had simulated delays that [`network_fraction`] does not count.
 fn has_unmeasured_delays(run: &Run) -> bool {
     let row = run.config();
-    row.bandwidth_bytes_per_s.is_some()
+    (peer_rtt_us(run) > 0.0 && !waits_for_peers(run))
+        || row.bandwidth_bytes_per_s.is_some()
         || row.places().is_some()
         || Setting::Loss.differs_from_default(row)
         || Setting::Jitter.differs_from_default(row)
@@ -134,10 +140,10 @@ fn cpu_limit_used(run: &Run) -> Option<f64> {
     let leader = run
         .cluster
         .as_ref()
-        .and_then(|cluster| cluster.leader_cores);
+        .and_then(|cluster| cluster.leader_cpu_s.per_s());
     let mean = row.cluster_cpu_cores / row.replicas.max(1) as f64;
     let used_cores = match leader {
-        Some(cores) => cores.per_s().max(mean),
+        Some(cores) => cores.max(mean),
         None => mean,
     };
     Some(used_cores / row.cpus()?)
@@ -170,17 +176,19 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
 
 struct DiskUse {
     replica: u64,
-    /// The fraction of the run that the replica spent in fsync.
+    /// The fraction of its scraped time that the replica spent in fsync.
     utilization: f64,
 }
 
 /// Returns the disk that completes a majority, counted from the busiest one.
 fn quorum_disk(run: &Run) -> Option<DiskUse> {
     let row = run.config();
+    let replicas = &run.cluster.as_ref()?.replicas;
     let mut utilization_by_replica: BTreeMap<u64, f64> = BTreeMap::new();
     for stage in run.stages.iter().filter(|stage| stage.stage == "log_sync") {
         let busy_us = stage.count as f64 * stage.mean_us.unwrap_or(0.0);
-        *utilization_by_replica.entry(stage.replica).or_default() += busy_us / 1e6 / row.duration_s;
+        let scraped_s = replicas.get(&stage.replica)?.scraped_s;
+        *utilization_by_replica.entry(stage.replica).or_default() += busy_us / 1e6 / scraped_s;
     }
     let mut disks: Vec<DiskUse> = utilization_by_replica
         .into_iter()
@@ -194,46 +202,121 @@ fn quorum_disk(run: &Run) -> Option<DiskUse> {
 }
 
 /// Returns the fraction of a send's response time that is spent in round trips, both simulated
-/// ones and real ones between hosts.
+/// ones and real ones between hosts. Without sends, it is that of all operations.
 fn network_fraction(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;
     };
-    let has_peers = row.replicas > 1;
-    let peer_rtt_us = if has_peers {
-        row.rtt_us.unwrap_or(0)
-    } else {
-        0
-    };
-    let simulated_rtt_us = peer_rtt_us + row.client_rtt_us.unwrap_or(0);
-    let round_trips_us =
-        simulated_rtt_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
+    let mut round_trips_us = row.client_rtt_us.unwrap_or(0) as f64;
+    if waits_for_peers(run) {
+        round_trips_us += peer_rtt_us(run);
+    }
     row.response_mean_us
         .map_or(0.0, |mean_us| round_trips_us / mean_us.max(1.0))
 }
 
+/// Returns the simulated RTT between the replicas, plus a write's network time on real hosts.
+fn peer_rtt_us(run: &Run) -> f64 {
+    let row = run.config();
+    let simulated_us = if row.replicas > 1 {
+        row.rtt_us.unwrap_or(0)
+    } else {
+        0
+    };
+    simulated_us as f64 + run.write_path.map_or(0.0, |path| path.network_us)
+}
+
+/// Whether the operations of [`network_fraction`] wait for a majority. Local reads and reads by a
+/// lease do not.
+fn waits_for_peers(run: &Run) -> bool {
+    run.row(SEND).is_some() || run.config().consistency == ReadConsistency::Linearizable
+}
+
 #[cfg(test)]
 mod tests {
-    use telegraft_formats::results::{ArrivalModel, GeneratorRow, LatencyUs, RunRow};
-    use telegraft_formats::systems::Promises;
+    use telegraft_formats::results::{
+        ArrivalModel, ClusterLine, ClusterRow, GeneratorRow, LatencyUs, RunRow, StageRow,
+    };
 
     use super::*;
+    use crate::input::cluster::RunRows;
 
     fn run(generator_busy: f64, machine_busy: f64) -> Run {
-        Run::new(vec![
+        let mut run = Run::new(vec![
             RunRow {
                 arrival: ArrivalModel::Closed.into(),
                 verdict: RunVerdict::Valid.into(),
                 duration_s: 10.0,
                 replicas: 3,
-                promises: Some(Promises::of(&[Promise::Stores, Promise::Metrics])),
                 response_mean_us: Some(100.0),
                 generator_busy: Some(generator_busy),
                 machine_busy: Some(machine_busy),
                 ..RunRow::default()
             }
             .into(),
-        ])
+        ]);
+        scrape_first_second(&mut run, 0.1);
+        run
+    }
+
+    /// Gives the run the scrapes of one second, in which each disk was busy for `fsync_s`.
+    fn scrape_first_second(run: &mut Run, fsync_s: f64) {
+        let mut rows = RunRows::default();
+        run.stages.clear();
+        for replica in 1..=3 {
+            let row = ClusterRow {
+                replica,
+                ..ClusterRow::default()
+            };
+            rows.add(replica, &ClusterLine::new(row, None), run.config());
+            run.stages.push(StageRow {
+                schema_version: 1,
+                run_id: String::new(),
+                replica,
+                stage: "log_sync".to_owned(),
+                count: 100,
+                mean_us: Some(fsync_s * 1e4),
+                p50_us: None,
+                p90_us: None,
+                p99_us: None,
+            });
+        }
+        run.cluster = Some(rows.finish(run.config()).cluster);
+    }
+
+    #[test]
+    fn the_disk_is_judged_by_the_time_that_was_scraped() {
+        let mut run = run(0.1, 0.4);
+        run.rows[0].duration_s = 1.8;
+        scrape_first_second(&mut run, 0.95);
+        assert_eq!(limit(&run), Some(Limit::By(Resource::Disk, 0.95)));
+    }
+
+    #[test]
+    fn only_linearizable_reads_are_limited_by_the_rtt_between_replicas() {
+        let limit_of = |consistency: ReadConsistency| {
+            let mut reads = run(0.1, 0.4);
+            reads.rows[0].op = ALL.clone();
+            reads.rows[0].rtt_us = Some(80);
+            reads.rows[0].consistency = consistency.into();
+            limit(&reads)
+        };
+        let network = Limit::By(Resource::Network, 0.8);
+        assert_eq!(limit_of(ReadConsistency::Linearizable), Some(network));
+        assert_eq!(limit_of(ReadConsistency::Local), Some(Limit::Undetermined));
+    }
+
+    #[test]
+    fn an_open_loop_that_fell_behind_after_a_fault_has_an_undetermined_bottleneck() {
+        let mut open = run(0.1, 0.4);
+        let row = &mut open.rows[0];
+        row.arrival = ArrivalModel::Open.into();
+        row.failover_ms = Some(20.0);
+        row.ok = 1_000;
+        row.ok_per_s = 100.0;
+        assert_eq!(limit(&open), Some(Limit::Nothing));
+        open.rows[0].ok_per_s = 59.0;
+        assert_eq!(limit(&open), Some(Limit::Undetermined));
     }
 
     /// Tests with real processes cover the other resources.
@@ -260,7 +343,7 @@ mod tests {
     #[test]
     fn without_metrics_the_disk_may_have_been_the_limit() {
         let mut idle = run(0.1, 0.4);
-        idle.rows[0].promises = Some(Promises::of(&[Promise::Stores]));
+        idle.stages.clear();
         assert_eq!(limit(&idle), None);
     }
 

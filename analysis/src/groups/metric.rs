@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use telegraft_formats::results::{ELECTION, EventKind, LatencyUs, Percentile};
+use telegraft_formats::results::{ELECTION, LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
-use crate::input::cluster::{Rate, ReplicaTotals};
 use crate::input::op::{ALL, Op, SEND, delivery};
+use crate::input::resources::Cost;
 pub(crate) use crate::input::resources::Replicas;
 use crate::input::run::{P50, P999, Run, missed, recorded_percentile, sum};
-use crate::number::mean;
 use crate::stats::{Better, Estimate, Responses, Sample};
 
 /// A metric of an operation that is compared.
@@ -26,7 +25,7 @@ pub(crate) enum Metric {
     Mean,
     /// The percentage of scheduled operations that did not succeed.
     ErrorRate,
-    /// Successful sends per second times the workload's usual message size, in bytes.
+    /// The bytes in the bodies of successful sends, per second.
     MessageBytesPerS,
     /// The CPU time of all replicas per operation of any kind, in microseconds.
     CpuPerOp,
@@ -44,7 +43,7 @@ pub(crate) enum Metric {
     MessagesPerOp,
     /// The mean CPU use, in cores.
     Cpu(Replicas),
-    /// Each replica's peak of anonymous memory, in bytes.
+    /// The peak of anonymous memory, in bytes.
     Memory(Replicas),
 }
 
@@ -146,7 +145,6 @@ impl Metric {
                 None
             }
         };
-        let per_op = |per_s: f64| quotient(per_s * seconds, run.ok_per_s() * seconds);
         match self {
             Metric::OkPerS if config.arrival != CLOSED => None,
             Metric::OkPerS | Metric::AchievedPerS => {
@@ -167,21 +165,34 @@ impl Metric {
                 )
             }
             Metric::MessageBytesPerS if op != ALL && op != SEND => None,
-            Metric::MessageBytesPerS => {
-                let sends = run.row(SEND)?;
-                let bytes_per_s = sends.ok_per_s * config.message_bytes as f64;
-                Some(TrialValue::Rate(bytes_per_s, seconds))
+            Metric::MessageBytesPerS => Some(TrialValue::Rate(run.message_bytes_per_s()?, seconds)),
+            Metric::CpuPerOp => {
+                let time = self.cpu_time(run)?;
+                quotient(time.amount * 1e6, time.operations?)
             }
-            Metric::CpuPerOp if config.cluster_cpu_cores <= 0.0 => None,
-            Metric::CpuPerOp => per_op(config.cluster_cpu_cores * 1e6),
-            Metric::FsyncsPerOp => per_op(replica_rate(run, |replica| replica.fdatasyncs)?),
+            Metric::FsyncsPerOp => {
+                let fsyncs = run.cost_per_replica(|replica| &replica.fdatasyncs, ALL)?;
+                quotient(fsyncs.amount, fsyncs.operations?)
+            }
             Metric::Outage => Some(TrialValue::Rate(run.outage()?.ms, 1.0)),
             Metric::ElectionTime => percentile(run, &ELECTION.into(), P50.into()),
             Metric::DeliveryLatency => percentile(run, &delivery(), P50.into()),
             Metric::CatchUp => Some(TrialValue::Rate(run.catch_up()?.ms, 1.0)),
-            Metric::MessagesPerOp => per_op(run.raft_messages_per_s()?),
-            Metric::Cpu(replicas) => Some(TrialValue::Rate(run.cpu_cores(replicas)?, seconds)),
+            Metric::MessagesPerOp => {
+                let messages = run.raft_messages()?;
+                quotient(messages.amount, messages.operations?)
+            }
+            Metric::Cpu(_) => Some(TrialValue::Rate(self.cpu_time(run)?.per_s(), seconds)),
             Metric::Memory(replicas) => Some(TrialValue::Rate(run.peak_bytes(replicas)?, 1.0)),
+        }
+    }
+
+    /// Returns the CPU time that the metric comes from, if it is a metric of CPU time.
+    pub(super) fn cpu_time(self, run: &Run) -> Option<Cost> {
+        match self {
+            Metric::CpuPerOp => run.cpu_time(Replicas::All),
+            Metric::Cpu(replicas) => run.cpu_time(replicas),
+            _ => None,
         }
     }
 
@@ -362,28 +373,6 @@ fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
         return TrialValue::from_latency(recorded_percentile(run.row(op)?, at));
     };
     Some(TrialValue::from_histogram(Arc::new(responses), at))
-}
-
-/// Returns a counter's growth per second, as the mean over the replicas that no fault hit. The
-/// samples of the others cover only a part of the run. Returns `None` if a rate is unknown.
-pub(crate) fn replica_rate(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
-    let faults = run
-        .events
-        .iter()
-        .filter(|row| row.event.is_fault() || row.event == EventKind::Add);
-    let faulty: Vec<u64> = faults.map(|row| row.replica).collect();
-    let replicas = run.cluster.as_ref()?.replicas.iter();
-    let scraped = replicas.filter(|(id, replica)| replica.seconds > 0 && !faulty.contains(id));
-    let mut healthy: Vec<&ReplicaTotals> = scraped.map(|(_, replica)| replica).collect();
-    // A `replace` event names only the new replica. The killed one has fewer samples.
-    if run.events.iter().any(|row| row.event == EventKind::Replace) {
-        let seconds = healthy.iter().map(|replica| replica.seconds).max()?;
-        healthy.retain(|replica| replica.seconds == seconds);
-    }
-    let rates = healthy
-        .iter()
-        .map(|replica| counter(replica).map(Rate::per_s));
-    mean(&rates.collect::<Option<Vec<f64>>>()?)
 }
 
 #[cfg(test)]

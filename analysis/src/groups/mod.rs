@@ -7,6 +7,7 @@
 //! | `id.rs` | the words that identify it for programs |
 //! | `group.rs` | the trials of one configuration |
 //! | `measurement.rs` | a cell: one metric of one configuration |
+//! | `cpu.rs` | its CPU times, if their clock resolves them |
 //! | `differences.rs` | the settings in which two configurations differ |
 //! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations differ in it |
 //! | `leading.rs` | the metric that each kind of experiment is about |
@@ -18,6 +19,7 @@
 //! | `faults.rs` | the timed faults of a run, and whether they left a quorum |
 
 pub(crate) mod causes;
+pub(crate) mod cpu;
 pub(crate) mod differences;
 pub(crate) mod faults;
 pub(crate) mod findings;

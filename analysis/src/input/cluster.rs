@@ -2,7 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole};
+use telegraft_formats::results::{ClusterLine, ReplicaRole, RunRow};
+
+use super::counter::{Counter, Interval};
+
+/// Scrapes that miss at most this many seconds still cover their run, because timers are not exact.
+const COVERAGE_TOLERANCE_S: f64 = 1e-3;
 
 /// Sums over all seconds of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -11,14 +16,27 @@ pub(crate) struct Cluster {
     pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
-    /// The number of seconds, starting at the first with a known CPU usage or message rate.
-    pub(crate) sampled_seconds: u64,
-    /// The cores that the leader of each second used.
-    pub(crate) leader_cores: Option<Rate>,
+    /// The measured time of the generator that scraped the replicas.
+    duration_s: f64,
+    /// The measured time until the last scrape. Earlier versions took none after a part of a second.
+    pub(super) scraped_s: f64,
+    /// The CPU time of the leader of each second.
+    pub(crate) leader_cpu_s: Counter,
+    /// The highest sum of the replicas' memory in one scrape.
+    pub(super) peak_bytes: Option<u64>,
+    /// The number of replicas that reported their memory in the last scrape.
+    pub(super) replicas_in_last_scrape: usize,
     /// The metrics of the leader's consensus actor.
     pub(crate) actor: ActorMetrics,
-    /// The lag of all replicas but the leader, at the end of each second.
+    /// The lag of all replicas but the leader, under load.
     pub(super) lag_samples: Vec<LagSample>,
+}
+
+impl Cluster {
+    /// Whether this much time is the whole measured time.
+    pub(super) fn covers_run(&self, seconds: f64) -> bool {
+        seconds + COVERAGE_TOLERANCE_S >= self.duration_s
+    }
 }
 
 /// How far one replica was behind the leader at one time.
@@ -36,15 +54,23 @@ pub(crate) struct LagSample {
 
 /// The metrics of the consensus actor, over the leader's seconds. Older results have none of these
 /// values.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ActorMetrics {
     /// The highest p99 of the mailbox's depth in any second.
     pub(crate) depth: Option<f64>,
-    pub(crate) batch: Option<Rate>,
-    pub(crate) refusals: Option<Rate>,
-    pub(crate) fsyncs: Option<Rate>,
+    /// The mean batch of each second.
+    batches: Vec<Batch>,
+    pub(crate) refusals: Counter,
+    pub(crate) fsyncs: Counter,
     /// The highest p99 of the heartbeats' delay in any second.
     pub(crate) heartbeat_ms: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Batch {
+    mean: f64,
+    /// Earlier versions did not record them.
+    wake_ups: Option<f64>,
 }
 
 /// The consensus actor's columns in one row of `cluster.csv`.
@@ -52,15 +78,17 @@ pub(crate) struct ActorMetrics {
 struct ActorSample {
     depth: Option<f64>,
     batch: Option<f64>,
+    wake_ups_per_s: Option<f64>,
     refusals: Option<f64>,
     heartbeat_ms: Option<f64>,
 }
 
 impl ActorSample {
-    fn from_row(row: &ClusterRow) -> ActorSample {
+    fn from_row(row: &ClusterLine) -> ActorSample {
         ActorSample {
             depth: row.mailbox_depth_p99.map(|depth| depth as f64),
             batch: row.batch_mean,
+            wake_ups_per_s: row.wake_ups_per_s(),
             refusals: row.refusals_per_s,
             heartbeat_ms: row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
         }
@@ -68,25 +96,37 @@ impl ActorSample {
 }
 
 impl ActorMetrics {
-    fn add(&mut self, sample: ActorSample) {
+    fn add(&mut self, leader: &SampleColumns) {
+        let sample = leader.actor;
+        let interval = leader.interval;
         self.depth = max_known(self.depth, sample.depth);
-        add_second(&mut self.batch, sample.batch);
-        add_second(&mut self.refusals, sample.refusals);
+        if let Some(mean) = sample.batch {
+            let wake_ups = sample.wake_ups_per_s.map(|rate| rate * interval.elapsed_s);
+            self.batches.push(Batch { mean, wake_ups });
+        }
+        self.refusals.add(interval, sample.refusals);
+        self.fsyncs.add(interval, leader.fdatasyncs);
         self.heartbeat_ms = max_known(self.heartbeat_ms, sample.heartbeat_ms);
+    }
+
+    /// Returns the mean number of messages that the actor took at a wake-up. The means of several
+    /// seconds can be combined only with their numbers of wake-ups.
+    pub(crate) fn mean_batch(&self) -> Option<f64> {
+        if let [only] = self.batches[..] {
+            return Some(only.mean);
+        }
+        let mut messages = 0.0;
+        let mut wake_ups = 0.0;
+        for batch in &self.batches {
+            messages += batch.mean * batch.wake_ups?;
+            wake_ups += batch.wake_ups?;
+        }
+        (wake_ups > 0.0).then(|| messages / wake_ups)
     }
 }
 
 fn max_known(one: Option<f64>, other: Option<f64>) -> Option<f64> {
     one.into_iter().chain(other).reduce(f64::max)
-}
-
-/// Adds the value of one second to a rate, if the value is known.
-fn add_second(rate: &mut Option<Rate>, value: Option<f64>) {
-    if let Some(value) = value {
-        let rate = rate.get_or_insert_default();
-        rate.sum += value;
-        rate.seconds += 1;
-    }
 }
 
 /// Sums over all seconds of one replica.
@@ -96,42 +136,30 @@ pub(crate) struct ReplicaTotals {
     pub(crate) seconds: u64,
     /// The number of seconds in which the replica was the leader.
     pub(crate) leader_seconds: u64,
-    /// Bytes written to its log; none if they were never known.
-    pub(crate) log_bytes: Option<Rate>,
-    /// fdatasyncs of its log; none if they were never known.
-    pub(crate) fdatasyncs: Option<Rate>,
-    /// Raft messages that it sent; none if they were never known.
-    pub(crate) raft_messages: Option<Rate>,
+    /// The measured time until its last response. Its rows of `stages.csv` cover that time.
+    pub(crate) scraped_s: f64,
+    /// Bytes written to its log.
+    pub(crate) log_bytes: Counter,
+    /// fdatasyncs of its log.
+    pub(crate) fdatasyncs: Counter,
+    /// Raft messages that it sent.
+    pub(crate) raft_messages: Counter,
     pub(crate) in_any_role: Usage,
     pub(crate) as_leader: Usage,
     pub(crate) as_follower: Usage,
 }
 
 /// The CPU and the memory of one replica over some seconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Usage {
-    pub(crate) cpu_cores: Option<Rate>,
+    pub(crate) cpu_s: Counter,
     pub(crate) peak_bytes: Option<u64>,
 }
 
 impl Usage {
     fn add(&mut self, row: &SampleColumns) {
-        add_second(&mut self.cpu_cores, row.cpu_cores);
+        self.cpu_s.add(row.interval, row.cpu_cores);
         self.peak_bytes = self.peak_bytes.max(row.anon_bytes);
-    }
-}
-
-/// A sum over the seconds with a known value, at least one.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Rate {
-    pub(crate) sum: f64,
-    pub(crate) seconds: u64,
-}
-
-impl Rate {
-    /// The mean per second.
-    pub(crate) fn per_s(self) -> f64 {
-        self.sum / self.seconds as f64
     }
 }
 
@@ -160,6 +188,9 @@ impl ReplicaSecond {
 struct SampleColumns {
     line: u64,
     replica: u64,
+    interval: Interval,
+    /// Whether the indexes were read while the load ran.
+    is_under_load: bool,
     log_bytes: Option<f64>,
     fdatasyncs: Option<f64>,
     cpu_cores: Option<f64>,
@@ -171,9 +202,9 @@ struct SampleColumns {
 }
 
 impl SampleColumns {
-    /// Returns `None` for the leader, and for a replica that did not respond.
+    /// Returns `None` for the leader, and for a replica that did not respond under load.
     fn lag_behind(&self, leader: Option<&SampleColumns>) -> Option<LagSample> {
-        if leader.is_some_and(|leader| leader.replica == self.replica) {
+        if !self.is_under_load || leader.is_some_and(|leader| leader.replica == self.replica) {
             return None;
         }
         let last_index = self.last_index?;
@@ -212,10 +243,20 @@ pub(crate) struct Duplicate {
 }
 
 impl RunRows {
-    pub(crate) fn add(&mut self, line: u64, row: &ClusterLine) {
+    pub(crate) fn add(&mut self, line: u64, row: &ClusterLine, run: &RunRow) {
+        let remaining_s = run.duration_s - f64::from(row.second);
+        let length_s = remaining_s.clamp(0.0, 1.0);
+        let is_last = remaining_s <= 1.0 + COVERAGE_TOLERANCE_S;
         self.rows.push(SampleColumns {
             line,
             replica: row.replica,
+            interval: Interval {
+                second: row.second,
+                length_s,
+                elapsed_s: row.elapsed_s().unwrap_or(length_s),
+            },
+            // The versions without `elapsed_s` read the last row's lag as the load stopped.
+            is_under_load: !is_last || row.elapsed_s().is_some(),
             log_bytes: row.log_bytes_per_s,
             fdatasyncs: row.fdatasyncs_per_s,
             cpu_cores: row.cpu_cores,
@@ -240,7 +281,7 @@ impl RunRows {
 
     /// Takes the rows and sums them up. If a replica has several rows for one second, only the
     /// first is used.
-    pub(crate) fn finish(&mut self) -> ClusterSummary {
+    pub(crate) fn finish(&mut self, run: &RunRow) -> ClusterSummary {
         let mut rows = std::mem::take(&mut self.rows);
         // The sort is stable, so the first of several rows stays first.
         rows.sort_by_key(|row| (row.state.second, row.replica));
@@ -257,16 +298,17 @@ impl RunRows {
             }
             is_duplicate
         });
-        let mut cluster = Cluster::default();
+        let mut cluster = Cluster {
+            duration_s: run.duration_s,
+            ..Cluster::default()
+        };
         let mut seconds: BTreeMap<u64, Vec<ReplicaSecond>> = BTreeMap::new();
         let mut last_leader = None;
         for second in rows.chunk_by(|one, other| one.state.second == other.state.second) {
-            let has_rates = second
-                .iter()
-                .any(|row| row.cpu_cores.is_some() || row.raft_messages.is_some());
-            if has_rates || cluster.sampled_seconds > 0 {
-                cluster.sampled_seconds += 1;
-            }
+            cluster.scraped_s = second[0].interval.end_s();
+            let memory = second.iter().filter_map(|row| row.anon_bytes);
+            cluster.replicas_in_last_scrape = memory.clone().count();
+            cluster.peak_bytes = cluster.peak_bytes.max(memory.reduce(u64::saturating_add));
             // A partitioned leader may not know its successor, which has a higher term.
             let leader = second.iter().filter(|row| row.state.leads());
             let leader = leader.max_by_key(|row| row.state.term);
@@ -276,9 +318,8 @@ impl RunRows {
                     cluster.leader_changes += 1;
                 }
                 last_leader = Some(leader_and_term);
-                cluster.actor.add(leader.actor);
-                add_second(&mut cluster.actor.fsyncs, leader.fdatasyncs);
-                add_second(&mut cluster.leader_cores, leader.cpu_cores);
+                cluster.actor.add(leader);
+                cluster.leader_cpu_s.add(leader.interval, leader.cpu_cores);
             }
             for row in second {
                 cluster.replicas.entry(row.replica).or_default().add(row);
@@ -306,12 +347,14 @@ pub(crate) struct ClusterSummary {
 
 impl ReplicaTotals {
     fn add(&mut self, row: &SampleColumns) {
-        self.seconds += u64::from(row.state.role != Some(ReplicaRole::Unreachable));
+        if row.state.role != Some(ReplicaRole::Unreachable) {
+            self.seconds += 1;
+            self.scraped_s = row.interval.end_s();
+        }
         self.leader_seconds += u64::from(row.state.leads());
-        // Each row covers one second, so its rate is also the number in that second.
-        add_second(&mut self.log_bytes, row.log_bytes);
-        add_second(&mut self.fdatasyncs, row.fdatasyncs);
-        add_second(&mut self.raft_messages, row.raft_messages);
+        self.log_bytes.add(row.interval, row.log_bytes);
+        self.fdatasyncs.add(row.interval, row.fdatasyncs);
+        self.raft_messages.add(row.interval, row.raft_messages);
         self.in_any_role.add(row);
         match row.state.role {
             Some(ReplicaRole::Leader) => self.as_leader.add(row),
@@ -323,6 +366,8 @@ impl ReplicaTotals {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::ClusterRow;
+
     use super::*;
 
     fn row(
@@ -353,6 +398,10 @@ mod tests {
     #[test]
     fn the_leader_of_a_second_is_that_of_the_latest_term() {
         let mut rows = RunRows::default();
+        let run = RunRow {
+            duration_s: 5.0,
+            ..RunRow::default()
+        };
         let given = [
             row(0, 1, "leader", 4, [100, 100]),
             row(0, 2, "follower", 4, [90, 80]),
@@ -373,9 +422,9 @@ mod tests {
                 log_bytes_per_s,
                 ..row
             };
-            rows.add(line, &ClusterLine::new(row, None));
+            rows.add(line, &ClusterLine::new(row, None), &run);
         }
-        let finished = rows.finish();
+        let finished = rows.finish(&run);
         assert!(rows.is_empty());
         assert_eq!(
             finished.duplicates,
@@ -388,15 +437,9 @@ mod tests {
         assert_eq!(finished.cluster.leader_changes, 1);
         let replica_1 = &finished.cluster.replicas[&1];
         assert_eq!((replica_1.seconds, replica_1.leader_seconds), (3, 3));
-        let rate = Rate {
-            sum: 20.0,
-            seconds: 2,
-        };
-        assert_eq!(
-            (replica_1.log_bytes, replica_1.fdatasyncs),
-            (Some(rate), None)
-        );
-        assert!((rate.per_s() - 10.0).abs() < 1e-9);
+        assert_eq!(replica_1.log_bytes.seconds.first(), Some(&(1..3)));
+        assert_eq!(replica_1.log_bytes.per_s(), Some(10.0));
+        assert_eq!(replica_1.fdatasyncs.per_s(), None);
         let replica_2 = &finished.cluster.replicas[&2];
         assert_eq!((replica_2.seconds, replica_2.leader_seconds), (4, 2));
         let samples = finished.cluster.lag_samples.iter();

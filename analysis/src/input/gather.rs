@@ -8,6 +8,7 @@ use telegraft_formats::suite::inline_workloads;
 
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};
+use crate::input::load_shape::LoadShape;
 use crate::input::read::{self, Directory};
 use crate::input::run::Run;
 use crate::input::{
@@ -133,6 +134,11 @@ impl Data {
             let mut probes = source.probes.iter();
             run.met_slo =
                 probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);
+            let mut workloads = source.workloads.iter();
+            if let Some(workload) = workloads.find(|known| known.name == run.config().workload) {
+                run.load_shape = LoadShape::new(workload, run.config());
+            }
+            run.forget_unmeasured_hosts();
             run.source = index;
             run.machine_and_build = machine_and_build;
         }

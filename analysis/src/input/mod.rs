@@ -4,11 +4,12 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `op.rs`, `cluster.rs`, `timeline.rs`, `ends.rs` | what is kept of the large files |
+//! | `op.rs`, `counter.rs`, `cluster.rs`, `timeline.rs`, `ends.rs` | what is kept of the large files |
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
+//! | `load_shape.rs` | a run's rates of bytes and of deliveries |
 //! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
@@ -24,12 +25,14 @@
 
 pub(crate) mod audit_row;
 pub(crate) mod cluster;
+pub(crate) mod counter;
 pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
 pub(crate) mod ends;
 pub(crate) mod hosts;
 mod leaders;
+mod load_shape;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;

@@ -1,6 +1,13 @@
-//! The CPU time, memory and Raft messages of a run's replicas.
+//! The CPU time, memory, log writes and Raft messages of a run's replicas.
+//!
+//! A cost takes its amount and its operations from the same seconds.
 
-use super::cluster::{Rate, ReplicaTotals, Usage};
+use telegraft_formats::results::{ArrivalModel, EventKind, Measurement};
+use telegraft_formats::settings::Setting;
+
+use super::cluster::{ReplicaTotals, Usage};
+use super::counter::Counter;
+use super::op::{ALL, Op};
 use super::run::{Run, hits_leader};
 use crate::number::mean;
 
@@ -16,52 +23,211 @@ pub(crate) enum Replicas {
     Follower,
 }
 
-impl Run {
-    pub(crate) fn cpu_cores(&self, replicas: Replicas) -> Option<f64> {
-        if replicas == Replicas::All {
-            // A system that is not scraped has only the total in `runs.csv`, where 0 means unknown.
-            let recorded = self.config().cluster_cpu_cores;
-            let total = if recorded > 0.0 { Some(recorded) } else { None };
-            // The samples miss the second in which a replica was killed.
-            if self.has_faults() && total.is_some() {
-                return total;
-            }
-            return self
-                .cluster_rate(|replica| replica.in_any_role.cpu_cores)
-                .or(total);
-        }
-        let rates = self.usages(replicas).filter_map(|usage| usage.cpu_cores);
-        let pooled = rates.reduce(|one, other| Rate {
-            sum: one.sum + other.sum,
-            seconds: one.seconds + other.seconds,
-        });
-        pooled.map(Rate::per_s)
+/// An amount of a resource, with the time in which it was used and the operations of that time.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Cost {
+    pub(crate) amount: f64,
+    pub(crate) seconds: f64,
+    /// The successful operations; none if they are not known for that time.
+    pub(crate) operations: Option<f64>,
+}
+
+impl Cost {
+    pub(crate) fn per_s(self) -> f64 {
+        self.amount / self.seconds
     }
 
-    /// Returns the leader's CPU time in the whole run. It is unknown if a fault hit the leader or
-    /// left seconds without one, because the samples then cover only a part of the operations.
-    pub(crate) fn leader_cpu_s(&self) -> Option<f64> {
-        let cluster = self.cluster.as_ref()?;
-        let cores = cluster.leader_cores?;
-        let has_gaps = self.has_faults() && cores.seconds < cluster.sampled_seconds;
-        if has_gaps || self.events.iter().any(hits_leader) {
+    /// Returns `None` unless some operation is known to have succeeded.
+    pub(crate) fn per_operation(self) -> Option<f64> {
+        let operations = self.operations.filter(|operations| *operations > 0.0)?;
+        Some(self.amount / operations)
+    }
+
+    /// Combines the costs of two replicas into their weighted mean.
+    fn pooled(self, other: Cost) -> Cost {
+        let operations = self.operations.zip(other.operations);
+        Cost {
+            amount: self.amount + other.amount,
+            seconds: self.seconds + other.seconds,
+            operations: operations.map(|(one, other)| one + other),
+        }
+    }
+}
+
+impl Run {
+    /// Returns the CPU time of replicas, in seconds.
+    pub(crate) fn cpu_time(&self, replicas: Replicas) -> Option<Cost> {
+        if replicas != Replicas::All {
+            let usages = self.usages(replicas);
+            let costs = usages.filter_map(|usage| self.cost(&usage.cpu_s, ALL));
+            return costs.reduce(Cost::pooled);
+        }
+        // For a cluster that was running already, `runs.csv` has only what the scrapes saw.
+        if self.is_external() && self.cluster.is_some() {
+            return self.cost_of_cluster(|replica| &replica.in_any_role.cpu_s);
+        }
+        // In `runs.csv`, 0 means unknown.
+        let cores = self.config().cluster_cpu_cores;
+        (cores > 0.0).then(|| self.cost_at_rate(cores))
+    }
+
+    /// Returns the CPU time of the leader of each second. It is unknown if a fault hit the leader,
+    /// because the scrapes miss the end of its term.
+    pub(crate) fn leader_cpu_time(&self) -> Option<Cost> {
+        if self.events.iter().any(hits_leader) {
             return None;
         }
-        Some(cores.per_s() * self.config().duration_s)
+        self.cost(&self.cluster.as_ref()?.leader_cpu_s, ALL)
     }
 
-    pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {
-        let peaks = self.usages(replicas).filter_map(|usage| usage.peak_bytes);
-        let peaks: Vec<f64> = peaks.map(|bytes| bytes as f64).collect();
-        match replicas {
-            Replicas::All if self.is_whole_cluster(peaks.len()) => Some(peaks.iter().sum()),
-            Replicas::All => None,
-            Replicas::Leader | Replicas::Follower => mean(&peaks),
+    pub(crate) fn generator_cpu_time(&self) -> Cost {
+        self.cost_at_rate(self.config().generator_cpu_cores)
+    }
+
+    /// Whether CPU times may be counted in ticks of 10 ms, as earlier versions did. A baseline may be
+    /// such a version.
+    pub(crate) fn has_cpu_ticks(&self) -> bool {
+        self.is_of_earlier_version() || self.baseline_version().is_some()
+    }
+
+    /// Removes the machines' utilization if it is only the generator's. Earlier versions
+    /// did not measure the hosts in a closed loop with a count of operations.
+    pub(super) fn forget_unmeasured_hosts(&mut self) {
+        let config = self.config();
+        let has_count = Setting::Operations.differs_from_default(config);
+        let was_unmeasured = self.is_of_earlier_version()
+            && config.hosts.is_some()
+            && config.arrival == ArrivalModel::Closed
+            && has_count;
+        if was_unmeasured {
+            for row in &mut self.rows {
+                row.machine_busy = None;
+                row.machine_stolen = None;
+            }
         }
     }
 
-    pub(crate) fn raft_messages_per_s(&self) -> Option<f64> {
-        self.cluster_rate(|replica| replica.raft_messages)
+    /// Whether version 0.1.1 or an earlier one made the run. These lack `acknowledged_bytes`.
+    fn is_of_earlier_version(&self) -> bool {
+        let measures = &self.config().measures;
+        measures.value(Measurement::AcknowledgedBytes).is_none()
+    }
+
+    /// Returns the highest memory use that a scrape saw. It is unknown if the scrapes ended early,
+    /// or if the cluster still held the messages of earlier runs.
+    pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {
+        let cluster = self.cluster.as_ref()?;
+        let turn = self.config().measures.value(Measurement::ClusterTurn);
+        if !cluster.covers_run(cluster.scraped_s) || turn > Some(1.0) {
+            return None;
+        }
+        if replicas == Replicas::All {
+            let has_all = cluster.replicas_in_last_scrape >= self.processes_at_end();
+            return cluster
+                .peak_bytes
+                .filter(|_| has_all)
+                .map(|bytes| bytes as f64);
+        }
+        let peaks = self.usages(replicas).filter_map(|usage| usage.peak_bytes);
+        mean(&peaks.map(|bytes| bytes as f64).collect::<Vec<_>>())
+    }
+
+    /// Returns how many replicas had a process at the end of the measured time.
+    fn processes_at_end(&self) -> usize {
+        let mut processes = self.config().replicas;
+        for row in &self.events {
+            match row.event.known() {
+                _ if row.at_s >= self.config().duration_s => break,
+                Some(EventKind::Add | EventKind::Start) => processes = processes.saturating_add(1),
+                Some(EventKind::Kill | EventKind::Restart) => {
+                    processes = processes.saturating_sub(1)
+                }
+                _ => {}
+            }
+        }
+        processes
+    }
+
+    pub(crate) fn raft_messages(&self) -> Option<Cost> {
+        self.cost_of_cluster(|replica| &replica.raft_messages)
+    }
+
+    /// Returns the cost of `op` on one replica, as the mean over the replicas that no fault hit.
+    pub(crate) fn cost_per_replica(
+        &self,
+        counter: fn(&ReplicaTotals) -> &Counter,
+        op: &Op,
+    ) -> Option<Cost> {
+        let faults = self
+            .events
+            .iter()
+            .filter(|row| row.event.is_fault() || row.event == EventKind::Add);
+        let faulty: Vec<u64> = faults.map(|row| row.replica).collect();
+        let replicas = self.cluster.as_ref()?.replicas.iter();
+        let scraped = replicas.filter(|(id, replica)| replica.seconds > 0 && !faulty.contains(id));
+        let mut healthy: Vec<&ReplicaTotals> = scraped.map(|(_, replica)| replica).collect();
+        // A `replace` event names only the new replica. The killed one has fewer samples.
+        if self
+            .events
+            .iter()
+            .any(|row| row.event == EventKind::Replace)
+        {
+            let seconds = healthy.iter().map(|replica| replica.seconds).max()?;
+            healthy.retain(|replica| replica.seconds == seconds);
+        }
+        let costs = healthy
+            .iter()
+            .map(|replica| self.cost(counter(replica), op));
+        let costs: Vec<Cost> = costs.collect::<Option<_>>()?;
+        costs.into_iter().reduce(Cost::pooled)
+    }
+
+    /// Whether the scrapes have any counter. Those of a stress run have only log positions.
+    pub(crate) fn has_counters(&self) -> bool {
+        let mut usages = self.usages(Replicas::All);
+        usages.any(|usage| usage.cpu_s.is_known() || usage.peak_bytes.is_some())
+    }
+
+    /// Adds up a counter over all replicas. The sum is unknown unless the counters of all replicas
+    /// cover the same seconds: a killed replica takes its last counts with it.
+    fn cost_of_cluster(&self, counter: fn(&ReplicaTotals) -> &Counter) -> Option<Cost> {
+        let counters: Vec<&Counter> = self.replica_totals().map(counter).collect();
+        let first = counters.first()?;
+        if counters.len() < self.config().replicas
+            || counters.iter().any(|other| other.seconds != first.seconds)
+        {
+            return None;
+        }
+        Some(Cost {
+            amount: counters.iter().map(|counter| counter.growth).sum(),
+            ..self.cost(first, ALL)?
+        })
+    }
+
+    fn cost(&self, counter: &Counter, op: &Op) -> Option<Cost> {
+        if !counter.is_known() {
+            return None;
+        }
+        let operations = if self.cluster.as_ref()?.covers_run(counter.length_s) {
+            self.ok_per_s_of(op).map(|rate| rate * counter.length_s)
+        } else {
+            self.successes.during(counter, op)
+        };
+        Some(Cost {
+            amount: counter.growth,
+            seconds: counter.length_s,
+            operations,
+        })
+    }
+
+    /// Returns the cost of a resource that was used at this mean rate in the whole run.
+    fn cost_at_rate(&self, per_s: f64) -> Cost {
+        let seconds = self.config().duration_s;
+        Cost {
+            amount: per_s * seconds,
+            seconds,
+            operations: Some(self.ok_per_s() * seconds),
+        }
     }
 
     fn replica_totals(&self) -> impl Iterator<Item = &ReplicaTotals> {
@@ -70,30 +236,11 @@ impl Run {
             .flat_map(|cluster| cluster.replicas.values())
     }
 
-    fn usages(&self, replicas: Replicas) -> impl Iterator<Item = Usage> {
+    fn usages(&self, replicas: Replicas) -> impl Iterator<Item = &Usage> {
         self.replica_totals().map(move |replica| match replicas {
-            Replicas::All => replica.in_any_role,
-            Replicas::Leader => replica.as_leader,
-            Replicas::Follower => replica.as_follower,
+            Replicas::All => &replica.in_any_role,
+            Replicas::Leader => &replica.as_leader,
+            Replicas::Follower => &replica.as_follower,
         })
-    }
-
-    /// Whether a value is known for every replica. A sum over fewer would be too low.
-    fn is_whole_cluster(&self, known_replicas: usize) -> bool {
-        known_replicas >= self.config().replicas.max(1)
-    }
-
-    /// Adds up a rate over all replicas.
-    fn cluster_rate(&self, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
-        let rates: Vec<Rate> = self.replica_totals().filter_map(counter).collect();
-        if !self.is_whole_cluster(rates.len()) {
-            return None;
-        }
-        if !self.has_faults() {
-            return Some(rates.into_iter().map(Rate::per_s).sum());
-        }
-        // With faults, a missing second is one in which the replica was down and did nothing.
-        let seconds = self.cluster.as_ref()?.sampled_seconds;
-        Some(rates.iter().map(|rate| rate.sum).sum::<f64>() / seconds as f64)
     }
 }

@@ -15,9 +15,11 @@ use telegraft_formats::workload::FaultTarget;
 
 use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
+use crate::input::counter::Successes;
 use crate::input::ends::Ends;
 use crate::input::hosts::WritePath;
-use crate::input::op::{ALL, Op, SEND, is_pseudo_operation};
+use crate::input::load_shape::LoadShape;
+use crate::input::op::{ALL, Op, SEND, delivery, is_pseudo_operation};
 use crate::input::shards::split_shard_texts;
 use crate::input::system::{delay_mechanism, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
@@ -98,6 +100,9 @@ pub(crate) struct Run {
     pub(crate) latencies: BTreeMap<String, Latencies>,
     /// The totals of the replicas' per-second samples, if the replicas were scraped.
     pub(crate) cluster: Option<Cluster>,
+    /// The operations to which a counter is related if it covers only some seconds.
+    pub(crate) successes: Successes,
+    pub(crate) load_shape: LoadShape,
     /// The per-second values. Only runs that are plotted over time have them.
     pub(crate) timeline: Option<Timeline>,
     /// The first and the last quarter; none if `intervals.csv` has no 100 ms bins for the run.
@@ -535,6 +540,7 @@ impl Run {
     /// operations.
     pub(crate) fn ok_per_s_of(&self, op: &Op) -> Option<f64> {
         match self.row(op) {
+            Some(_) if self.load_shape.lacks_delivery_rate && *op == delivery() => None,
             Some(row) => Some(row.ok_per_s),
             None if op == ALL => Some(self.ok_per_s()),
             None => None,

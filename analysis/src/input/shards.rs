@@ -12,6 +12,7 @@ use telegraft_formats::results::{
 };
 use telegraft_formats::workload::{Workload, counted};
 
+use crate::input::counter::Successes;
 use crate::input::data::Data;
 use crate::input::ends::Ends;
 use crate::input::goals::pooled_slo_misses;
@@ -257,6 +258,8 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         latencies,
         // All generators scraped the same cluster.
         cluster: runs.iter().find_map(|run| run.cluster.clone()),
+        // The seconds of different generators do not begin together.
+        successes: Successes::default(),
         timeline: timelines.map(Timeline::sum),
         ends: runs.iter().filter_map(|run| run.ends).reduce(Ends::merged),
         stages: first_non_empty(runs, |run| &run.stages),

@@ -304,7 +304,6 @@ pub(super) fn lag_input() -> Lag {
             replica(2, 60.0, 70..80, 900),
             replica(3, 8.0, 48..58, 4_000),
         ],
-        commits_per_s: Some(15_200.0),
         marks: marks(),
     }
 }

@@ -2,7 +2,7 @@
 //! committed entries that they have not applied.
 
 use super::legend::{Legend, MAX_SERIES, series_entries};
-use super::panel::{Frame, Segments, Y_NAME_HEIGHT, max_label_width, segments, values};
+use super::panel::{Frame, Segments, Y_NAME_HEIGHT, segments, values};
 use super::scale::Scale;
 use super::stack::Stack;
 use super::style::series_styles;
@@ -17,9 +17,6 @@ pub(crate) struct Lag {
     pub(crate) heading: Heading,
     /// One line per replica. Only the first ten are drawn.
     pub(crate) replicas: Vec<Replica>,
-    /// The number of entries per second that the run committed. If it is known, the right axis
-    /// converts entries to the time it took to commit them.
-    pub(crate) commits_per_s: Option<f64>,
     pub(crate) marks: Vec<Mark>,
 }
 
@@ -72,18 +69,10 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let scales = lines
         .each_ref()
         .map(|lines| Scale::counts(values(lines), 7));
-    let commit_rate = input.commits_per_s.and_then(finite);
-    let commit_rate = commit_rate.filter(|commit_rate| *commit_rate > 1e-3);
-    let ms_ticks = scales.each_ref().map(|scale| match commit_rate {
-        Some(commit_rate) => scale.scaled_ticks(1000.0 / commit_rate),
-        None => Vec::new(),
-    });
 
     let labels = input.replicas.iter().map(|replica| &*replica.label);
     let legend = Legend::new(series_entries(labels, &styles));
-    let mut frame = Frame::full_width(&[&scales[0], &scales[1]], 0.0, 0.0);
-    let labels_width = max_label_width(ms_ticks.iter().flatten());
-    frame.right = frame.right.min(super::canvas::WIDTH - labels_width - 12.0);
+    let frame = Frame::full_width(&[&scales[0], &scales[1]], 0.0, 0.0);
     let stack = Stack::new(
         &legend,
         frame,
@@ -95,11 +84,6 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let staleness_name = format!("staleness (entries{})", scales[1].suffix());
     let panels = stack.panels(scales);
     stack.axes(&panels, [&lag_name, &staleness_name]);
-    if commit_rate.is_some() {
-        let name = "ms at the run's commit rate";
-        panels[0].right_axis(stack.labels_top, &ms_ticks[0], name);
-        panels[1].right_axis(panels[1].frame.top, &ms_ticks[1], name);
-    }
     for (panel, lines) in panels.iter().zip(&lines) {
         panel.lines(
             lines,
@@ -109,22 +93,16 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         );
     }
 
-    let caption = caption(commit_rate, bucket_s, &stack.marks);
-    let alt = alt(shown, input.replicas.len(), commit_rate, &stack.marks);
+    let caption = caption(bucket_s, &stack.marks);
+    let alt = alt(shown, input.replicas.len(), &stack.marks);
     input.heading.plot(stack.canvas, alt, &caption)
 }
 
-fn caption(commit_rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String> {
+fn caption(bucket_s: f64, marks: &Marks) -> Vec<String> {
     let mut caption = vec![
         "Lag: entries behind the leader's log. Staleness: committed entries that a replica has not applied."
             .to_owned(),
     ];
-    if let Some(commit_rate) = commit_rate {
-        caption.push(format!(
-            "The right axes show both in milliseconds, at {} entries per second.",
-            three_digits(commit_rate)
-        ));
-    }
     if bucket_s > 1.0 {
         let bucket_s = all_digits(bucket_s);
         caption.push(format!("Each point is the maximum over {bucket_s} s."));
@@ -134,20 +112,12 @@ fn caption(commit_rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String
 }
 
 /// Describes the maximum and the mean of a metric that is measured in entries.
-fn describe_metric(
-    name: &str,
-    values: impl Iterator<Item = f64>,
-    commits_per_s: Option<f64>,
-) -> String {
+fn describe_metric(name: &str, values: impl Iterator<Item = f64>) -> String {
     let values: Vec<f64> = values.filter_map(finite).collect();
     if values.is_empty() {
         return format!("no {name} data");
     }
     let max = maximum(&values).max(0.0);
-    let ms = match commits_per_s {
-        Some(commit_rate) => format!(" ({} ms)", three_digits(max * 1000.0 / commit_rate)),
-        None => String::new(),
-    };
     let mean = three_digits(mean(&values));
     let max = Number::setting(max);
     let entries = if max.rounded() == 1.0 {
@@ -155,10 +125,10 @@ fn describe_metric(
     } else {
         "entries"
     };
-    format!("{name} at most {max} {entries}{ms}, mean {mean}")
+    format!("{name} at most {max} {entries}, mean {mean}")
 }
 
-fn alt(shown: &[Replica], total: usize, commit_rate: Option<f64>, marks: &Marks) -> String {
+fn alt(shown: &[Replica], total: usize, marks: &Marks) -> String {
     let mut described = Vec::new();
     for replica in shown {
         let lag = replica
@@ -172,8 +142,8 @@ fn alt(shown: &[Replica], total: usize, commit_rate: Option<f64>, marks: &Marks)
         described.push(format!(
             "{}: {}, {}",
             replica.label,
-            describe_metric("lag", lag, commit_rate),
-            describe_metric("staleness", staleness, commit_rate)
+            describe_metric("lag", lag),
+            describe_metric("staleness", staleness)
         ));
     }
     let marks = marks.alt();

@@ -48,7 +48,7 @@ impl Frame {
     }
 }
 
-pub(super) fn max_label_width<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
+fn max_label_width<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
     ticks
         .filter_map(|tick| tick.label.as_deref())
         .map(width)
@@ -176,24 +176,6 @@ impl<'a> Panel<'a> {
         let label = tick.label.as_deref().unwrap_or_default();
         self.canvas
             .styled(at, label, anchor, Role::Axis, FontStyle::Normal);
-    }
-
-    /// Draws a second vertical axis on the right. Its ticks have values of the left axis.
-    /// The name stands above `labels_top`.
-    pub(super) fn right_axis(&self, labels_top: f64, ticks: &[Tick], name: &str) {
-        let mut last_label_y = f64::INFINITY;
-        let right = self.frame.right;
-        for tick in ticks {
-            let y = self.pixel_y(tick.at);
-            if last_label_y - y >= FONT_SIZE * 1.05 && y >= self.frame.top - 1.0 {
-                let axis = line(Role::Axis.into(), 1.2);
-                self.canvas.path(&[(right, y), (right + 5.0, y)], axis);
-                self.tick_label((right + 8.0, y), tick, Anchor::Start);
-                last_label_y = y;
-            }
-        }
-        self.canvas
-            .text((WIDTH - 2.0, labels_top - 19.0), name, Anchor::End);
     }
 
     /// Draws a line for each segment. Single points become dots.

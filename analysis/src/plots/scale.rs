@@ -318,28 +318,6 @@ impl Scale {
         Scale::new(Spacing::Nines, 0.0, highest, ticks.collect())
     }
 
-    /// Returns ticks for a second axis, whose values are `factor` times those of this one.
-    pub(super) fn scaled_ticks(&self, factor: f64) -> Vec<Tick> {
-        let highest = self.high * factor;
-        if !highest.is_finite() || highest <= 0.0 || factor <= 0.0 {
-            return Vec::new();
-        }
-        let ticks = match self.spacing {
-            Spacing::LogFromZero => {
-                let decades = (-6..=12).map(power_of_ten).filter(|at| *at <= highest);
-                // Below one entry the axis is linear, and powers of ten would overlap.
-                let shown = decades.filter(|at| *at / factor >= 0.9);
-                std::iter::once(0.0).chain(shown).map(log_tick).collect()
-            }
-            _ => multiples(0.0, highest, nice_step(highest / 4.0)),
-        };
-        let to_this_axis = |tick: Tick| Tick {
-            at: tick.at / factor,
-            ..tick
-        };
-        ticks.into_iter().map(to_this_axis).collect()
-    }
-
     /// Returns the position of a value on the axis, from 0 to 1. Values beyond an end are drawn at
     /// that end, as is zero on a logarithmic axis.
     pub(super) fn fraction_at(&self, value: f64) -> f64 {
@@ -446,15 +424,9 @@ mod tests {
     }
 
     #[test]
-    fn counts_include_zero_and_convert_to_another_unit() {
+    fn counts_include_zero() {
         let scale = Scale::counts([0.0, 40_000.0].into_iter(), 6);
         assert_eq!(scale.fraction_at(0.0), 0.0);
         assert!(scale.fraction_at(9.0) > 0.15);
-        // At 20,000 entries per second, 2,000 entries take 100 ms.
-        let other = scale.scaled_ticks(1000.0 / 20_000.0);
-        let hundred = other
-            .iter()
-            .find(|tick| tick.label.as_deref() == Some("100"));
-        assert!((hundred.unwrap().at - 2_000.0).abs() < 1e-6);
     }
 }

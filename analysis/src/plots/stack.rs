@@ -15,7 +15,7 @@ pub(super) struct Stack<'a> {
     pub(super) canvas: Canvas,
     pub(super) marks: Marks<'a>,
     /// Where the labels of the marks begin. The name of the upper axis is above it.
-    pub(super) labels_top: f64,
+    labels_top: f64,
     frames: [Frame; 2],
     x: Scale,
 }

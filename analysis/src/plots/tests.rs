@@ -443,17 +443,11 @@ fn quantities_are_side_by_side() {
 }
 
 #[test]
-fn lag_has_axes_for_entries_and_time() {
-    let mut input = lag_input();
-    let plot = lag::draw(&input);
-    assert!(
-        plot.svg.contains("ms at the run&#39;s commit rate")
-            || plot.svg.contains("ms at the run's commit rate")
-    );
-    assert!(plot.alt.contains("entries (18,4"), "{}", plot.alt);
-    input.commits_per_s = None;
-    let plot = lag::draw(&input);
-    assert!(!plot.svg.contains(">ms at the run"));
+fn lag_is_shown_only_in_entries() {
+    let plot = lag::draw(&lag_input());
+    assert!(plot.svg.contains("lag (entries"));
+    assert!(plot.alt.contains(" entries, mean "), "{}", plot.alt);
+    assert!(!plot.alt.contains(" ms"), "{}", plot.alt);
 }
 
 #[test]
@@ -674,7 +668,6 @@ proptest! {
     fn any_lag_can_be_drawn(
         heading in heading(),
         replicas in vec((label(), colour(), vec((any_number(), option::of(any_number()), option::of(any_number())), 0..30)), 0..12),
-        commits_per_s in option::of(any_number()),
         marks in marks(),
     ) {
         let second = |(at_s, lag_entries, stale_entries)| lag::Second { at_s, lag_entries, stale_entries };
@@ -683,6 +676,6 @@ proptest! {
             colour,
             seconds: seconds.into_iter().map(second).collect(),
         });
-        check(&lag::draw(&Lag { heading, replicas: replicas.collect(), commits_per_s, marks }));
+        check(&lag::draw(&Lag { heading, replicas: replicas.collect(), marks }));
     }
 }

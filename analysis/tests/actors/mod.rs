@@ -5,7 +5,8 @@ use std::path::Path;
 
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION, StageRow,
+    ClusterLine, ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
+    StageRow,
 };
 use telegraft_formats::settings::{Added, Setting};
 use telegraft_test_support::set_cells;
@@ -112,7 +113,9 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         heartbeat_p99_us: Some(overload.heartbeat_us),
         ..follower.clone()
     };
-    dir.append_cluster(&[leader, follower]).unwrap();
+    let line = |row| ClusterLine::new(row, None).with_elapsed_s(Some(run.duration_s.min(1.0)));
+    dir.append_cluster_lines(&[leader, follower].map(line))
+        .unwrap();
     for &(stage, mean_us) in overload.stages_us {
         let row = StageRow {
             schema_version: SCHEMA_VERSION,

@@ -6,7 +6,7 @@
 use std::fs;
 
 use serde_json::Value;
-use telegraft_formats::results::{ClusterRow, ResultDir};
+use telegraft_formats::results::{ClusterLine, ClusterRow, ResultDir};
 use tempfile::TempDir;
 
 use super::{FIRST_RUN, append_event, json, run, with_fault, without_faults};
@@ -264,7 +264,7 @@ fn truncated_positions_are_reported_and_not_used() {
 }
 
 /// Adds the scrapes of a leader and of a follower that lags.
-fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64) {
+fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64, elapsed_s: Option<f64>) {
     let rows = [(1, "leader", 0), (2, "follower", lag)].map(|(replica, role, lag)| ClusterRow {
         schema_version: 1,
         run_id: run_id.to_owned(),
@@ -274,18 +274,29 @@ fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64) {
         lag_entries: Some(lag),
         ..ClusterRow::default()
     });
+    let lines = rows.map(|row| ClusterLine::new(row, None).with_elapsed_s(elapsed_s));
     let results = ResultDir::open(dir.path()).unwrap();
-    results.append_cluster(&rows).unwrap();
+    results.append_cluster_lines(&lines).unwrap();
 }
 
 #[test]
 fn the_median_lag_is_over_the_samples_of_all_trials() {
     let dir = without_faults(3);
     for (trial, lag) in [(1, 90), (2, 2), (3, 7)] {
-        append_scrapes(&dir, &format!("variant-0-t{trial}"), lag);
+        append_scrapes(&dir, &format!("variant-0-t{trial}"), lag, Some(0.4));
     }
     let row = lag_row(&dir);
     assert_eq!([&row["lag_p50_entries"], &row["lag_max_entries"]], [7, 90]);
+}
+
+#[test]
+fn an_earlier_versions_sample_at_the_end_of_the_load_is_no_lag() {
+    let dir = without_faults(1);
+    append_scrapes(&dir, FIRST_RUN, 8, None);
+    let row = lag_row(&dir);
+    for key in ["lag_p50_entries", "lag_max_entries", "stale_max_ms"] {
+        assert_eq!(row.get(key), Some(&Value::Null), "{key}");
+    }
 }
 
 #[test]
@@ -293,7 +304,7 @@ fn without_positions_a_restarted_replica_has_neither_metric() {
     let dir = with_fault("kill", "follower", &[run(3, 1, 1)]);
     append_event(dir.path(), "4.0,start,1,");
     append_event(dir.path(), "4.2,ready,1,");
-    append_scrapes(&dir, FIRST_RUN, 8);
+    append_scrapes(&dir, FIRST_RUN, 8, None);
     assert_eq!(catch_up_row(&dir).get("catch_up_ms"), Some(&Value::Null));
     assert_eq!(lag_row(&dir).get("lag_max_entries"), Some(&Value::Null));
 }

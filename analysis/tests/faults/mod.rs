@@ -416,6 +416,16 @@ fn a_fault_that_the_run_cut_short_gives_a_lower_bound_if_no_send_followed_it() {
     }
 }
 
+fn write_sends_per_second(dir: &TempDir, sends: &[u32]) {
+    let mut text = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,\
+                    response_p99_us,response_max_us,failures\n"
+        .to_owned();
+    for (second, ok) in sends.iter().enumerate() {
+        text += &format!("1,{FIRST_RUN},{second},send,{ok},0,0,900,900,900,\n");
+    }
+    fs::write(dir.path().join("intervals.csv"), text).unwrap();
+}
+
 #[test]
 fn the_burst_of_a_restarted_or_new_replica_is_no_cost_per_operation() {
     for fault in ["kill", "add", "replace"] {
@@ -438,18 +448,18 @@ fn the_burst_of_a_restarted_or_new_replica_is_no_cost_per_operation() {
             });
         let results = ResultDir::open(dir.path()).unwrap();
         results.append_cluster(&rows.collect::<Vec<_>>()).unwrap();
-        let row = &table(&query(dir.path()), "", "", "throughput fsyncs-per-op")[0];
-        let per_s = row["fsyncs_per_op"].as_f64().unwrap() * row["ops_per_s"].as_f64().unwrap();
-        assert!((per_s - 100.0).abs() < 0.01, "{fault}: {row}");
+        write_sends_per_second(&dir, &[400, 400]);
+        let row = &table(&query(dir.path()), "", "", "fsyncs-per-op")[0];
+        assert_eq!(row["fsyncs_per_op"], 0.25, "{fault}");
     }
 }
 
 #[test]
 fn the_leaders_cpu_time_is_not_extrapolated_to_the_time_without_a_leader() {
-    for (target, later_role, is_known) in [
-        ("follower", "leader", true),
-        ("follower", "candidate", false),
-        ("leader", "leader", false),
+    for (target, later_role, cpu_us) in [
+        ("follower", "leader", Some(2_000.0)),
+        ("follower", "candidate", Some(1_250.0)),
+        ("leader", "leader", None),
     ] {
         let dir = with_fault("kill", target, &[run(3, 1, 900)]);
         let rows = [(0, "leader"), (1, later_role)].map(|(second, role)| ClusterRow {
@@ -463,8 +473,9 @@ fn the_leaders_cpu_time_is_not_extrapolated_to_the_time_without_a_leader() {
         });
         let results = ResultDir::open(dir.path()).unwrap();
         results.append_cluster(&rows).unwrap();
+        write_sends_per_second(&dir, &[400, 100]);
         let row = &json(dir.path())["tables"]["efficiency"]["rows"][0];
-        assert_eq!(row.get("leader_cpu_us").unwrap().is_number(), is_known);
+        assert_eq!(row.get("leader_cpu_us").unwrap().as_f64(), cpu_us);
     }
 }
 

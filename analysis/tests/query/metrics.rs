@@ -121,9 +121,9 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
             "0,1,leader,0.8,40000000,200",
             "0,2,follower,0.2,10000000,100",
             "0,3,follower,0.3,20000000,100",
-            "1,1,unreachable,,,",
-            "1,2,leader,0.6,30000000,100",
-            "1,3,follower,0.1,16000000,100",
+            "9,1,unreachable,,,",
+            "9,2,leader,0.6,30000000,100",
+            "9,3,follower,0.1,16000000,100",
         ],
     );
     // The leader ran for half a second after its last sample, which only the total includes.
@@ -131,11 +131,10 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
     let query = filtered(dir.path(), "workload=kill-leader trial=1");
     let cluster = &table(&query, "", "", "cpu memory messages-per-op throughput")[0];
     assert_near(&cluster["cpu_cores"], 1.2);
-    assert_near(&cluster["memory_mb"], 90.0);
-    assert_near(
-        &cluster["messages_per_op"],
-        300.0 / cluster["ops_per_s"].as_f64().unwrap(),
-    );
+    // The replicas' own peaks add up to 90 MB, but they did not coexist.
+    assert_near(&cluster["memory_mb"], 70.0);
+    // The killed leader's last messages are unknown.
+    assert_eq!(cluster["messages_per_op"], Value::Null);
     let roles = &table(&query, "", "role", "cpu memory")[0];
     assert_near(&roles["role_leader_cpu_cores"], 0.7);
     assert_near(&roles["role_follower_cpu_cores"], 0.2);
@@ -144,7 +143,7 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
 }
 
 #[test]
-fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
+fn cpu_is_unknown_without_a_total_if_the_scrapes_have_gaps() {
     let dir = results_with_rows(
         "cluster.csv",
         "second,replica,role,cpu_cores",
@@ -159,7 +158,75 @@ fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
     );
     set_run_column(dir.path(), CRASH_RUN, "cluster_cpu_cores", "0");
     let query = filtered(dir.path(), "workload=kill-leader trial=1");
-    assert_near(&table(&query, "", "", "cpu")[0]["cpu_cores"], 0.6);
+    assert_eq!(table(&query, "", "", "cpu")[0]["cpu_cores"], Value::Null);
+}
+
+/// The fixture's run lasts 10 s.
+#[test]
+fn a_cost_is_divided_by_the_operations_of_the_scraped_seconds() {
+    let dir = results_with_rows(
+        "cluster.csv",
+        "second,replica,role,fdatasyncs_per_s,raft_messages_per_s,anon_bytes",
+        &[
+            "0,1,leader,50,200,1000",
+            "0,2,follower,50,100,1000",
+            "0,3,follower,50,100,1000",
+        ],
+    );
+    let header = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,\
+                  response_p99_us,response_max_us,failures";
+    let rows = [(0, 100), (1, 900)]
+        .map(|(second, ok)| format!("1,{CRASH_RUN},{second},send,{ok},0,0,,,,\n"));
+    fs::write(
+        dir.path().join("intervals.csv"),
+        format!("{header}\n{}", rows.concat()),
+    )
+    .unwrap();
+    let query = filtered(dir.path(), "workload=kill-leader trial=1");
+    let row = &table(&query, "", "", "fsyncs-per-op messages-per-op memory")[0];
+    assert_near(&row["fsyncs_per_op"], 0.5);
+    assert_near(&row["messages_per_op"], 4.0);
+    assert_eq!(
+        row["memory_mb"],
+        Value::Null,
+        "the peak may have come later"
+    );
+}
+
+#[test]
+fn an_old_result_has_a_data_rate_only_if_its_messages_have_one_size() {
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 1, &[Box::new(|_: &mut RunRow| {})]);
+    let row = || {
+        table(
+            &filtered(dir.path(), "op=send"),
+            "",
+            "",
+            "throughput data-rate",
+        )
+        .remove(0)
+    };
+    let sends_per_s = row()["ops_per_s"].as_f64().unwrap();
+    assert_near(&row()["data_mb_per_s"], sends_per_s * 128.0 / 1e6);
+
+    let path = dir.path().join("suite.toml");
+    let mixed = "message_bytes = { table = [[128, 90], [4096, 10]] }";
+    let suite = fs::read_to_string(&path).unwrap();
+    fs::write(path, suite.replace("message_bytes = 128", mixed)).unwrap();
+    assert_eq!(row().get("data_mb_per_s"), Some(&Value::Null));
+}
+
+#[test]
+fn a_cpu_time_needs_ten_ticks_in_all_trials_together() {
+    // Each of the three trials lasts 0.4 s.
+    for (cores, is_known) in [(0.075, false), (0.1, true)] {
+        let dir = tempfile::tempdir().unwrap();
+        let variant = move |row: &mut RunRow| row.cluster_cpu_cores = cores;
+        sweep(dir.path(), 3, &[Box::new(variant)]);
+        let row = &table(&query(dir.path()), "", "", "cpu cpu-per-op")[0];
+        assert_eq!(row["cpu_cores"].is_number(), is_known, "{row}");
+        assert_eq!(row["cpu_per_op_us"].is_number(), is_known, "{row}");
+    }
 }
 
 #[test]

@@ -35,8 +35,8 @@ const NEED_AN_ELECTION: [FaultAction; 3] = [
 /// What happened to the cluster during the load.
 #[derive(Debug)]
 pub(crate) struct Injected {
-    /// The cluster's resource usage in the measurement window.
-    pub(crate) usage: ResourceUsage,
+    /// The cluster's resource usage in the measurement window; none if a host did not report it.
+    pub(crate) usage: Option<ResourceUsage>,
     /// For each fault, the time from its start to the next fault or to the window's end.
     /// The list is empty if the faults are only maintenance.
     pub(crate) fault_periods: Vec<Range<Instant>>,
@@ -64,9 +64,6 @@ async fn sleep_unless_stopped(moment: Instant, stop: &Stop) -> bool {
 #[derive(Clone, Copy)]
 pub(crate) struct FaultTiming {
     pub(crate) window: Window,
-    /// Whether the window lasts as long as planned. Only then do remote hosts measure their own
-    /// usage, because their agents wait until the planned end.
-    pub(crate) has_fixed_end: bool,
     /// The factor by which a long election timeout lengthens the wait for a leader.
     pub(crate) timeout_factor: u32,
 }
@@ -86,14 +83,9 @@ pub(crate) async fn inject(
 ) -> Result<Injected, FaultError> {
     let FaultTiming {
         window,
-        has_fixed_end,
         timeout_factor,
     } = timing;
-    let host_measurement = if has_fixed_end {
-        cluster.measure_hosts(window.from, window.to)
-    } else {
-        None
-    };
+    let host_measurement = cluster.measure_hosts(window.from, window.to, stop.clone());
     let poller = if !faults.is_empty() && driver.has_http_reads() {
         Some(PositionPoller::start(run_id, window, cluster.replicas()))
     } else {
@@ -195,11 +187,11 @@ pub(crate) async fn inject(
     }
     let ended_at = Instant::now().clamp(window.from, window.to);
     let usage = match host_measurement {
-        Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
-        None => ResourceUsage {
+        Some(measuring) => measuring.await,
+        None => Some(ResourceUsage {
             cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
             hosts: Vec::new(),
-        },
+        }),
     };
     let positions = match injection.poller.take() {
         Some(poller) => poller.finish().await,

@@ -21,6 +21,7 @@ use telegraft_generator::stop::Stop;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
+use tokio::time::sleep_until;
 
 use super::channel::{Channel, EndReason};
 use super::host_replicas::HostReplicas;
@@ -55,6 +56,8 @@ struct Agent {
     /// The zero point of the agent's clock.
     started: Instant,
     stop: Stop,
+    /// Ends the current measurement of CPU time early.
+    measurement_end: Mutex<Stop>,
     config: OnceLock<AgentConfig>,
     echo_servers: Mutex<JoinSet<()>>,
     /// The binaries of other systems, such as etcd.
@@ -106,6 +109,7 @@ pub(crate) async fn serve(
         runtime: Handle::current(),
         started: Instant::now(),
         stop: Stop::default(),
+        measurement_end: Mutex::default(),
         config: OnceLock::new(),
         echo_servers: Mutex::default(),
         programs: Mutex::default(),
@@ -179,6 +183,10 @@ impl Agent {
                 Ok(json(find.and_then(|find| find(source, proxy))))
             }
             Request::Measure(from, to) => self.measure(from, to).map(json),
+            Request::EndMeasurement => {
+                lock(&self.measurement_end).stop();
+                Ok(Value::Null)
+            }
             Request::TearDown { cleanly, keep_data } => {
                 // The lock is held until the replicas are gone, so that `clean_up` waits too.
                 let mut slot = lock(&self.host_replicas);
@@ -342,8 +350,10 @@ impl Agent {
     /// Measures the CPU time of the replicas and the machine between two times of the agent's
     /// clock. If the request arrives after `from`, the result is scaled up to the whole interval.
     fn measure(&self, from: Duration, to: Duration) -> Result<ResourceUsage, String> {
-        let before = self.sample_cpu_at(from)?;
-        let after = self.sample_cpu_at(to)?;
+        let early_end = Stop::default();
+        *lock(&self.measurement_end) = early_end.clone();
+        let before = self.sample_cpu_at(from, &early_end)?;
+        let after = self.sample_cpu_at(to, &early_end)?;
         let config = self.config()?;
         let mut hosts = Vec::new();
         if let (Some(before), Some(after)) = (before.machine, after.machine)
@@ -351,7 +361,8 @@ impl Agent {
         {
             hosts.push((config.hosts.roster.names[config.own_index].clone(), usage));
         }
-        let requested_s = (to - from).as_secs_f64();
+        let end = to.min(after.taken_at - self.started);
+        let requested_s = end.saturating_sub(from).as_secs_f64();
         let measured_s = (after.taken_at - before.taken_at).as_secs_f64().max(1e-3);
         Ok(ResourceUsage {
             cpu_s: (after.replicas_cpu_s - before.replicas_cpu_s) * requested_s / measured_s,
@@ -359,9 +370,11 @@ impl Agent {
         })
     }
 
-    /// Waits until `time` on the agent's clock, and then reads the CPU counters.
-    fn sample_cpu_at(&self, time: Duration) -> Result<CpuSample, String> {
-        thread::sleep(time.saturating_sub(self.started.elapsed()));
+    /// Waits until `time` on the agent's clock or until `early_end`, and then reads the CPU counters.
+    fn sample_cpu_at(&self, time: Duration, early_end: &Stop) -> Result<CpuSample, String> {
+        let moment = (self.started + time).into();
+        let waiting = async { early_end.unless_stopped(sleep_until(moment)).await };
+        self.runtime.block_on(waiting);
         self.with_host_replicas(|host_replicas| CpuSample {
             replicas_cpu_s: host_replicas.local.cpu_s(),
             machine: CpuReading::now(),

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ use telegraft_cluster::local::{LinkCounts, LinkFault, Links, LocalError, Replica
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::Promise;
 use telegraft_generator::driver;
-use tokio::time::{Instant, sleep};
+use telegraft_generator::stop::Stop;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::protocol::{HostState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
@@ -21,6 +23,8 @@ use crate::launch::{Launcher, Launching, ResourceUsage, Spec, combine_faults, de
 
 /// How often to check whether a new cluster is ready.
 const READY_POLL: Duration = Duration::from_millis(20);
+/// How long the hosts may take to report their usage after a load has ended early.
+const MEASUREMENT_END_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl From<HostError> for LocalError {
     fn from(error: HostError) -> Self {
@@ -264,28 +268,42 @@ impl Launcher for RemoteCluster {
         &self,
         from: Instant,
         to: Instant,
-    ) -> Option<BoxFuture<'static, ResourceUsage>> {
+        stop: Stop,
+    ) -> Option<BoxFuture<'static, Option<ResourceUsage>>> {
         let hosts = Arc::clone(&self.hosts);
         let replica_hosts = self.replica_hosts.clone();
         let clocks = self.clocks.clone();
         let placement = self.placement.clone();
-        Some(Box::pin(blocking(move || {
+        let measuring = blocking(move || {
             let request = |host: HostIndex| {
                 let clock = clocks[&host];
                 Request::Measure(clock.remote_time(from), clock.remote_time(to))
             };
             let mut sum = ResourceUsage::default();
-            let responses = hosts.ask_each::<ResourceUsage>(&replica_hosts, request);
-            for (host, usage) in replica_hosts.iter().zip(responses) {
-                let usage = usage.unwrap_or_default();
+            let responses = hosts.ask_all::<ResourceUsage>(&replica_hosts, request);
+            for (host, usage) in replica_hosts.iter().zip(responses.ok()?) {
                 sum.cpu_s += usage.cpu_s;
                 // Leave out hosts without a replica, because they cannot be the bottleneck.
                 if placement.contains(host) {
                     sum.hosts.extend(usage.hosts);
                 }
             }
-            sum
-        })))
+            Some(sum)
+        });
+        let hosts = Arc::clone(&self.hosts);
+        let replica_hosts = self.replica_hosts.clone();
+        Some(Box::pin(async move {
+            let mut measuring = pin!(measuring);
+            if let Some(usage) = stop.unless_stopped(&mut measuring).await {
+                return usage;
+            }
+            let ending = move || hosts.ask_all::<()>(&replica_hosts, |_| Request::EndMeasurement);
+            let ended = async {
+                blocking(ending).await.ok()?;
+                measuring.await
+            };
+            timeout(MEASUREMENT_END_TIMEOUT, ended).await.ok()?
+        }))
     }
 
     fn has_lost_host(&self) -> bool {

@@ -51,6 +51,8 @@ pub(crate) enum Request {
     /// Measures the CPU time between two times of the agent's clock. The response is
     /// [`ResourceUsage`](crate::launch::ResourceUsage).
     Measure(Duration, Duration),
+    /// Ends the current `Measure` now, because the load has ended early.
+    EndMeasurement,
     /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
     TearDown { cleanly: bool, keep_data: bool },
     /// Writes a piece of a file.

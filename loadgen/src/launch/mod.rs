@@ -16,6 +16,7 @@ pub(crate) use spec::Spec;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{CpuLimiter, LinkCounts, LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
+use telegraft_generator::stop::Stop;
 use tokio::time::Instant;
 
 /// An asynchronous operation of a [`Launcher`].
@@ -49,12 +50,14 @@ pub(crate) trait Launcher: Send + Sync {
     }
 
     /// Lets the hosts measure the cluster's resource usage between two moments, if it runs on
-    /// hosts. They are told in advance, because a request at each moment would arrive late.
+    /// hosts. They are told in advance, because a request at each moment would arrive late. `stop`
+    /// ends the measurement early. The usage is none if a host did not report it.
     fn measure_hosts(
         &self,
         _from: Instant,
         _to: Instant,
-    ) -> Option<BoxFuture<'static, ResourceUsage>> {
+        _stop: Stop,
+    ) -> Option<BoxFuture<'static, Option<ResourceUsage>>> {
         None
     }
 

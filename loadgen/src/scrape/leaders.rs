@@ -20,7 +20,7 @@ impl Leader {
     /// that term, the leader's own response is preferred.
     fn in_round(round: &Round) -> Option<Leader> {
         let candidates = round.iter().flatten().filter_map(|scrape| {
-            let status = &scrape.status;
+            let status = &scrape.state.status;
             let id = status.leader.as_ref()?.id;
             let leader = Leader {
                 term: status.term,
@@ -92,7 +92,7 @@ impl Changes {
             let is_new = before.metrics.checkpoint < now.metrics.checkpoint;
             if is_new && let Some(seconds) = now.metrics.checkpoint_s {
                 let detail = format!("{seconds:.3} s");
-                self.record_event(now.at, EventKind::Checkpoint, now.status.id, detail);
+                self.record_event(now.at, EventKind::Checkpoint, now.state.status.id, detail);
             }
         }
     }

@@ -7,7 +7,6 @@ use telegraft_cluster::http::NodeStatus;
 use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole, SCHEMA_VERSION};
 use tokio::time::{Instant, sleep};
 
-use super::Round;
 use super::metrics::Metrics;
 
 /// The longest accepted response in bytes. `/metrics` has about ten thousand.
@@ -19,28 +18,34 @@ const RETRY_DELAY: Duration = Duration::from_millis(5);
 /// Responses that arrive within this time count as simultaneous.
 const SIMULTANEOUS: Duration = Duration::from_millis(50);
 
-/// The responses of a replica.
+/// A replica's response to a status request.
+#[derive(Clone, Debug)]
+pub(super) struct State {
+    /// When the response arrived.
+    at: Instant,
+    role: ReplicaRole,
+    pub(super) status: NodeStatus,
+}
+
+/// A replica's state and its metrics.
 #[derive(Clone, Debug)]
 pub(super) struct Scrape {
+    pub(super) state: State,
     /// When the metrics arrived.
     pub(super) at: Instant,
-    /// When the status arrived.
-    status_at: Instant,
-    pub(super) role: ReplicaRole,
-    pub(super) status: NodeStatus,
     pub(super) metrics: Metrics,
 }
 
-impl Scrape {
-    /// Asks a replica for its status and then for its metrics.
+impl State {
+    /// Asks a replica for its status.
     ///
     /// # Errors
-    /// A request failed, or a response is unusable. The text is only logged.
-    pub(super) async fn take(client: &ReplicaClient, url: &str) -> Result<Scrape, String> {
+    /// The request failed, or the response is unusable. The text is only logged.
+    pub(super) async fn take(client: ReplicaClient, url: String) -> Result<State, String> {
         let failed = |error| format!("{url}: {error}");
         // A replica whose mailbox is full refuses this request too. The caller limits the time.
         let status = loop {
-            match client.status(url).await {
+            match client.status(&url).await {
                 Err(error)
                     if error
                         .problem()
@@ -51,35 +56,23 @@ impl Scrape {
                 response => break response.map_err(failed)?,
             }
         };
-        let status_at = Instant::now();
+        let at = Instant::now();
         // `unreachable` is a word of the result files, and no replica reports it.
         let role = match status.role.parse::<ReplicaRole>() {
             Ok(role) if role != ReplicaRole::Unreachable => role,
             _ => return Err(format!("{url}: {:?} is not a role", status.role)),
         };
-        let metrics = client.get(url, "/metrics").await.map_err(failed)?;
-        if metrics.len() > MAX_RESPONSE_BYTES {
-            return Err(format!(
-                "{url}: more than {MAX_RESPONSE_BYTES} bytes of metrics"
-            ));
-        }
-        Ok(Scrape {
-            at: Instant::now(),
-            status_at,
-            role,
-            status,
-            metrics: Metrics::parse(&String::from_utf8_lossy(&metrics)),
-        })
+        Ok(State { at, role, status })
     }
 
     /// Returns how many entries this replica lacked when it responded, compared with the newest
     /// leader's log, or else with the longest. A later response may have entries that did not exist
     /// yet.
-    pub(super) fn lag_entries(&self, round: &Round) -> u64 {
-        let reference = round
+    pub(super) fn lag_entries(&self, all: &[Option<State>]) -> u64 {
+        let reference = all
             .iter()
             .flatten()
-            .filter(|other| other.status_at <= self.status_at + SIMULTANEOUS)
+            .filter(|other| other.at <= self.at + SIMULTANEOUS)
             .max_by_key(|other| (other.led_term(), other.status.last_index))
             .unwrap_or(self);
         reference
@@ -92,26 +85,44 @@ impl Scrape {
         (self.role == ReplicaRole::Leader).then_some(self.status.term)
     }
 
-    /// Returns the row of the second from the scrape `earlier` to this one.
-    pub(super) fn row(
-        &self,
-        run_id: &str,
-        second: u32,
-        lag_entries: u64,
-        earlier: Option<&Scrape>,
-    ) -> ClusterLine {
-        let status = &self.status;
+    pub(super) fn write_indexes(&self, row: &mut ClusterRow) {
+        row.commit_index = Some(self.status.commit_index);
+        row.applied_index = Some(self.status.applied_index);
+        row.last_index = Some(self.status.last_index);
+    }
+}
+
+impl Scrape {
+    /// Asks a replica for its status and then for its metrics.
+    ///
+    /// # Errors
+    /// A request failed, or a response is unusable. The text is only logged.
+    pub(super) async fn take(client: ReplicaClient, url: String) -> Result<Scrape, String> {
+        let state = State::take(client.clone(), url.clone()).await?;
+        let metrics = client.get(&url, "/metrics").await;
+        let metrics = metrics.map_err(|error| format!("{url}: {error}"))?;
+        if metrics.len() > MAX_RESPONSE_BYTES {
+            return Err(format!(
+                "{url}: more than {MAX_RESPONSE_BYTES} bytes of metrics"
+            ));
+        }
+        Ok(Scrape {
+            state,
+            at: Instant::now(),
+            metrics: Metrics::parse(&String::from_utf8_lossy(&metrics)),
+        })
+    }
+
+    /// Returns the row of the time from the scrape `earlier` to this one, without a lag.
+    pub(super) fn row(&self, run_id: &str, second: u32, earlier: Option<&Scrape>) -> ClusterLine {
         let mut row = ClusterRow {
-            replica: status.id,
-            role: self.role.into(),
-            term: Some(status.term),
-            commit_index: Some(status.commit_index),
-            applied_index: Some(status.applied_index),
-            last_index: Some(status.last_index),
-            lag_entries: Some(lag_entries),
+            replica: self.state.status.id,
+            role: self.state.role.into(),
+            term: Some(self.state.status.term),
             anon_bytes: self.metrics.anon_bytes,
             ..unreachable_row(run_id, second)
         };
+        self.state.write_indexes(&mut row);
         let Some(earlier) = earlier else {
             return ClusterLine::new(row, None);
         };
@@ -122,9 +133,9 @@ impl Scrape {
             return ClusterLine::new(row, None);
         }
         let rate = |now: Option<f64>, before: Option<f64>| Some((now? - before?) / seconds);
-        row.cpu_cores = rate(now.cpu_s, before.cpu_s).map(|cores| rounded(cores, 1e3));
+        row.cpu_cores = rate(now.cpu_s, before.cpu_s).map(|cores| rounded(cores, 1e6));
         row.log_bytes_per_s = rate(now.log_bytes, before.log_bytes).map(|rate| rounded(rate, 1e1));
-        row.fdatasyncs_per_s = rate(now.syncs, before.syncs).map(|rate| rounded(rate, 1e1));
+        row.fdatasyncs_per_s = rate(now.syncs, before.syncs).map(|rate| rounded(rate, 1e3));
         let percentiles = |stage: usize| {
             let delta = match (&now.stages[stage], &before.stages[stage]) {
                 (Some(now), Some(before)) => now.since(before),
@@ -143,8 +154,9 @@ impl Scrape {
             let refused = now.refusals_since(before).map(|(_, count)| count as f64);
             // An empty sum of floats would be -0.
             let refused = refused.fold(0.0, |sum, count| sum + count);
-            row.refusals_per_s = Some(rounded(refused / seconds, 1e1));
+            row.refusals_per_s = Some(rounded(refused / seconds, 1e3));
         }
+        let wake_ups = batch.as_ref().map(|batch| batch.count() / seconds);
         row.batch_mean = batch
             .and_then(|batch| batch.mean())
             .map(|mean| rounded(mean, 1e2));
@@ -152,7 +164,9 @@ impl Scrape {
             .and_then(|delay| delay.quantile(0.99))
             .map(microseconds);
         let messages = rate(now.raft_messages, before.raft_messages);
-        ClusterLine::new(row, messages.map(|rate| rounded(rate, 1e1)))
+        ClusterLine::new(row, messages.map(|rate| rounded(rate, 1e3)))
+            .with_elapsed_s(Some(rounded(seconds, 1e6)))
+            .with_wake_ups_per_s(wake_ups.map(|rate| rounded(rate, 1e3)))
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use telegraft_cluster::http::{LeaderInfo, MemberStatus, NodeStatus};
 use telegraft_formats::results::{ClusterRow, ReplicaRole, ResultDir};
+use telegraft_generator::engine::recorder::Window;
 use telegraft_loadgen::scrape::{Scraped, Scraper};
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -117,6 +118,11 @@ async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripte
     .await
 }
 
+fn window(from: Instant, length: Duration) -> Window {
+    let to = from + length;
+    Window { from, to }
+}
+
 /// A running scraper. Only the test advances the time: a blocking task keeps the runtime from
 /// advancing it while it waits for a socket.
 struct RunningScraper {
@@ -128,6 +134,10 @@ struct RunningScraper {
 
 impl RunningScraper {
     fn start(urls: &[String]) -> RunningScraper {
+        RunningScraper::start_for(urls, 1000 * SECOND)
+    }
+
+    fn start_for(urls: &[String], duration: Duration) -> RunningScraper {
         let (clock_guard, released) = std::sync::mpsc::channel();
         drop(tokio::task::spawn_blocking(move || released.recv()));
         let scraper = Scraper::new("run-t1".to_owned(), urls).unwrap();
@@ -139,7 +149,7 @@ impl RunningScraper {
         RunningScraper {
             leader,
             stop,
-            task: tokio::spawn(scraper.run(Instant::now(), until)),
+            task: tokio::spawn(scraper.run(window(Instant::now(), duration), until)),
             _clock_guard: clock_guard,
         }
     }
@@ -161,7 +171,8 @@ impl RunningScraper {
     }
 
     async fn finish(self) -> Scraped {
-        self.stop.send(()).unwrap();
+        // The scraper may have reached the end of its window; ignore the error.
+        let _ = self.stop.send(());
         self.task.await.unwrap()
     }
 
@@ -558,50 +569,67 @@ async fn seconds_without_a_scrape_at_their_end_have_no_row() {
     assert_eq!(seconds, [(0, RATES), (2, NO_RATES), (3, twice)]);
 }
 
+/// Starts a leader whose counters grow by one step from scrape to scrape.
+async fn steady_leader() -> ScriptedServer {
+    replica(|round| {
+        let status = status(1, "leader", 1, Some(1), 9);
+        Some((status, Counters::after(round).text()))
+    })
+    .await
+}
+
 #[tokio::test(start_paused = true)]
-async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
-    let start_leader = || {
-        let responses = |round| {
-            (
-                status(1, "leader", 1, Some(1), 9),
-                Counters::after(round).text(),
-            )
-        };
-        replica(move |round| Some(responses(round)))
-    };
-    let server = start_leader().await;
-    let mut running = RunningScraper::start(from_ref(&server.url));
-    running.next_scrape().await;
-    advance(SECOND - Duration::from_millis(10)).await;
-    let RunningScraper {
-        stop,
-        mut task,
-        _clock_guard,
-        ..
-    } = running;
-    stop.send(()).unwrap();
-    tokio::task::yield_now().await;
-    assert!(!task.is_finished());
-    advance(Duration::from_millis(10)).await;
-    let rows = (&mut task).await.unwrap().cluster;
-    assert_eq!(
-        rows.iter().map(|row| rates(row)).collect::<Vec<_>>(),
-        [RATES]
-    );
-    drop(_clock_guard);
+async fn the_last_part_of_a_second_has_counters_and_no_lag() {
+    // The first load ends as planned, and the second one early.
+    for planned in [SECOND * 3 / 2, SECOND * 60] {
+        let server = steady_leader().await;
+        let mut running = RunningScraper::start_for(from_ref(&server.url), planned);
+        running.run_for_seconds(1).await;
+        advance(SECOND / 2).await;
+        let lines = running.finish().await.cluster;
+        let seen: Vec<_> = lines
+            .iter()
+            .map(|line| {
+                (
+                    line.second,
+                    line.elapsed_s(),
+                    line.fdatasyncs_per_s,
+                    line.lag_entries,
+                )
+            })
+            .collect();
+        let expected = [
+            (0, Some(1.0), Some(20.0), Some(0)),
+            (1, Some(0.5), Some(40.0), None),
+        ];
+        assert_eq!(seen, expected, "{planned:?}");
+    }
+}
 
-    let server = start_leader().await;
-    let mut running = RunningScraper::start(from_ref(&server.url));
-    running.next_scrape().await;
-    advance(SECOND / 2).await;
-    assert_eq!(running.rows().await, [], "half a second is none");
+#[tokio::test(start_paused = true)]
+async fn a_run_of_whole_seconds_has_no_lag_at_its_end() {
+    let server = steady_leader().await;
+    let mut running = RunningScraper::start_for(from_ref(&server.url), SECOND * 2);
+    running.run_for_seconds(2).await;
+    advance(SECOND / 100).await;
+    let rows = running.rows().await;
+    let seen: Vec<_> = rows
+        .iter()
+        .map(|row| (rates(row), row.lag_entries))
+        .collect();
+    assert_eq!(seen, [(RATES, Some(0)), (RATES, None)]);
+}
 
-    // This load ends before the measured time.
+#[tokio::test(start_paused = true)]
+async fn a_load_that_ends_before_its_window_has_no_rows() {
+    let server = steady_leader().await;
     let (stop, stopped) = oneshot::channel::<()>();
     drop(stop);
     let scraper = Scraper::new("run-t1".to_owned(), from_ref(&server.url)).unwrap();
     let from = Instant::now() + SECOND;
-    let scraped = scraper.run(from, async { drop(stopped.await) }).await;
+    let scraped = scraper
+        .run(window(from, SECOND), async { drop(stopped.await) })
+        .await;
     assert_eq!(scraped, Scraped::default());
 }
 

@@ -13,6 +13,7 @@ use telegraft_cluster::node::{self, Advertise, Mailbox, Settings};
 use telegraft_cluster::raft::Configuration;
 use telegraft_cluster::testbed::sim::SimDisk;
 use telegraft_formats::results::ClusterLine;
+use telegraft_generator::engine::recorder::Window;
 use telegraft_loadgen::scrape::Scraper;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -73,7 +74,9 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     let scraper = Scraper::new("run-t1".to_owned(), &[url]).unwrap();
     let mut leader = scraper.leader();
     let (stop, stopped) = oneshot::channel::<()>();
-    let scraping = scraper.run(Instant::now(), async { drop(stopped.await) });
+    let from = Instant::now();
+    let to = from + 3 * TIMEOUT;
+    let scraping = scraper.run(Window { from, to }, async { drop(stopped.await) });
     let scraping = tokio::spawn(scraping);
     let scraped = timeout(TIMEOUT, leader.changed());
     scraped.await.unwrap().unwrap();

@@ -15,6 +15,7 @@ use telegraft_formats::results::{
 
 use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
 use crate::input::cluster::{Cluster, RunRows};
+use crate::input::counter::Successes;
 use crate::input::ends::Ends;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
@@ -82,6 +83,9 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         for (index, cluster) in content.clusters {
             directory.runs[index].cluster = Some(cluster);
         }
+        for (index, successes) in content.successes {
+            directory.runs[index].successes = successes;
+        }
         for (index, ends) in content.ends {
             directory.runs[index].ends = Some(ends);
         }
@@ -148,6 +152,8 @@ struct FileContent {
     timelines: BTreeMap<usize, Timeline>,
     /// By the index of the run.
     ends: BTreeMap<usize, Ends>,
+    /// By the index of the run.
+    successes: BTreeMap<usize, Successes>,
     /// Runs without a row in `runs.csv`, each with its first line.
     runs_without_row: BTreeMap<String, String>,
     problems: Vec<Problem>,
@@ -223,6 +229,7 @@ impl<'a> SecondsReader<'a> {
                 )
             });
         }
+        self.content.successes.entry(index).or_default().add(row);
         if let Some(ends) = Ends::from_row(row, rows[op].duration_s) {
             let sum = self.content.ends.entry(index).or_default();
             *sum = sum.merged(ends);
@@ -233,8 +240,9 @@ impl<'a> SecondsReader<'a> {
     }
 
     fn add_cluster_row(&mut self, line: u64, row: &ClusterLine) {
-        if self.enter_run(line, &row.run_id).is_some() {
-            self.rows.add(line, row);
+        if let Some(index) = self.enter_run(line, &row.run_id) {
+            self.rows
+                .add(line, row, self.directory.runs[index].config());
         }
     }
 
@@ -246,7 +254,7 @@ impl<'a> SecondsReader<'a> {
         if self.rows.is_empty() {
             return;
         }
-        let finished = self.rows.finish();
+        let finished = self.rows.finish(self.directory.runs[index].config());
         for duplicate in finished.duplicates {
             self.skipped.add(duplicate.line, || {
                 format!(

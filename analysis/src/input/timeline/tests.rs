@@ -215,11 +215,8 @@ fn reading_a_directory_yields_timelines_and_cluster_totals() {
     let sums = first_run.cluster.as_ref().expect("it was watched");
     let follower = &sums.replicas[&1];
     assert_eq!(follower.seconds, 2);
-    let rate = Some(crate::input::cluster::Rate {
-        sum: 10.0,
-        seconds: 2,
-    });
-    assert_eq!((follower.log_bytes, follower.fdatasyncs), (rate, None));
+    assert_eq!(follower.log_bytes.per_s(), Some(5.0));
+    assert_eq!(follower.fdatasyncs.per_s(), None);
     assert_eq!(sums.lag_samples[0].stale_entries, Some(9));
     assert_eq!(sums.replicas[&2].leader_seconds, 2);
 }

@@ -20,7 +20,9 @@ use crate::report::document::{Cell, TableId};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{floor, replicas, settings, stress, systems};
 use crate::report::sections::summary::{Row, Summary};
-use crate::report::wording::cells::{estimate, latency, measurement, percent_of_ceiling, ratio};
+use crate::report::wording::cells::{
+    estimate, latency, measurement, percent_of_ceiling, ratio, ratio_operands,
+};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::main_op;
 
@@ -31,6 +33,8 @@ name if a space follows: \\Name{} operations.
 CI of the throughput.
 % Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response \
 times in ms.
+% A ratio compares paired trials. For the p99, its operands are their geometric means: \
+PNinetyNineRatioNumerator and PNinetyNineRatioDenominator.
 ";
 
 /// Returns the content of `values.tex`; empty if there are no numbers.
@@ -68,7 +72,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     let stress = stress.map(|(name, cell)| (format!("Stress{name}"), cell));
     define(
         &mut text,
-        "All stress runs together; times in ms",
+        "Stress runs: counts are sums, and times in ms are those of the worst run",
         stress.collect(),
     );
     let versions = Versions::find(context).map(|versions| versions.values());
@@ -135,10 +139,16 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
     };
     let [throughput, interval] = cells(Metric::OkPerS);
     let [p99, _] = cells(Metric::P99);
+    let [numerator, denominator] = match difference(group, base, main_op(group), Metric::P99) {
+        Some(difference) => ratio_operands(difference).0.map(Cell::Number),
+        None => [Cell::Unknown, Cell::Unknown],
+    };
     vec![
         ("ThroughputRatio", throughput),
         ("ThroughputRatioInterval", interval),
         ("PNinetyNineRatio", p99),
+        ("PNinetyNineRatioNumerator", numerator),
+        ("PNinetyNineRatioDenominator", denominator),
     ]
 }
 

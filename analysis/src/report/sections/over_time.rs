@@ -8,7 +8,6 @@ use telegraft_formats::systems::Promise;
 
 use super::results::failover::election_timeout;
 use crate::input::cluster::LagSample;
-use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Figure, Text};
@@ -129,13 +128,10 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 format!("Lag and staleness: {}", run_name(run).shown()),
             ),
             replicas: replicas.collect(),
-            commits_per_s: run.row(SEND).map(|row| row.ok_per_s),
             marks: marks(run),
         };
         let mut caption = "Replication lag of each follower, polled every second.".to_owned();
         if !run.positions.is_empty() {
-            // Faults make the commit rate uneven, so it cannot convert entries to time.
-            input.commits_per_s = None;
             caption = format!(
                 "Each point is a follower's highest replication lag in the preceding second, polled every {} ms.",
                 PositionRow::POLL_INTERVAL_MS

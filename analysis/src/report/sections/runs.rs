@@ -3,10 +3,11 @@
 use telegraft_formats::results::RunRow;
 use telegraft_formats::results::cause::Cause;
 
+use crate::groups::cpu;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, Steadiness, non_default_values};
-use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
+use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN, are_unknown};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
 
@@ -18,7 +19,7 @@ const VALIDITY_CAPTION: &str = "\
 Times are p99. *Schedule lag*: how late operations were issued. *Queue*: the wait for a connection. \
 *Generator delay*: the timer lag of the load generator. *Machine CPU*: utilization of the busiest machine. \
 CPU steal has a ⚠ above 10 %. *Bottleneck*: the limiting resource and its utilization; an open loop that \
-keeps up has none. For shards, each value is the maximum over the generators.";
+keeps up has none. For shards, the generator CPU is the sum over the generators, and each other value is the maximum.";
 
 const SLO_CAPTION: &str = "Whether each run met its workload's SLOs. A configuration is judged on its pooled valid trials, so it can meet an SLO that one run missed.";
 
@@ -86,7 +87,8 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         let mut cells = vec![run_name(run), Cell::text(run.verdict())];
         cells.extend(delays_us.map(|us| Cell::number(us.map(ms))));
         let row = run.config();
-        cells.push(Cell::number(Some(row.generator_cpu_cores)));
+        let is_resolved = cpu::is_resolved(&[run], |run| Some(run.generator_cpu_time()));
+        cells.push(Cell::number(Some(row.generator_cpu_cores)).only_if(is_resolved));
         let cpu_fractions = [row.machine_busy, row.machine_stolen];
         has_measurements |= cpu_fractions.iter().any(Option::is_some);
         let [busy, stolen] =
@@ -103,7 +105,8 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
     if !has_measurements {
         table.rows.clear();
     }
-    table.without_empty_columns()
+    // Users' documents may name the generator's CPU, so it stays even with only dashes.
+    table.without_columns(|column, cells| are_unknown(cells) && column.key != "generator_cpu_cores")
 }
 
 fn steady_state(run: &Run, text: &str) -> Cell {

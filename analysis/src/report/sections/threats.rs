@@ -6,7 +6,9 @@ use telegraft_formats::systems::Promise;
 
 use super::disturbed;
 use super::results::stress::effective_faults;
+use crate::groups::cpu;
 use crate::groups::group::Group;
+use crate::input::resources::Replicas;
 use crate::input::run::Run;
 use crate::input::system::is_null_system;
 use crate::lists::{distinct, listed};
@@ -105,9 +107,12 @@ fn shares_disk(run: &Run) -> bool {
 fn generator_cpu_share(runs: &[Run]) -> Option<String> {
     let is_local_cluster =
         |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
-    let rows = runs.iter().filter(is_local_cluster).map(Run::config);
-    let shares =
-        rows.map(|row| row.generator_cpu_cores / (row.generator_cpu_cores + row.cluster_cpu_cores));
+    let shares = runs.iter().filter(is_local_cluster).filter_map(|run| {
+        let generator_s = run.generator_cpu_time().amount;
+        let cluster_s = run.cpu_time(Replicas::All)?.amount;
+        let is_resolved = cpu::is_resolved(&[run], |run| Some(run.generator_cpu_time()));
+        is_resolved.then_some(generator_s / (generator_s + cluster_s))
+    });
     let max_share = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
     let percent = sig3(max_share * 100.0);
     Some(format!(

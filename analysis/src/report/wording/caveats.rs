@@ -12,10 +12,10 @@ use crate::groups::causes::summarise;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
-use crate::number::{count, sig3, spread};
+use crate::number::{count, spread};
 use crate::report::wording::phrases::some_of;
 
-/// A replica is far behind if its replication lag reaches this many seconds of writes.
+/// A replica is far behind if it lacks as many entries as the run had operations in this time.
 const FAR_BEHIND_S: f64 = 0.5;
 
 /// A cause that disturbed most trials of one configuration.
@@ -150,11 +150,9 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         ),
     };
     Some(format!(
-        "In {} of {}, replication lag reached {} entries ({} s).{others} \
-         A commit needs only a majority, so such a trial does not show a rate that all replicas can sustain.",
+        "In {} of {}, replication lag reached {} entries.{others}",
         some_of(trials_of_worst, worst.group.valid_runs.len(), "trial"),
         workload_and_load(context, worst.group),
-        count(worst.entries),
-        sig3(worst.seconds)
+        count(worst.entries)
     ))
 }

@@ -112,8 +112,7 @@ struct Account {
 }
 
 fn clock_of(pid: u32) -> nix::Result<(ClockId, f64)> {
-    let pid = nix::unistd::Pid::from_raw(pid.cast_signed());
-    Ok((ClockId::pid_cpu_clock_id(pid)?, 0.0))
+    Ok((usage::cpu_clock(pid)?, 0.0))
 }
 
 impl Account {

@@ -110,6 +110,20 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
     }))
 }
 
+/// A run that completes this share of its load despite a fault was not overloaded before it.
+#[doc(hidden)]
+pub const KEPT_UP_SHARE: f64 = 0.99;
+
+/// Whether an open loop fell behind after a fault, but not before it. The fault may have caused that
+/// backlog, so the run was not tested for overload.
+#[doc(hidden)]
+pub fn is_load_unjudged(line: &RunLine) -> bool {
+    line.arrival != ArrivalModel::Closed
+        && line.failover_ms.is_some()
+        && overload(line).is_none()
+        && line.completed() < KEPT_UP_SHARE * line.scheduled()
+}
+
 /// Returns what limited or disturbed a run, most important first. `line` must be its line for all
 /// operations together.
 pub fn causes(line: &RunLine) -> Vec<Cause> {
@@ -162,6 +176,9 @@ pub fn processors_used(row: &RunRow) -> Option<f64> {
 /// Returns the cause of long waits for a connection, if the run had such waits.
 fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     let wait_us = line.queue_p99_us.filter(|us| *us >= LONG_WAIT_US)?;
+    if is_load_unjudged(line) {
+        return None;
+    }
     if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {
         return None;
     }

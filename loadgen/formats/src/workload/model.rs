@@ -420,6 +420,18 @@ impl From<&Arrival> for ArrivalModel {
 }
 
 impl Arrival {
+    /// Whether the offered rate changes over time, in stages or in a recording.
+    pub fn has_varying_rate(&self) -> bool {
+        match self {
+            Arrival::Closed { .. } => false,
+            Arrival::Trace { .. } => true,
+            Arrival::Open { stages, .. } => {
+                let mut rates = stages.iter().flat_map(|stage| [Some(stage.rate), stage.to]);
+                rates.any(|rate| rate.is_some_and(|rate| rate != stages[0].rate))
+            }
+        }
+    }
+
     /// Returns the highest rate of an open loop, in arrivals per second.
     pub fn peak(&self) -> Option<f64> {
         let Arrival::Open { stages, .. } = self else {

@@ -105,10 +105,10 @@ impl Deliveries {
     }
 
     /// Notes that one member has these messages at the moment `at`.
-    pub(crate) fn record_arrival(&self, ids: &[MessageId], at: Instant) {
+    pub(crate) fn record_arrival(&self, ids: impl IntoIterator<Item = MessageId>, at: Instant) {
         let State { pending, counts } = &mut *locked(&self.state);
         for id in ids {
-            let Some(message) = pending.get_mut(id) else {
+            let Some(message) = pending.get_mut(&id) else {
                 continue;
             };
             counts.ok += 1;
@@ -119,7 +119,7 @@ impl Deliveries {
             message.waiting_members -= 1;
             message.is_stored = true;
             if message.waiting_members == 0 {
-                pending.remove(id);
+                pending.remove(&id);
             }
         }
     }
@@ -173,7 +173,7 @@ mod tests {
         }
         assert!(!deliveries.has_undelivered());
         tokio::time::advance(Duration::from_millis(2)).await;
-        deliveries.record_arrival(&[early, late], Instant::now());
+        deliveries.record_arrival([early, late], Instant::now());
         deliveries.record_acknowledgement(acknowledged);
         let counts = deliveries.counts();
         assert_eq!((counts.ok, counts.unfinished), (1, 2 + 3));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::world::World;
-use crate::body::MessageId;
 use crate::driver::Delivered;
 
 /// Checks the pages of a user's inbox, one after the other.
@@ -21,12 +20,13 @@ impl InboxChecker<'_> {
     /// # Errors
     /// A description of the first message that is out of order, or from a room that the user has
     /// not joined.
-    pub(super) fn check_page(&mut self, page: &[Delivered]) -> Result<Vec<MessageId>, String> {
+    pub(super) fn check_page(&mut self, page: &[Delivered]) -> Result<Vec<Delivered>, String> {
         let world = self.world;
         let user_id = world.users[self.user as usize];
         let rooms = world.people.rooms_of(self.user);
-        let mut ids = Vec::new();
-        for &Delivered { room_id, seq, id } in page {
+        let mut in_initial_rooms = Vec::new();
+        for &message in page {
+            let Delivered { room_id, seq, .. } = message;
             let is_initial_room = rooms
                 .iter()
                 .any(|room| world.rooms[*room as usize] == room_id);
@@ -50,10 +50,10 @@ impl InboxChecker<'_> {
                     "the inbox of user {user_id} has seq {seq} of room {room_id}, but seq {expected_seq} should come next"
                 ));
             }
-            if is_initial_room && let Some(id) = id {
-                ids.push(id);
+            if is_initial_room {
+                in_initial_rooms.push(message);
             }
         }
-        Ok(ids)
+        Ok(in_initial_rooms)
     }
 }

@@ -246,11 +246,12 @@ impl Listener<'_> {
         let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
         let page = page.map_err(|error| violation(format!("invalid page: {error}")))?;
         let InboxRead { messages, cursor } = page.into();
-        let ids = self.inbox.check_page(&messages).map_err(violation)?;
+        let arrived = self.inbox.check_page(&messages).map_err(violation)?;
         if let Some(deliveries) = world.deliveries.get() {
+            let ids = arrived.iter().filter_map(|message| message.id);
             // Add the delay to the timestamp. A sleep would hold up the next page, which a real
             // network does not.
-            deliveries.record_arrival(&ids, Instant::now() + self.shared.one_way_delay);
+            deliveries.record_arrival(ids, Instant::now() + self.shared.one_way_delay);
         }
         self.cursor = Some(cursor);
         self.subscription = Some(subscription);

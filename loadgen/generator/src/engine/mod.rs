@@ -18,6 +18,8 @@ pub mod growth;
 mod inbox;
 pub mod ledger;
 pub mod listeners;
+#[doc(hidden)]
+pub mod message_sizes;
 mod queue;
 mod quota;
 pub mod recorder;

@@ -10,8 +10,8 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use rustix::time::{ClockId, clock_gettime};
 use telegraft_cluster::testbed::timer::Timer;
-use telegraft_formats::workload::Step;
 use telegraft_formats::workload::trace::RecordingPart;
+use telegraft_formats::workload::{Kind, Step};
 use tokio::runtime::Builder;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -127,6 +127,13 @@ impl Shared {
             recorder.endpoint = client.last_endpoint();
         }
         recorder
+    }
+
+    /// Records the size of an acknowledged message that was due in the measured time.
+    fn record_size(&self, client: &mut Client, step: &Step, times: Times, outcome: Ending) {
+        if step.kind == Kind::Send && outcome == Ending::Ok && self.window.contains(times.due) {
+            client.measured_sizes.record(step.size);
+        }
     }
 
     /// Records an operation, if the load is recorded.
@@ -377,6 +384,7 @@ async fn closed_loop(
             taken,
             done: free_since,
         };
+        shared.record_size(client, &step, times, outcome);
         shared.recorder_for(client).record_closed_loop(
             held_back,
             step.kind,
@@ -445,6 +453,7 @@ async fn open_loop(
             taken,
             done: free_since,
         };
+        shared.record_size(client, &step, times, outcome);
         shared
             .recorder_for(client)
             .record(step.kind, times, outcome, &client.tries);

@@ -98,7 +98,7 @@ fn row(
         Origin::Fresh { version, .. } => (version.clone(), None),
         Origin::Running { clock_offset_s } => (None, *clock_offset_s),
     };
-    let (machine, busiest_host) = busiest_machine(audited);
+    let (machine, busiest_host) = busiest_machine(run, audited);
     let seconds = measured.seconds();
     let p99 = |histogram: &Histogram<u64>| {
         if histogram.is_empty() {
@@ -129,7 +129,7 @@ fn row(
         started_at: utc::rfc3339(measured.began),
         warmup_s: settings.warmup.as_secs_f64(),
         generator_cpu_cores: measured.totals.cpu_s / seconds,
-        cluster_cpu_cores: cluster_cpu_s(audited).max(0.0) / seconds,
+        cluster_cpu_cores: cluster_cpu_s(run, audited).unwrap_or(0.0).max(0.0) / seconds,
         schedule_lag_p99_us: p99(&timing.lag),
         audit: audited.audit.result(),
         verdict: judgement.verdict().into(),
@@ -292,6 +292,9 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     ] {
         measures.record(column, value);
     }
+    let sends = measured.collected.total[Kind::Send.index()].completed;
+    let acknowledged_bytes = (sends * totals.message_sizes.mean_bytes()).round();
+    measures.record(Measurement::AcknowledgedBytes, Some(acknowledged_bytes));
     if let Some(trace) = run.scenario.trace() {
         measures.record(Measurement::TraceUsers, Some(trace.users.len() as f64));
         measures.record(Measurement::TraceRooms, Some(trace.rooms.len() as f64));
@@ -331,18 +334,22 @@ fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
 }
 
 /// Returns the CPU time of the replicas within the window, in seconds. Without a launcher, only the
-/// scrapes show it.
-fn cluster_cpu_s(audited: &Audited) -> f64 {
+/// scrapes show it, and only if every replica responded to each.
+fn cluster_cpu_s(run: &Run, audited: &Audited) -> Option<f64> {
     let Audited {
         measured, facts, ..
     } = audited;
     if let Some(injected) = &facts.injected {
-        return injected.usage.cpu_s;
+        return Some(injected.usage.as_ref()?.cpu_s);
     }
-    let cores = facts.scraped.cluster.iter().filter_map(|row| row.cpu_cores);
-    // Each row covers one second, or all of a shorter window. The last part of a second has no row.
-    let seconds = measured.window.length().as_secs_f64();
-    cores.fold(0.0, |sum, cores| sum + cores) * seconds / seconds.floor().max(1.0)
+    let rows = &facts.scraped.cluster;
+    if rows.is_empty() || rows.len() < run.settings().replicas * measured.window.seconds() {
+        return None;
+    }
+    let seconds = rows
+        .iter()
+        .map(|row| Some(row.cpu_cores? * row.elapsed_s()?));
+    seconds.sum()
 }
 
 /// Returns the share of the machine's CPU time that other programs used. It is known only if the
@@ -352,22 +359,23 @@ fn background_load(run: &Run, audited: &Audited) -> Option<f64> {
         return None;
     }
     let measured = &audited.measured;
-    let injected = audited.facts.injected.as_ref()?;
+    let usage = audited.facts.injected.as_ref()?.usage.as_ref()?;
     let capacity_cpu_s = measured.window.length().as_secs_f64() * measured.cpus? as f64;
-    let benchmark_share = (measured.totals.cpu_s + injected.usage.cpu_s) / capacity_cpu_s;
+    let benchmark_share = (measured.totals.cpu_s + usage.cpu_s) / capacity_cpu_s;
     Some((measured.machine?.busy - benchmark_share).max(0.0))
 }
 
 /// Returns the highest CPU use and steal over all machines, and the name of the busiest host. The
-/// first generator's machine has no name.
-fn busiest_machine(audited: &Audited) -> (Option<MachineUse>, Option<String>) {
+/// first generator's machine has no name. Both are unknown if a host did not report its usage.
+fn busiest_machine(run: &Run, audited: &Audited) -> (Option<MachineUse>, Option<String>) {
+    let injected = audited.facts.injected.as_ref();
+    let usage = injected.and_then(|injected| injected.usage.as_ref());
+    if usage.is_none() && !run.cluster.hosts().is_empty() {
+        return (None, None);
+    }
     let mut highest = audited.measured.machine;
     let mut busiest_host = None;
-    let replica_hosts = audited
-        .facts
-        .injected
-        .iter()
-        .flat_map(|injected| &injected.usage.hosts);
+    let replica_hosts = usage.iter().flat_map(|usage| &usage.hosts);
     let replica_hosts = replica_hosts.map(|(name, cpu_use)| (name, *cpu_use));
     let generators = audited.measured.totals.generators.iter();
     let generator_hosts =

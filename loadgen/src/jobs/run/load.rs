@@ -18,7 +18,7 @@ use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::engine::samples::SampleFile;
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 use super::prepare::Prepared;
 use super::send::{CpuUse, cpu_use_in};
@@ -157,7 +157,7 @@ impl Run {
         let kinds = self.scenario.kinds().to_vec();
         let collector = Collector::new(id, kinds, 1 + clocks.len(), window, hlog);
         let scraper = if self.options.scrapes && self.promises().has(Promise::Metrics) {
-            Some(Scraper::new(id.clone(), &self.cluster.urls())?.at_least_once())
+            Some(Scraper::new(id.clone(), &self.cluster.urls())?)
         } else {
             None
         };
@@ -238,7 +238,6 @@ impl Run {
         let timeout_factor = self.settings().extra_settings.slowness();
         let timing = FaultTiming {
             window: self.window(start),
-            has_fixed_end: self.quota().is_none(),
             timeout_factor,
         };
         let faults = &self.workload().faults;
@@ -357,13 +356,12 @@ async fn scrape(
 ) -> Scraped {
     let ended = async {
         tokio::select! {
-            () = sleep_until(window.to) => {}
             () = stop.stopped() => {}
             _ = load_end => {}
         }
     };
     match scraper {
-        Some(scraper) => scraper.run(window.from, ended).await,
+        Some(scraper) => scraper.run(window, ended).await,
         None => Scraped::default(),
     }
 }

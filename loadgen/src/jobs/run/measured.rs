@@ -11,6 +11,7 @@ use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::Collected;
 use telegraft_generator::engine::findings::Findings;
 use telegraft_generator::engine::ledger::Ledger;
+use telegraft_generator::engine::message_sizes::MessageSizes;
 use telegraft_generator::engine::recorder::{Counts, Timing, Window, Writes};
 use tokio::time::Instant;
 
@@ -106,6 +107,8 @@ pub struct GeneratorTotals {
     /// The deliveries to online members; empty if the workload does not measure them.
     #[serde(rename = "seen")]
     pub deliveries: Counts,
+    /// The sizes of the acknowledged messages that were due in the window.
+    pub message_sizes: MessageSizes,
     /// The number of clients at the end.
     pub clients: usize,
     /// The most clients that the load could have had.
@@ -147,6 +150,7 @@ impl GeneratorTotals {
         self.writes.add(&other.writes);
         self.timing.add(&other.timing);
         self.deliveries.add(&other.deliveries);
+        self.message_sizes.add(other.message_sizes);
         self.clients += other.clients;
         self.clients_allowed += other.clients_allowed;
         self.warmup_messages += other.warmup_messages;

@@ -5,6 +5,7 @@ use telegraft_formats::workload::trace::RecordingPart;
 use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::merge_threads;
+use telegraft_generator::engine::message_sizes::MessageSizes;
 use telegraft_generator::engine::recorder::{Second, Window};
 use telegraft_generator::engine::{Load, LoadPlan, SECONDS_CAPACITY, Stop};
 use telegraft_generator::plan::ScenarioError;
@@ -60,11 +61,16 @@ impl Run {
         let backlog = sent.backlog.expect("the load ran");
         backlog.settle(&mut total, window.until(&self.stop));
         sent.clients.sort_unstable_by_key(Client::number);
+        let mut message_sizes = MessageSizes::default();
+        for client in &mut sent.clients {
+            message_sizes.add(client.take_measured_sizes());
+        }
         let overflows = listen_overflows().zip(overflows_before);
         let unknown_leader = sent.clients.first().and_then(Client::outsider);
         let totals = GeneratorTotals {
             writes: sent.writes,
             timing: sent.timing,
+            message_sizes,
             clients: sent.clients.len(),
             clients_allowed,
             listen_overflows: overflows.map(|(now, before)| now.saturating_sub(before)),

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use telegraft_formats::results::cause::KEPT_UP_SHARE;
 use telegraft_formats::results::cause::{Cause, MAX_BUSY, verdict_advice};
 use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{
     LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, Word as _, slo,
 };
-use telegraft_formats::workload::{
-    Arrival, Fault, Kind, SEEN, Share, Slo, Spacing, Stage, Workload,
-};
+use telegraft_formats::workload::{Arrival, Fault, Kind, SEEN, Share, Slo, Spacing, Workload};
 use telegraft_generator::audit;
 use telegraft_generator::driver::OPERATION_DEADLINE;
 use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
@@ -265,9 +264,6 @@ pub(crate) fn misses(
     misses
 }
 
-/// A run that completes this share of its load despite a fault was not overloaded before it.
-const KEPT_UP_SHARE: f64 = 0.99;
-
 /// Whether an open loop kept completing less than it offered. Only the time before the first fault
 /// is judged, because a fault causes a backlog too.
 pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
@@ -372,18 +368,12 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
 
 /// Says why no steady state can be expected of a run, if that is so.
 fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static str> {
-    let rate_changes = |stages: &[Stage]| {
-        let mut rates = stages
-            .iter()
-            .flat_map(|stage| [stage.rate, stage.to.unwrap_or(stage.rate)]);
-        rates.any(|rate| rate != stages[0].rate)
-    };
     let adds_replica = |fault: &Fault| fault.action.changes_members();
     match &workload.arrival {
         _ if !facts.fault_periods().is_empty() => Some("replicas were hit by faults"),
         _ if workload.faults.iter().any(adds_replica) => Some("replicas were added"),
         Arrival::Trace { .. } => Some("the load of a recording varies"),
-        Arrival::Open { stages, .. } if rate_changes(stages) => Some("the offered load changes"),
+        arrival if arrival.has_varying_rate() => Some("the offered load changes"),
         _ => None,
     }
 }

@@ -36,6 +36,9 @@ use crate::faults::Injector;
 use crate::jobs::JobContext;
 use crate::launch::Launcher;
 
+/// The longest time after its planned end for which a load is measured.
+const MAX_OVERTIME: Duration = Duration::from_secs(3600);
+
 /// How long clients may take to end after the load: a little longer than the longest operation.
 const CLIENT_DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -144,14 +147,18 @@ impl ActiveRun<'_> {
             return Ok(None);
         };
         let accounts = accounts?;
+        let cluster_cpu_before = cluster.cpu_s();
         let from = Instant::now();
+        let planned_end = from + job.duration;
+        // A fault may prolong the load, so only `load_ended` ends the measured time.
         let window = Window {
             from,
-            to: from + job.duration,
+            to: planned_end + MAX_OVERTIME,
         };
+        let load_ended = Stop::default();
         let began = SystemTime::now();
         let cpu_before = own_cpu_s();
-        let recorder = Recorder::new(window, Stop::clone(stop), None);
+        let recorder = Recorder::new(window, load_ended.clone(), None);
         let recorder = Arc::new(Mutex::new(recorder));
         let hlog = context.results.create_interval_hlog(&run_id, began)?;
         let collector = Collector::new(&run_id, rows::kinds(plan), 1, window, hlog);
@@ -172,7 +179,7 @@ impl ActiveRun<'_> {
             live: Arc::clone(&live),
             recorder: Arc::clone(&recorder),
             stop: Stop::clone(stop),
-            load_ended: Stop::default(),
+            load_ended: load_ended.clone(),
         });
         let mut clients = start_clients(&world, &readers.connections, &urls, &accounts.sessions)?;
         start_probes(&world, &readers, job.clients, &mut clients);
@@ -196,7 +203,7 @@ impl ActiveRun<'_> {
             readers: readers.clone(),
             stop: Stop::clone(stop),
             load_start: window.from,
-            load_end: window.to,
+            load_end: planned_end,
             slowness: plan.job.extra_settings.slowness(),
             state: NemesisState::default(),
         };
@@ -207,11 +214,12 @@ impl ActiveRun<'_> {
                 failures.push(failure);
             }
             failures.append(&mut nemesis.state.stalls);
-            world.load_ended.stop();
+            load_ended.stop();
+            let generator_cpu_s = own_cpu_s() - cpu_before;
+            let cluster_cpu_s = nemesis.injector.cluster.cpu_s() - cluster_cpu_before;
             if let Err(failure) = nemesis.heal().await {
                 failures.push(failure);
             }
-            let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
             // A client that waits for a replica that was down gets its response soon.
             let last_operations = async {
                 let all_ended = async { while clients.join_next().await.is_some() {} };
@@ -220,7 +228,6 @@ impl ActiveRun<'_> {
                     clients.shutdown().await;
                 }
                 clients_done.stop();
-                own_cpu_s() - cpu_before
             };
             progress.phase("waiting for the replicas to catch up");
             let faults_ended = Instant::now();
@@ -231,7 +238,7 @@ impl ActiveRun<'_> {
                 Ok(faults_ended.elapsed())
             };
             let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
-            let (generator_cpu_s, healed) = tokio::join!(last_operations, healing);
+            let ((), healed) = tokio::join!(last_operations, healing);
             let recovery_time = match healed {
                 Ok(time) => time,
                 Err(failure) => {
@@ -259,7 +266,7 @@ impl ActiveRun<'_> {
         let showing = progress.show(
             Arc::clone(&live),
             window.from,
-            window.to,
+            planned_end,
             clients_done.clone(),
         );
         let forwarding = forward_seconds(&recorder, second_sender, clients_done.clone());
@@ -325,7 +332,7 @@ impl ActiveRun<'_> {
             events: nemesis.injector.events,
             cluster_cpu_s,
             collected,
-            window: window.until(stop),
+            window: window.until(&load_ended),
             began,
             generator_cpu_s,
             live: Arc::clone(&live),

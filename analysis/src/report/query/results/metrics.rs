@@ -8,6 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
 use crate::input::data::Source;
+use crate::input::op::{ALL, Op, SEND};
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
@@ -154,7 +155,7 @@ impl<'a> Entry<'a> {
                 .iter()
                 .all(|run| metric.trial_value(run, self.op).is_none())
         {
-            if keeps_row_without(metric, &group) {
+            if keeps_row_without(metric, &group, self.op) {
                 return Some(Reading::default());
             }
             return None;
@@ -189,9 +190,12 @@ impl<'a> Entry<'a> {
 
 /// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of
 /// the other chosen metrics.
-fn keeps_row_without(metric: Metric, group: &Group<'_>) -> bool {
+fn keeps_row_without(metric: Metric, group: &Group<'_>, op: &Op) -> bool {
+    let has_row = |op| group.runs.iter().any(|run| run.row(op).is_some());
     match metric {
         Metric::Cpu(_) | Metric::Memory(_) | Metric::MessagesPerOp => true,
+        Metric::MessageBytesPerS => (op == ALL || op == SEND) && has_row(SEND),
+        Metric::AchievedPerS => has_row(op),
         Metric::CatchUp => group.has_faults(),
         _ => false,
     }

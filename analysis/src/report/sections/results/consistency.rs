@@ -9,7 +9,7 @@ use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, text_if};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::audit::{
     Audit, finding, replicas_audited_in_part, systems_audited_in_part,
 };
@@ -146,8 +146,7 @@ fn caption(groups: &[&Group<'_>]) -> String {
     }
     if has_scraped {
         caption += if has_polled { " Other runs" } else { " Runs" };
-        caption +=
-            " are sampled once a second, and their milliseconds are computed from the send rate.";
+        caption += " are sampled under load, once a second, which gives no milliseconds.";
     }
     caption
 }
@@ -163,16 +162,11 @@ struct PooledLag {
 impl PooledLag {
     fn new(group: &Group<'_>) -> PooledLag {
         let mut pooled = PooledLag::default();
-        let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
         let runs = group.valid_runs.iter().filter(|run| run.has_complete_lag());
         for sample in runs.flat_map(|run| run.lag_samples()) {
             pooled.lag_entries.push(sample.lag_entries);
             pooled.stale_entries.extend(sample.stale_entries);
-            if let Some(ms) = sample.stale_ms {
-                pooled.stale_ms.push(ms as f64);
-            } else if let Some((entries, rate)) = sample.stale_entries.zip(sends_per_s) {
-                pooled.stale_ms.push(entries as f64 / rate * 1000.0);
-            }
+            pooled.stale_ms.extend(sample.stale_ms.map(|ms| ms as f64));
         }
         pooled
     }
@@ -215,13 +209,21 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
         ]);
     }
-    // Users' documents may name the columns of such runs, so they stay even if they are empty.
-    let mut runs = groups.iter().flat_map(|group| &group.valid_runs);
-    if runs.any(|run| run.cluster.is_some() && !run.has_complete_lag()) {
+    let runs = || groups.iter().flat_map(|group| &group.valid_runs);
+    let scraped = || runs().filter(|run| run.cluster.is_some());
+    if scraped().any(|run| !run.has_complete_lag()) {
         table.notes.push(Text::plain(
             "Without positions.csv, the lag is unknown if a replica was killed or paused.",
         ));
         return table;
     }
-    table.without_empty_columns()
+    // Users' documents may name the columns on followers, so they stay even with only dashes.
+    let with_followers = || scraped().filter(|run| run.config().replicas > 1);
+    table.without_columns(|column, cells| {
+        let is_kept = match &*column.key {
+            "stale_max_ms" => with_followers().any(|run| run.row(SEND).is_some()),
+            _ => with_followers().next().is_some(),
+        };
+        are_unknown(cells) && !is_kept
+    })
 }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
+use crate::groups::metric::{Metric, Replicas};
 use crate::groups::pairing::difference;
 use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
-use crate::number::{count, mean, sig3};
+use crate::number::{count, sig3};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
@@ -93,7 +93,7 @@ pub(crate) fn undelivered_warning(context: &Context<'_>) -> Option<String> {
         return None;
     }
     Some(format!(
-        "{} of {} deliveries did not arrive before their run ended. Polling clients that fall behind need catch_up = true.",
+        "{} of {} deliveries did not arrive before their run ended.",
         count(undelivered),
         count(sum([undelivered, sum(rows().map(|row| row.ok))].into_iter()))
     ))
@@ -127,12 +127,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .iter()
                 .map(|percentile| cells::pooled(times.as_deref(), *percentile)),
         );
-        let cores = group.per_trial(|run| Some(run.config().cluster_cpu_cores));
         row.extend([
             cells::pooled(sends.as_deref(), P50),
             Cell::count(sum(rows().map(|row| row.ok))),
             Cell::count(sum(rows().map(|row| row.unfinished))),
-            Cell::number(mean(&cores)),
+            Cell::number(group.mean_cores(|run| run.cpu_time(Replicas::All))),
             cells::trials(group),
         ]);
         table.row(row);

@@ -1,20 +1,29 @@
 //! The cost of operations in CPU time, memory, log size and fsyncs.
 
+use telegraft_formats::results::Operation;
+use telegraft_formats::workload::Kind;
+
 use super::sharing::leader_cpu_us_per_op;
-use crate::groups::metric::{Metric, Replicas, replica_rate};
-use crate::input::cluster::{Rate, ReplicaTotals};
+use crate::groups::faults::lost_quorum;
+use crate::groups::group::Group;
+use crate::groups::metric::{Metric, Replicas};
+use crate::input::cluster::ReplicaTotals;
+use crate::input::counter::Counter;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::Context;
-use crate::stats;
+use crate::stats::MIN_TRIALS;
+
+/// If more than this fraction of the sends have no known outcome, the log's messages are unknown.
+const MAX_UNKNOWN_SENDS: f64 = 0.01;
 
 const CAPTION: &str = "\
 *Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
-operation. *Log per message*: growth of one replica's log. *Memory*: the sum of the replicas' peaks. \
-Cores, memory, log growth and messages per fdatasync are means over trials.";
+operation. *Log per message*: growth of one replica's log, if it gets only acknowledged messages. *Memory*: the peak of the sum over \
+the replicas, on a fresh cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
 
 const FAULTS_NOTE: &str = "\
 Log growth and fdatasyncs are those of the replicas that no fault hit. Leader CPU needs a leader that ran throughout.";
@@ -36,16 +45,8 @@ const COLUMNS: [Column; 10] = [
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Efficiency, CAPTION, &context.all(), &COLUMNS);
     for group in &context.groups {
-        let trials = group.per_trial(|run| {
-            let cores = run.config().cluster_cpu_cores;
-            let seconds = run.config().duration_s;
-            if cores > 0.0 {
-                Some((run.ok_per_s() * seconds, cores * seconds))
-            } else {
-                None
-            }
-        });
-        let [per_cpu_s, interval] = estimate(stats::rate(&trials));
+        let cluster_cpu = |run: &Run| run.cpu_time(Replicas::All);
+        let [per_cpu_s, interval] = estimate(group.operations_per_cpu_s(cluster_cpu));
         let [memory, _] = cells::measurement(&group.measure(ALL, Metric::Memory(Replicas::All)));
         let mean = |values: Vec<f64>| Cell::number(mean(&values));
         table.row(vec![
@@ -53,11 +54,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             cells::system(group),
             per_cpu_s,
             interval,
-            mean(group.per_trial(|run| Some(run.config().cluster_cpu_cores))),
-            mean(group.per_trial(|run| Some(run.config().generator_cpu_cores))),
-            mean(group.per_trial(|run| per_message(run, |replica| replica.log_bytes))),
+            Cell::number(group.mean_cores(cluster_cpu)),
+            Cell::number(group.mean_cores(|run| Some(run.generator_cpu_time()))),
+            mean(group.per_trial(|run| per_message(run, |replica| &replica.log_bytes))),
             mean(group.per_trial(|run| {
-                let fsyncs = per_message(run, |replica| replica.fdatasyncs)?;
+                let fsyncs = per_message(run, |replica| &replica.fdatasyncs)?;
                 if fsyncs > 0.0 {
                     Some(1.0 / fsyncs)
                 } else {
@@ -73,20 +74,51 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     if has_faults {
         table.notes.push(Text::plain(FAULTS_NOTE));
     }
-    // Users' documents may name the column of the leader's CPU, so a fault does not remove it.
     table.without_columns(|column, cells| {
-        are_unknown(cells) && !(has_faults && column.key == "leader_cpu_us")
+        let mut groups = context.groups.iter();
+        are_unknown(cells) && !groups.any(|group| has_source(group, &column.key))
     })
 }
 
-/// Returns the mean of `counter` per second over the replicas, divided by the messages sent per
-/// second. Returns `None` if the rate of a replica is unknown or nothing was sent.
-fn per_message(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
-    let sends_per_s = run.row(SEND)?.ok_per_s;
-    let per_s = replica_rate(run, counter)?;
-    if sends_per_s > 0.0 {
-        Some(per_s / sends_per_s)
-    } else {
-        None
+/// Whether the group's runs have the raw data of a column. Users' documents may name the column
+/// then, so it stays even if it has only dashes.
+fn has_source(group: &Group<'_>, key: &str) -> bool {
+    let count = |has_it: fn(&Run) -> bool| {
+        let runs = group.valid_runs.iter();
+        runs.filter(|run| has_it(run)).count()
+    };
+    let with_cpu = count(|run| run.config().cluster_cpu_cores > 0.0);
+    match key {
+        "ops_per_cpu_s" => with_cpu > 0,
+        "ops_per_cpu_s_95" => with_cpu >= MIN_TRIALS,
+        "log_bytes_per_message" | "messages_per_fdatasync" => {
+            count(|run| run.has_counters() && run.row(SEND).is_some()) > 0
+        }
+        "leader_cpu_us" => {
+            count(|run| run.has_counters() || (run.has_faults() && run.cluster.is_some())) > 0
+        }
+        "memory_mb" => count(Run::has_counters) > 0,
+        _ => !group.valid_runs.is_empty(),
     }
+}
+
+/// Returns the growth of a replica's `counter` for each message.
+fn per_message(run: &Run, counter: fn(&ReplicaTotals) -> &Counter) -> Option<f64> {
+    if !logs_only_acknowledged_messages(run) {
+        return None;
+    }
+    run.cost_per_replica(counter, SEND)?.per_operation()
+}
+
+/// Whether the log's entries are the successful sends. Without a quorum, the leader appends entries
+/// that it cannot commit.
+fn logs_only_acknowledged_messages(run: &Run) -> bool {
+    let Some(sends) = run.row(SEND) else {
+        return false;
+    };
+    let has_other_writes = run.operations().any(|row| {
+        matches!(row.op.known(), Some(Operation::Kind(kind)) if kind.is_write() && kind != Kind::Send)
+    });
+    let unknown = sends.unknown as f64 + sends.unfinished as f64;
+    !has_other_writes && !lost_quorum(run) && unknown <= MAX_UNKNOWN_SENDS * sends.ok as f64
 }

@@ -2,11 +2,11 @@
 //! long that takes.
 
 use strum::IntoEnumIterator as _;
-use telegraft_formats::results::{EventKind, EventRow, PositionRow};
+use telegraft_formats::results::{EventKind, EventRow, LatencyUs, PositionRow};
 
 use crate::groups::group::Group;
 use crate::input::op::SEND;
-use crate::input::run::{Run, known_us};
+use crate::input::run::Run;
 use crate::lists::listed;
 use crate::number::{count, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
@@ -14,7 +14,7 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Send latency during maintenance tasks, in the first valid trial. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
+Send latency during maintenance tasks, in the first valid trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \
 relative to the windows without a task, before the cluster grew. A run with a write outage has no ratios. Log entries and duration are those of a task's first occurrence.";
 
 fn columns() -> [Column; 10] {
@@ -24,10 +24,10 @@ fn columns() -> [Column; 10] {
         Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
         Column::number("entries", "log entries", ""),
         Column::number("took_s", "duration", "s"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
-        Column::number("p99_ratio", "p99 ratio", "×"),
-        Column::number("p50_ratio", "p50 ratio", "×"),
+        Column::number("p50_ms", "median per-second p50", "ms"),
+        Column::number("p99_ms", "median per-second p99", "ms"),
+        Column::number("p99_ratio", "median p99 ratio", "×"),
+        Column::number("p50_ratio", "median p50 ratio", "×"),
         Column::number("worst_p99_ms", "max per-second p99", "ms"),
     ]
 }
@@ -115,10 +115,31 @@ struct PhaseResult {
     entries: Option<u64>,
     /// How long the task took; none if the run ended first, or if there was no task.
     duration_s: Option<f64>,
-    p50_ms: f64,
-    p99_ms: f64,
+    /// The medians of the per-second percentiles. A time beyond the timeout is infinite.
+    p50_ms: Option<f64>,
+    p99_ms: Option<f64>,
     /// The highest p99 of a single second, which the median hides.
     worst_p99_ms: f64,
+}
+
+fn ms_or_infinite(latency: LatencyUs) -> Option<f64> {
+    match latency {
+        LatencyUs::Known(us) => Some(ms(us)),
+        LatencyUs::BeyondTimeout => Some(f64::INFINITY),
+        LatencyUs::None => None,
+    }
+}
+
+fn latency_cell(ms: Option<f64>) -> Cell {
+    match ms {
+        Some(f64::INFINITY) => cells::latency(LatencyUs::BeyondTimeout),
+        known => Cell::number(known),
+    }
+}
+
+fn ratio(ms: Option<f64>, baseline_ms: Option<f64>) -> Option<f64> {
+    let finite = |ms: Option<f64>| ms.filter(|ms| ms.is_finite());
+    Some(finite(ms)? / finite(baseline_ms)?)
 }
 
 /// Returns the length of the log at the first poll from `at_s` on.
@@ -147,24 +168,23 @@ fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let mut p50 = Vec::new();
     let mut p99 = Vec::new();
     for second in seconds {
-        if let Some(us) = second.p50_us {
-            p50.push(ms(us));
-        }
-        if let Some(us) = known_us(second.p99()) {
-            p99.push(ms(us));
-        }
+        p50.extend(ms_or_infinite(second.p50()));
+        p99.extend(ms_or_infinite(second.p99()));
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
     let duration_s = phase.and_then(|phase| match phase.task {
         Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
         _ => phase.to_s.map(|to| to - phase.from_s),
     });
+    // The seconds of a shorter task show mostly the time around it.
+    let is_too_short = duration_s.is_some_and(|seconds| seconds < 1.0);
+    let median = |values| Some(spread(values)?.median).filter(|_| !is_too_short);
     Some(PhaseResult {
         entries: entries_at(run, phase.map_or(0.0, |phase| phase.from_s.max(0.0))),
         duration_s,
-        p50_ms: spread(p50)?.median,
         worst_p99_ms: p99.iter().copied().reduce(f64::max)?,
-        p99_ms: spread(p99)?.median,
+        p50_ms: median(p50),
+        p99_ms: median(p99),
     })
 }
 
@@ -206,11 +226,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
                 result.entries.map_or(Cell::Unknown, Cell::count),
                 Cell::number(result.duration_s),
-                Cell::number(Some(result.p50_ms)),
-                Cell::number(Some(result.p99_ms)),
-                Cell::number(baseline.map(|baseline| result.p99_ms / baseline.p99_ms)),
-                Cell::number(baseline.map(|baseline| result.p50_ms / baseline.p50_ms)),
-                Cell::number(Some(result.worst_p99_ms)),
+                latency_cell(result.p50_ms),
+                latency_cell(result.p99_ms),
+                Cell::number(baseline.and_then(|baseline| ratio(result.p99_ms, baseline.p99_ms))),
+                Cell::number(baseline.and_then(|baseline| ratio(result.p50_ms, baseline.p50_ms))),
+                latency_cell(Some(result.worst_p99_ms)),
             ]);
         }
     }
@@ -235,9 +255,17 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         if has_outage(run) {
             continue;
         }
-        let ratio =
-            |task| Some(measure_phase(run, Some(task))?.p99_ms / measure_phase(run, None)?.p99_ms);
-        ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
+        let p99_ratio = |task| {
+            ratio(
+                measure_phase(run, Some(task))?.p99_ms,
+                measure_phase(run, None)?.p99_ms,
+            )
+        };
+        ratios.extend(
+            [Task::Join, Task::Replace]
+                .into_iter()
+                .filter_map(p99_ratio),
+        );
         for phase in phases(&run.events) {
             if phase.task == Task::Restart {
                 restarts.extend(phase.to_s.map(|to_s| to_s - phase.from_s));
@@ -285,11 +313,14 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             return Some(Text::plain(text + ". The run also had a write outage, which may affect the latencies."));
         }
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
-            if let Some(result) = measure_phase(run, Some(task)) {
+            if let Some(result) = measure_phase(run, Some(task))
+                && let Some(p50_ratio) = ratio(result.p50_ms, without_task.p50_ms)
+                && let Some(p99_ratio) = ratio(result.p99_ms, without_task.p99_ms)
+            {
                 text += &format!(
-                    ". While {task}, send latency is {} times its baseline at p50 and {} times at p99",
-                    sig3(result.p50_ms / without_task.p50_ms),
-                    sig3(result.p99_ms / without_task.p99_ms)
+                    ". While {task}, the median per-second p50 of sends is {} times its baseline, and the p99 {} times",
+                    sig3(p50_ratio),
+                    sig3(p99_ratio)
                 );
             }
         }
@@ -300,9 +331,10 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_formats::results::SCHEMA_VERSION;
+    use telegraft_formats::results::{IntervalRow, RunRow, SCHEMA_VERSION};
 
     use super::*;
+    use crate::input::timeline::Timeline;
 
     fn event(at_s: f64, event: EventKind, replica: u64, detail: &str) -> EventRow {
         EventRow {
@@ -313,6 +345,67 @@ mod tests {
             replica,
             detail: detail.to_owned(),
         }
+    }
+
+    /// Returns a run whose seconds have these p99s, and a tenth of them as their p50. In a second
+    /// without one, half of the sends timed out.
+    fn run_with(p99s_us: &[Option<u64>], events: &[EventRow]) -> Run {
+        let mut timeline = Timeline::default();
+        for (second, p99_us) in (0..).zip(p99s_us) {
+            timeline.add(&IntervalRow {
+                schema_version: SCHEMA_VERSION,
+                run_id: "a".to_owned(),
+                second,
+                op: SEND.clone(),
+                ok: 100,
+                failed: 0,
+                unknown: if p99_us.is_some() { 0 } else { 100 },
+                response_p50_us: p99_us.map(|us| us / 10),
+                response_p99_us: *p99_us,
+                response_max_us: *p99_us,
+                failures: String::new(),
+                unfinished: 0,
+                retries: 0,
+                service_p50_us: None,
+                service_p99_us: None,
+                queued: None,
+                ok_per_100ms: None,
+            });
+        }
+        Run {
+            timeline: Some(timeline),
+            events: events.to_vec(),
+            ..Run::new(vec![RunRow::default().into()])
+        }
+    }
+
+    #[test]
+    fn a_short_task_has_no_medians_and_a_second_beyond_the_timeout_is_the_worst() {
+        let events = [
+            event(1.2, EventKind::Restart, 1, "follower"),
+            event(1.5, EventKind::Ready, 1, ""),
+            event(3.0, EventKind::Add, 4, ""),
+            event(6.0, EventKind::Vote, 4, ""),
+        ];
+        let p99s_us = [
+            Some(1000),
+            Some(9000),
+            Some(3000),
+            Some(4000),
+            None,
+            Some(6000),
+        ];
+        let run = run_with(&p99s_us, &events);
+        let latencies = |task| {
+            let result = measure_phase(&run, task).unwrap();
+            [result.p50_ms, result.p99_ms, Some(result.worst_p99_ms)]
+        };
+        assert_eq!(latencies(None), [0.2, 2.0, 3.0].map(Some));
+        assert_eq!(latencies(Some(Task::Restart)), [None, None, Some(9.0)]);
+        let join = [0.6, 6.0, f64::INFINITY].map(Some);
+        assert_eq!(latencies(Some(Task::Join)), join);
+        assert_eq!(ratio(join[1], Some(2.0)), Some(3.0));
+        assert_eq!(ratio(join[2], Some(2.0)), None);
     }
 
     #[test]

@@ -7,6 +7,7 @@ use super::sweep::command_paths;
 use crate::groups::group::Group;
 use crate::groups::limit::{Limit, Resource, has_saturated_cpus, limit};
 use crate::groups::metric::Metric;
+use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::report::document::{Figure, Text};
 use crate::report::query::{Results, View};
@@ -15,15 +16,10 @@ use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::site;
-use crate::stats;
 
 /// Returns the leader's CPU time per operation, in microseconds.
 pub(crate) fn leader_cpu_us_per_op(group: &Group<'_>) -> Option<f64> {
-    let trials = group.per_trial(|run| {
-        let operations = run.ok_per_s() * run.config().duration_s;
-        Some((operations, run.leader_cpu_s()?))
-    });
-    let per_cpu_s = stats::rate(&trials)?.value;
+    let per_cpu_s = group.operations_per_cpu_s(Run::leader_cpu_time)?.value;
     if per_cpu_s > 0.0 {
         Some(1e6 / per_cpu_s)
     } else {

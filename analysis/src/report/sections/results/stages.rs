@@ -1,20 +1,19 @@
 //! The stages of a write in the leader, and how long they take.
 
-use telegraft_formats::results::StageRow;
+use telegraft_formats::results::{EventKind, StageRow};
 
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::input::run::{Run, known_us};
+use crate::input::run::{Run, hits_leader, known_us};
 use crate::plots::stages::StageMeans;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Means over the writes up to each leader's last sample. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
+Means over the writes of the measured time; unknown if a leader was stopped before its counters were read. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
 *Apply*: until the leader has applied it. *Leader's log write*: one append on a replica that led during the run, which may batch many writes; it runs in parallel with \
-replication, and can end after the commit. *Commit p99*: range over trials, estimated from coarse buckets. The rest of the response time is spent in HTTP and \
-waiting for a CPU.";
+replication, and can end after the commit. *Commit p99*: range over trials, estimated from coarse buckets.";
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
@@ -53,6 +52,9 @@ pub(super) fn mean_ms(runs: &[&Run], stage: &str) -> Option<f64> {
     let mut sum = 0.0;
     let mut count = 0.0;
     for run in runs {
+        if lacks_writes(run) {
+            return None;
+        }
         let commits = run
             .stages
             .iter()
@@ -74,11 +76,30 @@ pub(super) fn mean_ms(runs: &[&Run], stage: &str) -> Option<f64> {
     }
 }
 
+/// Whether the stages lack the writes of a leader since its last scrape, because its process ended
+/// or stayed paused.
+fn lacks_writes(run: &Run) -> bool {
+    let Some(cluster) = &run.cluster else {
+        return false;
+    };
+    let mut faults = run.events.iter().filter(|event| hits_leader(event));
+    faults.any(|fault| match fault.event.known() {
+        Some(EventKind::Pause | EventKind::Partition) => {
+            let replica = cluster.replicas.get(&fault.replica);
+            replica.is_none_or(|replica| replica.scraped_s <= fault.at_s)
+        }
+        _ => true,
+    })
+}
+
 /// The only stage that followers report too.
 const LOG_WRITE: &str = "log_write";
 
 /// The 99th percentile of the commit stage on the replica that led the longest.
 fn commit_p99_ms(run: &Run) -> Option<f64> {
+    if lacks_writes(run) {
+        return None;
+    }
     let leader = leader(&run.stages)?;
     let mut rows = run.stages.iter();
     let commit = rows.find(|row| row.replica == leader && row.stage == "commit")?;
@@ -87,15 +108,17 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
     Some(ms(commit.p99_us?.min(slowest_us.unwrap_or(u64::MAX))))
 }
 
-/// The groups whose stages are known.
+/// The groups whose replicas reported stages.
 pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    context.select(|group| means(group).commit_ms.is_some())
+    let has_stages = |run: &&Run| leader(&run.stages).is_some();
+    context.select(|group| group.valid_runs.iter().any(has_stages))
 }
 
 /// The stages by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = with_stages(context);
     let mut table = context.table(TableId::Stages, CAPTION, &groups, &COLUMNS);
+    let has_ranges = groups.iter().any(|group| group.valid_runs.len() > 1);
     for group in groups {
         let means = means(group);
         let p99 = group.per_trial(commit_p99_ms);
@@ -109,5 +132,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             cells::range(&p99),
         ]);
     }
-    table.without_empty_columns()
+    // The other columns stay even with only dashes, because users' documents may name them.
+    table.without_columns(|column, _| column.key == "commit_p99_ms" && !has_ranges)
 }

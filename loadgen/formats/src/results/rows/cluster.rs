@@ -17,6 +17,9 @@ use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 /// Role, term and indexes are those at the second's end. Rates and percentiles cover the second. A
 /// field is empty if its value is unknown: the replica did not respond, it restarted in this
 /// second, or nothing passed the stage.
+///
+/// A run's last row may cover only a part of a second. It has no lag, because the load stops at its
+/// end. If it is the only row, its indexes and its lag are from the middle of the run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClusterRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
@@ -104,6 +107,8 @@ impl Row for ClusterRow {
 pub struct ClusterLine {
     row: ClusterRow,
     raft_messages_per_s: Option<f64>,
+    elapsed_s: Option<f64>,
+    wake_ups_per_s: Option<f64>,
 }
 
 impl ClusterLine {
@@ -112,7 +117,34 @@ impl ClusterLine {
         ClusterLine {
             row,
             raft_messages_per_s,
+            elapsed_s: None,
+            wake_ups_per_s: None,
         }
+    }
+
+    /// Sets [`elapsed_s`](Self::elapsed_s).
+    #[must_use]
+    pub fn with_elapsed_s(self, elapsed_s: Option<f64>) -> Self {
+        ClusterLine { elapsed_s, ..self }
+    }
+
+    /// Sets [`wake_ups_per_s`](Self::wake_ups_per_s).
+    #[must_use]
+    pub fn with_wake_ups_per_s(self, wake_ups_per_s: Option<f64>) -> Self {
+        ClusterLine {
+            wake_ups_per_s,
+            ..self
+        }
+    }
+
+    /// Returns the time between the two responses that the line's rates come from, in seconds.
+    pub fn elapsed_s(&self) -> Option<f64> {
+        self.elapsed_s
+    }
+
+    /// Returns how often the consensus actor woke up per second.
+    pub fn wake_ups_per_s(&self) -> Option<f64> {
+        self.wake_ups_per_s
     }
 
     /// Returns the Raft messages that the replica sent per second, including lost ones.
@@ -140,14 +172,17 @@ impl Row for ClusterLine {
     const ADDED_FROM: Option<&'static str> = ClusterRow::ADDED_FROM;
 
     fn columns() -> &'static [&'static str] {
+        const LATER: [&str; 3] = ["raft_messages_per_s", "elapsed_s", "wake_ups_per_s"];
         static COLUMNS: LazyLock<Vec<&str>> =
-            LazyLock::new(|| [ClusterRow::columns(), &["raft_messages_per_s"]].concat());
+            LazyLock::new(|| [ClusterRow::columns(), &LATER].concat());
         &COLUMNS
     }
 
     fn check(&self) -> Result<(), BadValue> {
         self.row.check()?;
-        check_finite("raft_messages_per_s", self.raft_messages_per_s)
+        check_finite("raft_messages_per_s", self.raft_messages_per_s)?;
+        check_finite("elapsed_s", self.elapsed_s)?;
+        check_finite("wake_ups_per_s", self.wake_ups_per_s)
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
@@ -173,6 +208,11 @@ impl<'de> Visitor<'de> for ClusterLineVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<ClusterLine, A::Error> {
         let row = ClusterRow::deserialize(SeqAccessDeserializer::new(&mut cells))?;
-        Ok(ClusterLine::new(row, cells.next_element()?.flatten()))
+        Ok(ClusterLine {
+            row,
+            raft_messages_per_s: cells.next_element()?.flatten(),
+            elapsed_s: cells.next_element()?.flatten(),
+            wake_ups_per_s: cells.next_element()?.flatten(),
+        })
     }
 }

@@ -49,6 +49,7 @@ pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Setting(Setting::Loss),
     Column::Measured(Measurement::TraceUsers),
     Column::Measured(Measurement::TraceRooms),
+    Column::Measured(Measurement::AcknowledgedBytes),
 ];
 
 impl Column {

@@ -52,6 +52,8 @@ pub enum Measurement {
     TraceUsers,
     /// The number of rooms in a replayed recording.
     TraceRooms,
+    /// The bytes in the bodies of the sends that the throughput counts.
+    AcknowledgedBytes,
 }
 
 /// Combines the values of two generators that shared a load.
@@ -81,6 +83,7 @@ impl Measurement {
             Measurement::NewLeaderMs => ("new_leader_ms", HIGHEST),
             Measurement::TraceUsers => ("trace_users", HIGHEST),
             Measurement::TraceRooms => ("trace_rooms", HIGHEST),
+            Measurement::AcknowledgedBytes => ("acknowledged_bytes", SUM),
         }
     }
 

@@ -9,8 +9,8 @@ use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 ///
 /// The row is the difference between the replica's histograms in the first and the last scrape, so
 /// that failed scrapes in between do not matter. If the process restarted, the row is
-/// the sum over both processes. These times are missing: the last second of the old process, the
-/// time before the first successful scrape, and a part of a second at the end of the run.
+/// the sum over both processes. These times are missing: the last second of the old process, and the
+/// time before the first successful scrape.
 ///
 /// A stage that nothing passed has a row with `count` 0; on a follower these are `commit` and
 /// `apply`. A replica with only one successful scrape has no rows.

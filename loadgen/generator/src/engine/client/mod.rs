@@ -15,10 +15,13 @@ use tokio::time::Instant;
 use super::findings::Findings;
 use super::inbox::InboxChecker;
 use super::ledger::{Ledger, Receipt};
+use super::message_sizes::MessageSizes;
 use super::world::World;
 use crate::body;
 use crate::body::MessageId;
-use crate::driver::{Failed, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
+use crate::driver::{
+    Delivered, Failed, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries,
+};
 
 /// The most pages of one read that catches up. Without a bound, a reader that is slower than the
 /// writers would never finish.
@@ -57,6 +60,8 @@ pub struct Client {
     room_creations: u32,
     /// The number of the message that is being sent.
     in_flight: Option<u32>,
+    /// The acknowledged messages that were due in the measured time.
+    pub(super) measured_sizes: MessageSizes,
 }
 
 impl Client {
@@ -74,6 +79,7 @@ impl Client {
             catches_up: false,
             room_creations: 0,
             in_flight: None,
+            measured_sizes: MessageSizes::default(),
         }
     }
 
@@ -140,6 +146,12 @@ impl Client {
     /// The state that all clients of the run share.
     pub fn world(&self) -> &Arc<World> {
         &self.world
+    }
+
+    /// Returns the sizes of the messages of the last load's measured time, and forgets them.
+    #[doc(hidden)]
+    pub fn take_measured_sizes(&mut self) -> MessageSizes {
+        std::mem::take(&mut self.measured_sizes)
     }
 
     /// Does an operation.
@@ -301,9 +313,9 @@ impl Client {
             last_seqs,
         };
         let reaches_end = page.messages.len() < limit;
-        let mut ids = Vec::new();
+        let mut arrived = Vec::new();
         if world.checks_consistency() {
-            ids = inbox
+            arrived = inbox
                 .check_page(&page.messages)
                 .map_err(|reason| self.report_violation(reason))?;
             for (room, seen_seq) in rooms.iter().zip(seen_seqs) {
@@ -319,15 +331,22 @@ impl Client {
             }
         }
         let mut state = world.state(user);
-        // If another client of this user has advanced the cursor meanwhile, keep the newer state.
-        if state.cursor == cursor {
+        // Polls of a user may overlap. Another one may have returned a part of this page, or more.
+        let is_new = |message: &Delivered| {
+            let known_seq = state.inbox_seqs.get(&message.room_id);
+            known_seq.is_none_or(|known_seq| message.seq > *known_seq)
+        };
+        let has_news = world.checks_consistency() && page.messages.iter().any(is_new);
+        arrived.retain(is_new);
+        if has_news || state.cursor == cursor {
             state.cursor = Some(page.cursor);
             state.inbox_seqs = inbox.last_seqs;
-            if let Some(deliveries) = world.deliveries.get()
-                && deliveries.is_poller(user)
-            {
-                deliveries.record_arrival(&ids, Instant::now());
-            }
+        }
+        if let Some(deliveries) = world.deliveries.get()
+            && deliveries.is_poller(user)
+        {
+            let ids = arrived.iter().filter_map(|message| message.id);
+            deliveries.record_arrival(ids, Instant::now());
         }
         Ok(!reaches_end)
     }

@@ -13,11 +13,11 @@ use super::stages;
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::input::cluster::{ActorMetrics, Rate};
+use crate::input::cluster::ActorMetrics;
 use crate::input::run::{Run, sum};
 use crate::lists::listed;
 use crate::number::{Number, all_digits, count, mean, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -90,9 +90,9 @@ enum RunMetric {
 }
 
 const DEPTH: RunMetric = RunMetric::OfActor(|actor| actor.depth);
-const BATCH: RunMetric = RunMetric::OfActor(|actor| actor.batch.map(Rate::per_s));
-const REJECTIONS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
-const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.fsyncs.map(Rate::per_s));
+const BATCH: RunMetric = RunMetric::OfActor(ActorMetrics::mean_batch);
+const REJECTIONS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.per_s());
+const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.fsyncs.per_s());
 const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 
 impl RunMetric {
@@ -206,6 +206,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .collect()
     };
     let has_settings = groups.iter().any(|group| !settings(group).is_empty());
+    let has_followers = groups.iter().any(|group| group.config().replicas > 1);
     let mut table = context.table(TableId::Actors, &caption, &groups, &COLUMNS);
     for group in groups {
         let row = group.config();
@@ -239,7 +240,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             p99_ci,
         ]);
     }
-    table.without_empty_columns()
+    // Users' documents may name these columns, so they stay even with only dashes.
+    table.without_columns(|column, cells| {
+        let is_kept = column.key == "batch" || (column.key == "lag_entries" && has_followers);
+        are_unknown(cells) && !is_kept
+    })
 }
 
 /// Returns a narrower table, with each confidence interval beside its value.

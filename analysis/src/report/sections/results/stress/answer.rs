@@ -483,6 +483,6 @@ fn outage_finding(stress: &[Stress]) -> Option<Text> {
         None => String::new(),
     };
     Some(Text::plain(format!(
-        "The longest write outage was {longest}. Some faults stop a majority, and then no write can succeed.{healed}"
+        "The longest write outage was {longest}.{healed}"
     )))
 }
