@@ -34,6 +34,7 @@ class Replica:
         # An entry has its term, and a message unless it stands for a read or an election.
         self.log: list[Json] = [{"term": 0}]
         self.applied, self.asked = 0, 0.0
+        self.leader, self.announced = "", 0
         self.rooms: dict[int, list[Json]] = {}
         self.waiting: dict[int, asyncio.Future[Answer]] = {}
         self.links: dict[str, asyncio.StreamWriter] = {}
@@ -76,8 +77,13 @@ class Replica:
                 sys.exit("panic: planted")
         if self.role == "leader":
             in_touch = 1 + sum(now - heard < 2 * ELECTION_S for heard in self.heard.values())
-            if in_touch < MAJORITY and not MISTAKES & {"leader-reads-alone", "acknowledges-early"}:
+            is_idle = {self.announced, *self.sent.values()} == {len(self.log) - 1}
+            if in_touch < MAJORITY and not MISTAKES & {"leader-reads-alone", "acknowledges-early", "quiet-leader"}:
                 self.follow()
+            elif is_idle and "quiet-leader" in MISTAKES:
+                # No mistake: a failure detector without terms may replace the heartbeats.
+                for peer in PEERS:
+                    self.tell(peer, "alive")
             else:
                 self.replicate()
         elif now > self.deadline:
@@ -96,6 +102,7 @@ class Replica:
             self.waiting.popitem()[1].set_result((503 if "refuses-open-sends" in MISTAKES else 500, {}))
 
     def replicate(self) -> None:
+        self.announced = self.applied
         for peer, before in self.sent.items():
             entries = self.log[before + 1 :][:MAX_ENTRIES]
             self.sent[peer] += len(entries)
@@ -103,6 +110,10 @@ class Replica:
 
     def receive(self, message: Json) -> None:
         peer, kind = message["from"], message["kind"]
+        if kind == "alive":
+            if peer == self.leader:
+                self.reset_timer()
+            return
         if message["term"] > self.term:
             self.term, self.vote = message["term"], ""
             self.store(len(self.log), [])
@@ -150,6 +161,7 @@ class Replica:
 
     def append(self, leader: str, message: Json) -> None:
         self.follow()
+        self.leader = leader
         self.reset_timer()
         (before, term), entries = message["before"], message["entries"]
         if before >= len(self.log) or (self.log[before]["term"] != term and "skips-the-log-check" not in MISTAKES):

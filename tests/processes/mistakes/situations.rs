@@ -83,6 +83,14 @@ async fn a_correct_program_needs_no_no_op_and_may_be_deposed_during_the_opening_
 
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
+async fn a_leader_without_heartbeats_gets_the_requests_that_it_needs() {
+    if let Some(ended) = play("quiet-leader", "late-vote,late-refusal").await {
+        ended.exits_with(0).says(&["PASSED (mine): 2 passed\n"]);
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
 async fn a_stale_read_is_not_called_a_loss() {
     finds(
         "leader-reads-alone",

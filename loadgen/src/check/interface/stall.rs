@@ -46,6 +46,7 @@ pub(crate) struct StallDetector {
     led_terms: BTreeSet<u64>,
     /// The last term in which the [`leader_to_read`](Self::leader_to_read) has served a read.
     pub(crate) last_read_term: Option<u64>,
+    has_prompted: bool,
 }
 
 impl StallDetector {
@@ -61,6 +62,7 @@ impl StallDetector {
             changed_at: Instant::now(),
             led_terms: BTreeSet::new(),
             last_read_term: None,
+            has_prompted: false,
         }
     }
 
@@ -117,6 +119,14 @@ impl StallDetector {
             describe(statuses, ids),
             conclusion(cause)
         )
+    }
+
+    /// Returns true once, after a third of the timeout. The caller then sends requests to the
+    /// leaders, and enough of the timeout is left for [`explain`](Self::explain) to name a cause.
+    pub(crate) fn take_prompt(&mut self) -> bool {
+        let is_due = !self.has_prompted && self.began.elapsed() >= self.stall_timeout / 3;
+        self.has_prompted |= is_due;
+        is_due
     }
 
     /// Returns the leader and its term if the caller should send it a read. A leader that appends

@@ -249,7 +249,7 @@ impl Harness {
     ) -> ScriptResult {
         let mut stall_detector = StallDetector::new(self.stall_timeout);
         while !self.wait_up_to(POLL, &has_happened).await? {
-            self.check_progress(&mut stall_detector, awaited)?;
+            self.check_progress(&mut stall_detector, awaited).await?;
         }
         Ok(())
     }
@@ -269,8 +269,13 @@ impl Harness {
         require(has_happened(&self.observed), DEPOSED)
     }
 
-    /// Fails if the cluster has violated a guarantee, or has stalled.
-    fn check_progress(&self, stall_detector: &mut StallDetector, awaited: &str) -> ScriptResult {
+    /// Fails if the cluster has violated a guarantee, or has stalled. Prompts the leaders first,
+    /// so that no wait fails for lack of a request.
+    async fn check_progress(
+        &mut self,
+        stall_detector: &mut StallDetector,
+        awaited: &str,
+    ) -> ScriptResult {
         let is_sound = self.clients.readers.live.violations().is_empty();
         require(is_sound, "a status showed a violation")?;
         let mut ids = self.linked.clone();
@@ -278,6 +283,9 @@ impl Harness {
         let mut statuses = self.observed.statuses.clone();
         statuses.retain(|id, _| ids.contains(id) && !self.unresponsive.contains(id));
         if !stall_detector.has_stalled(&statuses) {
+            if stall_detector.take_prompt() {
+                self.prompt_leaders(&ids).await;
+            }
             return Ok(());
         }
         let states = stall_detector.explain(&statuses, &ids);
@@ -438,7 +446,7 @@ impl Actions for Harness {
         let limit = self.pace.election_times(2) + Duration::from_secs(1);
         loop {
             self.poll().await?;
-            self.check_progress(&mut stall_detector, &awaited)?;
+            self.check_progress(&mut stall_detector, &awaited).await?;
             if let Some(leader) = self.observed.leader(among) {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;

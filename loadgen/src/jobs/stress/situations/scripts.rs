@@ -470,6 +470,7 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
     };
     let [s1, a, b] = h.begin().await?;
     let start = h.observed.last_index(s1);
+    let first_term = h.observed.term(s1);
     // (a) S1 has entries that nobody else has. The others wait, so that they elect nobody
     // meanwhile.
     h.link_only(&[])?;
@@ -484,6 +485,10 @@ async fn figure_8(h: &mut Harness) -> ScriptResult {
     let end = h.observed.last_index(s1);
     h.link_only(&[s1, voter])?;
     h.slow_link(s1, voter)?;
+    h.wait_until("S1 learns of the later term", |observed| {
+        observed.is_deposed(s1, first_term) || observed.last_index(voter) > start
+    })
+    .await?;
     let has_arrived = h.wait_up_to(h.stall_timeout, |observed| {
         observed.last_index(voter) > start
     });

@@ -7,7 +7,7 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
 use tokio::sync::watch;
 
-use super::{Actions as _, FOR_EVER, Harness, ScriptResult, ids_text, require};
+use super::{Actions as _, FOR_EVER, Harness, ObservedStatus, ScriptResult, ids_text, require};
 use crate::faults::targets::both_ways;
 
 impl Harness {
@@ -150,10 +150,12 @@ impl Harness {
         to: NodeId,
     ) -> ScriptResult {
         let hold = self.hold_control(from, to);
-        let timeout = self.pace.election_times(4);
-        let is_held = self
-            .wait_up_to(timeout, |_| *hold.borrow() == Hold::Holding)
-            .await?;
+        let is_holding = |_: &ObservedStatus| *hold.borrow() == Hold::Holding;
+        let limit = self.pace.election_times(2);
+        if !self.wait_up_to(limit, is_holding).await? {
+            self.prompt_leaders(&[from, to]).await;
+        }
+        let is_held = self.wait_up_to(limit, is_holding).await?;
         require(is_held, "no message arrived to hold back")?;
         self.poll().await
     }

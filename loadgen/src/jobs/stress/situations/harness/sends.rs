@@ -43,13 +43,26 @@ impl Harness {
                     _ => {
                         self.poll_for(POLL).await?;
                         require(!self.observed.is_deposed(leader, term), DEPOSED)?;
-                        self.check_progress(&mut stall_detector, &awaited)?;
+                        self.check_progress(&mut stall_detector, &awaited).await?;
                     }
                 }
             }
         }
         self.note(awaited);
         Ok(())
+    }
+
+    /// Gives a send and a read to each of these replicas that claims to lead. An idle leader need
+    /// not send heartbeats, so only a request may make it reach a follower or learn of a later term.
+    pub(super) async fn prompt_leaders(&mut self, among: &[NodeId]) {
+        let limit = self.pace.round_trips(1);
+        for &id in among {
+            if self.observed.leads(id) {
+                self.note(format!("prompt {id} with a send and a read"));
+                self.clients.send(id, limit).await;
+                self.clients.read(id, limit).await;
+            }
+        }
     }
 
     /// Commits about ten to thirty messages, until the log ends `short_by` entries before a
