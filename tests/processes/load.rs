@@ -406,10 +406,10 @@ async fn an_interrupted_load_keeps_what_it_measured() {
     let load = target.load(&["--warmup", "0s", "--duration", "10m"]);
     target.wait_for_load().await;
     load.signal(Signal::INT);
-    // The advice also fits a run that a lost host has ended.
     let ended = load.ended().await.exits_with(105);
     assert!(!ended.stdout.contains("Page: "), "{}", ended.stdout);
-    ended.says(&["Measure it again."]);
+    assert!(!ended.stderr.contains('⚠'), "{}", ended.stderr);
+    ended.says(&["⚠ The only run was interrupted"]);
     let results = target.results();
     let row = results.only();
     assert_eq!(

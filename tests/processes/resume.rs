@@ -153,6 +153,11 @@ async fn an_interrupted_suite_can_be_resumed() {
     let last = results.rows.last().expect("there are rows");
     assert_eq!(last.verdict.as_str(), "invalid:interrupted", "{last:?}");
     assert!(last.trial < 4);
+    let begun = results.rows.iter().filter(|row| row.op.as_str() == "all");
+    let missing = RUNS.len() - (begun.count() - 1);
+    let count = format!("the results lack {missing} of {} runs.", RUNS.len());
+    assert!(output.stderr.contains(&count), "{}", output.stderr);
+    assert!(!output.stderr.contains(&format!("⚠ {}", last.run_id)));
     let marked = results.rows.iter().filter(|row| row.run_id == last.run_id);
     assert_eq!(marked.clone().count(), 3);
     assert!(marked.into_iter().all(|row| row.verdict == last.verdict));

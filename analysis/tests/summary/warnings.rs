@@ -126,3 +126,22 @@ fn a_disturbed_run_that_is_invalid_distorts_nothing() {
         "{warnings:?}"
     );
 }
+
+#[test]
+fn an_interrupted_run_gets_one_warning() {
+    for suite in ["default", "mine"] {
+        let variants = [1, 3].map(|replicas| -> Variant {
+            Box::new(move |row| {
+                row.suite = suite.to_owned();
+                row.replicas = replicas;
+                if (replicas, row.trial) == (1, 2) {
+                    row.verdict = "invalid:interrupted".into();
+                    row.machine_stolen = Some(0.3);
+                }
+            })
+        });
+        let text = printed(&sweep_draft(2, &variants));
+        assert_order(&text, &["⚠ 1 of 4 runs was interrupted"]);
+        assert_eq!(text.matches('⚠').count(), 1, "{text}");
+    }
+}

@@ -3,8 +3,8 @@
 //! The results include these trials. They get a warning if they may have distorted a result, and a
 //! note otherwise.
 
+use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{ArrivalModel, RunVerdict};
 use telegraft_formats::settings::Setting;
 
 use super::warnings::advice;
@@ -18,7 +18,7 @@ use crate::lists::{distinct, listed, text_if};
 use crate::number::{Number, sig3, signed_percent};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::cells::ms;
+use crate::report::wording::cells::{ms, was_interrupted};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalized, main_op, pluralize, some_of};
 use crate::stats::MIN_TRIALS;
@@ -186,7 +186,7 @@ fn relevant_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     let mut runs = group.valid_runs.clone();
     if runs.is_empty() {
         runs.extend(&group.runs);
-        runs.retain(|run| run.line().verdict != RunVerdict::Interrupted);
+        runs.retain(|run| !was_interrupted(run));
     }
     runs
 }

@@ -13,7 +13,9 @@ use crate::input::run::{Run, hits_leader};
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
-use crate::report::wording::cells::{has_many_invalid, invalid_reason_in_words};
+use crate::report::wording::cells::{
+    has_many_invalid, invalid_reason_in_words, is_flawed, was_interrupted,
+};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
 
@@ -58,7 +60,8 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
         warnings.push(phrases::capitalized(&text) + ".");
     }
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
-    let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
+    warnings.extend(interruptions(runs));
+    let is_invalid = |run: &&Run| is_flawed(run) && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
@@ -160,6 +163,17 @@ pub(super) fn advice(
     }
 }
 
+fn interruptions(runs: &[Run]) -> Option<String> {
+    let count = runs.iter().filter(|run| was_interrupted(run)).count();
+    let predicate = match count {
+        0 => return None,
+        1 => "was interrupted, and is invalid",
+        _ => "were interrupted, and are invalid",
+    };
+    let runs = phrases::capitalized(&some_of(count, runs.len(), "run"));
+    Some(format!("{runs} {predicate}."))
+}
+
 fn lost_quorum(runs: &[Run]) -> Option<String> {
     let benchmarks = runs.iter().filter(|run| !run.is_stress());
     let count = benchmarks.filter(|run| faults::lost_quorum(run)).count();
@@ -240,7 +254,7 @@ fn warns_of_invalid_runs(context: &Context<'_>) -> bool {
 /// Counts the invalid runs, if they are too few for a warning.
 pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
-    let invalid = runs.iter().filter(|run| !run.valid()).count();
+    let invalid = runs.iter().filter(|run| is_flawed(run)).count();
     if invalid == 0 || warns_of_invalid_runs(context) {
         return None;
     }

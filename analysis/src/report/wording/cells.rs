@@ -20,9 +20,20 @@ fn has_many_excluded(excluded: usize, all: usize) -> bool {
     excluded * 5 > all
 }
 
-/// Whether many of a group's trials are invalid.
+/// Whether a run is invalid only because the job was interrupted. That has one warning, and casts
+/// no doubt on the other trials, so their rows get no mark.
+pub(crate) fn was_interrupted(run: &Run) -> bool {
+    run.line().verdict == RunVerdict::Interrupted && run.is_complete() && run.audit_ok_or_skipped()
+}
+
+/// Whether a run is invalid for another reason than an interruption.
+pub(crate) fn is_flawed(run: &Run) -> bool {
+    !run.valid() && !was_interrupted(run)
+}
+
+/// Whether many of a group's trials are flawed.
 pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
-    let invalid = group.runs.iter().filter(|run| !run.valid());
+    let invalid = group.runs.iter().filter(|run| is_flawed(run));
     has_many_excluded(invalid.count(), group.runs.len())
 }
 

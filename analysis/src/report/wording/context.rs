@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::cells::invalid_reason_in_words;
+use super::cells::{invalid_reason_in_words, is_flawed};
 use super::conditions::Conditions;
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
@@ -380,7 +380,7 @@ pub(crate) fn keep_first_directory<T>(
 /// Returns a note on the groups' invalid runs, with the reasons. It explains the marks in a table.
 pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
-    let invalid = runs.filter(|run| !run.valid());
+    let invalid = runs.filter(|run| is_flawed(run));
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
     if invalid.is_empty() {
         return Vec::new();

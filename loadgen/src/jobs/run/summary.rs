@@ -17,7 +17,11 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
     let Audited {
         measured, facts, ..
     } = audited;
-    let mark = if judgement.flaw.is_some() { "⚠ " } else { "" };
+    let mark = if flaw_to_report(judgement).is_some() {
+        "⚠ "
+    } else {
+        ""
+    };
     let mut line = format!(
         "{mark}{}: {}, audit {}, {}",
         run.planned.id,
@@ -65,6 +69,11 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
     line
 }
 
+/// An interruption ends the whole job, so the job's summary reports it.
+fn flaw_to_report(judgement: &Judgement) -> Option<Flaw> {
+    judgement.flaw.filter(|flaw| *flaw != Flaw::Interrupted)
+}
+
 /// For an invalid run, returns the reason, its numbers, and what to change. The report
 /// does not show these numbers.
 pub(super) fn invalid_note(
@@ -73,7 +82,7 @@ pub(super) fn invalid_note(
     judgement: &Judgement,
     line: &RunLine,
 ) -> Option<String> {
-    let flaw = judgement.flaw?;
+    let flaw = flaw_to_report(judgement)?;
     let (problem, metrics_sentence) = match flaw {
         Flaw::NothingDue => ("measured nothing", String::new()),
         _ => (

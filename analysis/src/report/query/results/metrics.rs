@@ -12,6 +12,7 @@ use crate::input::op::{ALL, Op, SEND};
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
+use crate::report::wording::cells::was_interrupted;
 use crate::stats::Estimate;
 
 /// The metrics that `--list` has after the throughput and the response times.
@@ -170,6 +171,7 @@ impl<'a> Entry<'a> {
                 .known()
                 .is_some_and(|rate| rate.value > 0.0);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
+        let finished = group.runs.iter().filter(|run| !was_interrupted(run));
         let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
         Some(Reading {
             estimate: measured.pooled.known(),
@@ -180,7 +182,7 @@ impl<'a> Entry<'a> {
                 self.failed_audit(),
                 omits_failures.then_some(Flag::FailedOperations),
                 lacks_histograms.then_some(Flag::MissingHistograms),
-                (group.valid_runs.len() < group.runs.len()).then_some(Flag::InvalidRuns),
+                (group.valid_runs.len() < finished.count()).then_some(Flag::InvalidRuns),
                 has_errors.then_some(Flag::RunsWithErrors),
                 (depends_on_load && group.is_overloaded()).then_some(Flag::Overloaded),
             ]),

@@ -1,7 +1,7 @@
 //! The table of a summary.
 
 use serde::{Serialize, Serializer};
-use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, SettingValue};
+use telegraft_formats::results::{LatencyUs, Percentile, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
@@ -91,10 +91,7 @@ impl Interrupted {
         let [run] = &group.runs[..] else {
             return None;
         };
-        let is_only_interrupted = run.line().verdict == RunVerdict::Interrupted
-            && run.is_complete()
-            && run.audit_ok_or_skipped();
-        if !is_only_interrupted {
+        if !cells::was_interrupted(run) {
             return None;
         }
         let op = main_op(group);
