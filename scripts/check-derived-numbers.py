@@ -80,6 +80,7 @@ class Case:
 
 RISING = 'model = "open", spacing = "constant", stages = [{ rate = 50, for = "1200ms" }, { rate = 300 }]'
 SLOW = 'model = "open", spacing = "constant", rate = 80'
+ENDING_EARLY = 'model = "open", spacing = "constant", stages = [{ rate = 200, for = "1400ms" }, { rate = 0.1 }]'
 CLOSED = 'model = "closed", clients = 3'
 # Each poll takes longer than the interval, so the polls of a user overlap.
 POLLING = 'polling = { every = "100ms", catch_up = true, seen = true }'
@@ -90,6 +91,7 @@ CASES = [
     Case("closed loop, 1.8 s", 1.8, CLOSED),
     Case("a count of operations", None, CLOSED),
     Case("rising rate", 1.8, RISING),
+    Case("an idle end", 1.8, ENDING_EARLY),
     Case("mixed sizes", 1.8, sizes='{ table = [[64, 60], [512, 30], ["4KiB", 10]] }'),
     Case("overlapping polls", 2, SLOW, more=POLLING),
     Case("one replica as target", 1.8, targets=1),

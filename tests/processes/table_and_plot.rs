@@ -76,7 +76,7 @@ async fn wrong_names_exit_with_2_and_list_the_valid_ones() {
         ("table a --where system=null --where replicas=3", "clients"),
         ("table a --op write", "send"),
         ("table a --relative-to workload=x", "write-heavy"),
-        ("table a --cols role --metric p99", "cpu, memory"),
+        ("table a --cols role --metric p99", "choose from: cpu"),
         ("plot a --x time --y mean", "p99"),
         ("plot mine.csv --x time", "nodes"),
         ("plot mine.csv --cdf", "each request"),

@@ -250,9 +250,9 @@ impl Configuration {
         }
     }
 
-    /// Returns the length of the trials, rounded to microseconds.
+    /// Returns the length of the trials, rounded to microseconds. A stress run's is measured.
     fn trial_length(&self) -> Option<TrialLength> {
-        let row = self.row.as_ref()?;
+        let row = self.row.as_ref().filter(|row| !row.is_stress())?;
         let limit = match Setting::Operations.of(row) {
             Some(count) => TrialLimit::Operations(count),
             None => TrialLimit::Seconds(Number::setting(row.duration_s).rounded()),

@@ -63,11 +63,11 @@ pub(crate) fn differ_only_in(
     }
 }
 
-/// Rounds the duration, because measured ones differ in their last digits. With an operation limit,
-/// the duration is a result, not a setting.
+/// Rounds the duration, because measured ones differ in their last digits. With an operation limit
+/// and in a stress run, the duration is a result, not a setting.
 fn planned_duration(row: &RunLine) -> Option<String> {
     let has_operation_limit = Setting::Operations.differs_from_default(row);
-    if has_operation_limit {
+    if has_operation_limit || row.is_stress() {
         None
     } else {
         Some(all_digits(row.duration_s))

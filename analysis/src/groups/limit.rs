@@ -115,7 +115,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
 /// Whether the run had simulated delays that [`network_fraction`] does not count.
 fn has_unmeasured_delays(run: &Run) -> bool {
     let row = run.config();
-    (peer_rtt_us(run) > 0.0 && !waits_for_peers(run))
+    may_wait_for_peers(run)
         || row.bandwidth_bytes_per_s.is_some()
         || row.places().is_some()
         || Setting::Loss.differs_from_default(row)
@@ -207,7 +207,8 @@ fn network_fraction(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;
     };
-    let mut round_trips_us = row.client_rtt_us.unwrap_or(0) as f64;
+    let to_leader_us = run.write_path.map(|path| path.network_us - path.peer_us);
+    let mut round_trips_us = row.client_rtt_us.unwrap_or(0) as f64 + to_leader_us.unwrap_or(0.0);
     if waits_for_peers(run) {
         round_trips_us += peer_rtt_us(run);
     }
@@ -215,7 +216,7 @@ fn network_fraction(run: &Run) -> f64 {
         .map_or(0.0, |mean_us| round_trips_us / mean_us.max(1.0))
 }
 
-/// Returns the simulated RTT between the replicas, plus a write's network time on real hosts.
+/// Returns the simulated RTT between the replicas, plus that between real hosts.
 fn peer_rtt_us(run: &Run) -> f64 {
     let row = run.config();
     let simulated_us = if row.replicas > 1 {
@@ -223,7 +224,15 @@ fn peer_rtt_us(run: &Run) -> f64 {
     } else {
         0
     };
-    simulated_us as f64 + run.write_path.map_or(0.0, |path| path.network_us)
+    simulated_us as f64 + run.write_path.map_or(0.0, |path| path.peer_us)
+}
+
+/// Whether a round trip between the replicas, which only some of the reads may take, is long enough
+/// to be the bottleneck.
+fn may_wait_for_peers(run: &Run) -> bool {
+    let mean_us = run.row(ALL).and_then(|row| row.response_mean_us);
+    !waits_for_peers(run)
+        && mean_us.is_some_and(|mean_us| peer_rtt_us(run) >= NETWORK_THRESHOLD * mean_us)
 }
 
 /// Whether the operations of [`network_fraction`] wait for a majority. Local reads and reads by a
@@ -304,6 +313,19 @@ mod tests {
         let network = Limit::By(Resource::Network, 0.8);
         assert_eq!(limit_of(ReadConsistency::Linearizable), Some(network));
         assert_eq!(limit_of(ReadConsistency::Local), Some(Limit::Undetermined));
+    }
+
+    #[test]
+    fn local_reads_on_hosts_wait_for_the_network_to_their_replica() {
+        let mut reads = run(0.1, 0.4);
+        reads.rows[0].op = ALL.clone();
+        reads.rows[0].consistency = ReadConsistency::Local.into();
+        reads.write_path = Some(hosts::WritePath {
+            network_us: 90.0,
+            peer_us: 20.0,
+            sync_us: 0.0,
+        });
+        assert_eq!(limit(&reads), Some(Limit::By(Resource::Network, 0.7)));
     }
 
     #[test]

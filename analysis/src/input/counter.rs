@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use telegraft_formats::results::IntervalRow;
+use telegraft_formats::workload::bounds::MAX_DURATION;
 
 use super::op::{ALL, Op, SEND, is_pseudo_operation};
 
@@ -68,14 +69,11 @@ struct SuccessesInSecond {
     sends: f64,
 }
 
-/// The replicas are scraped only for this many seconds.
-const MAX_SCRAPED_SECONDS: usize = 3600;
-
 impl Successes {
     pub(super) fn add(&mut self, row: &IntervalRow) {
         let second = row.second as usize;
         let is_client_operation = row.op != *ALL && !is_pseudo_operation(row.op.as_str());
-        if !is_client_operation || second >= MAX_SCRAPED_SECONDS {
+        if !is_client_operation || u64::from(row.second) >= MAX_DURATION.as_secs() {
             return;
         }
         // Unlike `ok`, the bins have the operations that completed in this second, and no others.

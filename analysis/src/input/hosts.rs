@@ -7,6 +7,8 @@ use telegraft_formats::results::{Measurement, RunLine, RunRow, Testbed};
 pub(crate) struct WritePath {
     /// The round trip to the leader, and that to the follower that completes a majority.
     pub(crate) network_us: f64,
+    /// The second of these round trips alone.
+    pub(crate) peer_us: f64,
     /// The fsync time of that follower, or of a single replica.
     pub(crate) sync_us: f64,
 }
@@ -54,6 +56,7 @@ pub(crate) fn write_path(testbed: &Testbed, row: &RunRow) -> Option<WritePath> {
             };
             path_per_replica.push(WritePath {
                 network_us: nearest_generator_us(testbed, leader_host)? + peer_us,
+                peer_us,
                 sync_us: testbed
                     .host(replica_host)?
                     .environment

@@ -28,6 +28,7 @@ use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::http::MAX_MEMBERS;
 use telegraft_formats::results::{ClusterLine, EventRow, RefusalRow, StageRow};
 use telegraft_formats::workload::Targets;
+use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
 use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::stop::Stop;
@@ -46,7 +47,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
 /// The most seconds that are recorded: no run is measured for more than an hour. A row needs about
 /// 300 bytes, so an hour of nine replicas needs about 10 MB.
-const MAX_SECONDS: u32 = 3600;
+const MAX_SECONDS: u32 = MAX_DURATION.as_secs() as u32;
 
 /// Scrapes the replicas of a cluster.
 #[derive(Debug)]

@@ -17,7 +17,7 @@ use telegraft_generator::engine::listeners::Listeners;
 use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::engine::samples::SampleFile;
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::prepare::Prepared;
@@ -163,15 +163,11 @@ impl Run {
         };
         let leader = scraper.as_ref().map(Scraper::leader);
 
-        let (load_end_sender, load_end) = oneshot::channel();
         let sending = async {
             let sending_locally = self.send(clients, start, parts, second_sender.clone());
             let remote_outcomes =
                 self.run_remote_generators(&clocks, start, operation_limit, second_sender);
-            let sent = tokio::join!(sending_locally, remote_outcomes);
-            // Without a scraper there is no receiver; ignore the error.
-            let _ = load_end_sender.send(());
-            sent
+            tokio::join!(sending_locally, remote_outcomes)
         };
         let collecting = collector.run(second_receiver, |tick| {
             on_tick(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
@@ -179,7 +175,7 @@ impl Run {
         let ((sent, remote_outcomes), collected, scraped, CpuUse { cpu_s, machine }) = tokio::join!(
             sending,
             collecting,
-            scrape(scraper, window, &self.stop, load_end),
+            scrape(scraper, window, &self.stop),
             cpu_use_in(window, &self.stop)
         );
         let sent = sent?;
@@ -347,21 +343,10 @@ fn unknown_leader_note(leader: &str) -> String {
     )
 }
 
-/// Scrapes the replicas until the window or the load is over.
-async fn scrape(
-    scraper: Option<Scraper>,
-    window: Window,
-    stop: &Stop,
-    load_end: oneshot::Receiver<()>,
-) -> Scraped {
-    let ended = async {
-        tokio::select! {
-            () = stop.stopped() => {}
-            _ = load_end => {}
-        }
-    };
+/// Scrapes the replicas until the measured time is over.
+async fn scrape(scraper: Option<Scraper>, window: Window, stop: &Stop) -> Scraped {
     match scraper {
-        Some(scraper) => scraper.run(window, ended).await,
+        Some(scraper) => scraper.run(window, stop.stopped()).await,
         None => Scraped::default(),
     }
 }

@@ -23,7 +23,7 @@ const MAX_UNKNOWN_SENDS: f64 = 0.01;
 const CAPTION: &str = "\
 *Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
 operation. *Log per message*: growth of one replica's log, if it gets only acknowledged messages. *Memory*: the peak of the sum over \
-the replicas, on a fresh cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
+the replicas, without trials on a reused cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
 
 const FAULTS_NOTE: &str = "\
 Log growth and fdatasyncs are those of the replicas that no fault hit. Leader CPU needs a leader that ran throughout.";

@@ -81,7 +81,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
             // The reader would ignore surplus fields if they were empty.
             "loss",
             "2,1,2,3",
-            "it has 110 fields, but the header has 107",
+            "it has 111 fields, but the header has 108",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();

@@ -99,7 +99,7 @@ fn the_columns_are_the_documented_ones() {
          election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica,\
          connections_used,connections_lacking,machine_others,paused_ms,listen_overflows,connections_allowed,overloaded,\
          cpus,cpus_exceeded,reads,operation_count,http_client,leader,preheat_s,cluster_turn,status_us,delayed_ack,flushes_per_op,\
-         gap_before_fault_ms,new_leader_ms,loss,trace_users,trace_rooms"
+         gap_before_fault_ms,new_leader_ms,loss,trace_users,trace_rooms,acknowledged_bytes"
     );
     assert_eq!(
         header("intervals.csv"),
@@ -112,7 +112,7 @@ fn the_columns_are_the_documented_ones() {
          lag_entries,cpu_cores,anon_bytes,log_bytes_per_s,fdatasyncs_per_s,queue_p50_us,\
          queue_p99_us,log_write_p50_us,log_write_p99_us,commit_p50_us,commit_p99_us,\
          apply_p50_us,apply_p99_us,mailbox_depth_p99,batch_mean,refusals_per_s,heartbeat_p99_us,\
-         raft_messages_per_s"
+         raft_messages_per_s,elapsed_s,wake_ups_per_s"
     );
     assert_eq!(
         header("stages.csv"),
