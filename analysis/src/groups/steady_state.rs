@@ -2,7 +2,7 @@
 //!
 //! One trial cannot tell a warm-up effect from the machine's drift. But a warm-up effect repeats in
 //! each trial, and drift does not. So with enough trials, a t-test across them replaces the load
-//! generator's verdicts on single runs.
+//! generator's verdicts on single runs. With fewer, a change must exceed the drift of `null`.
 
 use super::group::Group;
 use crate::input::ends::Ends;
@@ -35,11 +35,7 @@ pub(crate) struct Ramp<'c, 'a> {
 pub(crate) fn ramps<'c, 'a>(groups: &'c [Group<'a>]) -> Vec<Ramp<'c, 'a>> {
     let mut ramps = Vec::new();
     for group in groups.iter().filter(|group| is_tested_across_trials(group)) {
-        ramps.extend(Ramp::measure(group, Quantity::Throughput));
-        // In a closed loop, the response time follows from the rate. An overload makes it grow.
-        if group.is_open() && !group.is_overloaded() {
-            ramps.extend(Ramp::measure(group, Quantity::ResponseTime));
-        }
+        ramps.extend(quantities(group).filter_map(|quantity| Ramp::measure(group, quantity)));
     }
     let tests = ramps.len() as f64;
     ramps.retain(|ramp| ramp.p * tests < ALPHA && ramp.is_large());
@@ -51,12 +47,41 @@ pub(crate) fn ramps<'c, 'a>(groups: &'c [Group<'a>]) -> Vec<Ramp<'c, 'a>> {
 pub(crate) fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     let mut runs = group.valid_runs.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
-    if is_tested_across_trials(group) {
-        runs.retain(|run| run.steadiness() != Steadiness::Changed);
-    }
+    let is_tested = is_tested_across_trials(group);
+    runs.retain(|run| {
+        run.steadiness() != Steadiness::Changed || !is_tested && exceeds_drift(group, run)
+    });
     let is_majority = runs.len() * 2 > group.valid_runs.len();
     runs.retain(|run| is_majority || run.is_long());
     runs
+}
+
+/// Whether the ends of one trial differ by more than the machine's drift. Without the ends, the
+/// load generator's verdict stands.
+fn exceeds_drift(group: &Group<'_>, run: &Run) -> bool {
+    let Some(ends) = run.ends else { return true };
+    let drift = machine_drift(run.config().duration_s.round());
+    quantities(group)
+        .any(|quantity| factor(quantity.ratio(ends)) > quantity.min_factor().max(drift))
+}
+
+/// Returns the factor between a trial's ends that a shared machine's drift alone seldom reaches.
+/// Longer ends even out more of it. `docs/measuring.md` has the measurements on `null`.
+fn machine_drift(duration_s: f64) -> f64 {
+    if duration_s < 10.0 { 1.8 } else { 1.5 }
+}
+
+/// Returns what must stay constant in a group's trials.
+fn quantities(group: &Group<'_>) -> impl Iterator<Item = Quantity> {
+    // In a closed loop, the response time follows from the rate. An overload makes it grow.
+    let has_own_response_time = group.is_open() && !group.is_overloaded();
+    let response_time = has_own_response_time.then_some(Quantity::ResponseTime);
+    [Quantity::Throughput].into_iter().chain(response_time)
+}
+
+/// Returns the size of a change in either direction: 1 or more.
+fn factor(ratio: f64) -> f64 {
+    ratio.max(ratio.recip())
 }
 
 /// Whether a steady state is expected, and enough trials have the data for a test.
@@ -96,9 +121,8 @@ impl<'c, 'a> Ramp<'c, 'a> {
         })
     }
 
-    /// The size of the change in either direction: 1 or more.
     pub(crate) fn factor(&self) -> f64 {
-        self.ratio.max(self.ratio.recip())
+        factor(self.ratio)
     }
 
     fn is_large(&self) -> bool {

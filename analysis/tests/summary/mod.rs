@@ -11,6 +11,9 @@ use telegraft_formats::results::Percentile;
 use crate::fixtures::{Variant, sweep};
 use crate::{committed, copy};
 
+const INTERVALS_HEADER: &str = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
+    response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms";
+
 fn draft(path: &Path) -> Draft {
     report::draft(&[path.to_owned()]).unwrap()
 }
@@ -187,8 +190,6 @@ fn background_load_gives_one_warning_that_names_the_distorted_rows() {
 
 #[test]
 fn a_change_during_the_trials_is_a_warning_only_if_it_repeats() {
-    let header = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
-        response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms";
     let warning = "⚠ The trials did not reach a steady state, so the results depend on --warmup and \
         --duration. From a trial's start to its end, throughput changed by +50 % on average.";
     for (last_bins, expected) in [([295, 300, 305], vec![warning]), ([400, 130, 400], vec![])] {
@@ -196,7 +197,7 @@ fn a_change_during_the_trials_is_a_warning_only_if_it_repeats() {
         let flagged: Variant =
             Box::new(|row| row.steady = "throughput rose from 2,000 to 3,000 ops/s".into());
         sweep(dir.path(), 3, &[flagged]);
-        let mut lines = vec![header.to_owned()];
+        let mut lines = vec![INTERVALS_HEADER.to_owned()];
         for (trial, last) in (1..).zip(last_bins) {
             lines.push(format!("1,variant-0-t{trial},0,send,930,0,0,9,9,9,,0,0,9,9,0,200|210|220|{last}|0|0|0|0|0|0"));
         }

@@ -5,7 +5,7 @@ use std::fs;
 use telegraft_formats::results::{LatencyUs, RunRow};
 use telegraft_test_support::{ensure_column, set_cells};
 
-use super::{assert_order, draft, printed, sweep_draft};
+use super::{INTERVALS_HEADER, assert_order, draft, printed, sweep_draft};
 use crate::fixtures::{Variant, steady_sweep, sweep};
 
 /// Returns the report of one run with this longest wait and these cells of `runs.csv`.
@@ -143,5 +143,38 @@ fn an_interrupted_run_gets_one_warning() {
         let text = printed(&sweep_draft(2, &variants));
         assert_order(&text, &["⚠ 1 of 4 runs was interrupted"]);
         assert_eq!(text.matches('⚠').count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_single_trial_is_unsteady_only_beyond_the_drift_of_a_shared_machine() {
+    for (first, last, seconds, is_unsteady) in [
+        (1_850, 2_210, 2, false),
+        (1_000, 3_000, 2, true),
+        (3_000, 1_000, 2, true),
+        (2_000, 1_000, 2, false),
+        (2_000, 1_000, 10, true),
+        (1_850, 2_210, 10, false),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let flagged: Variant = Box::new(move |row| {
+            row.duration_s = f64::from(seconds);
+            row.steady = "throughput rose from 1 to 2 ops/s".into();
+        });
+        steady_sweep(dir.path(), 1, &[flagged]);
+        let mut lines = vec![INTERVALS_HEADER.to_owned()];
+        let last_bin = seconds * 10 - 1;
+        for second in 0..seconds {
+            let linear_ramp = (second * 10..second * 10 + 10)
+                .map(|bin| ((first * (last_bin - bin) + last * bin) / last_bin).to_string());
+            let bins = linear_ramp.collect::<Vec<_>>().join("|");
+            lines.push(format!(
+                "1,variant-0-t1,{second},send,930,0,0,9,9,9,,0,0,9,9,0,{bins}"
+            ));
+        }
+        fs::write(dir.path().join("intervals.csv"), lines.join("\n") + "\n").unwrap();
+        let warnings = draft(dir.path()).summary().warnings.concat();
+        let case = format!("{first} to {last} in {seconds} s: {warnings}");
+        assert_eq!(warnings.contains("steady state"), is_unsteady, "{case}");
     }
 }

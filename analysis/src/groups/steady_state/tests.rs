@@ -171,7 +171,11 @@ fn single_runs_decide_if_they_are_few_or_too_short() {
             3,
         ),
     ] {
-        let run = closed_loop([900; 10], 1.0, steady);
+        let run = closed_loop(
+            [900, 800, 700, 600, 500, 400, 300, 200, 100, 40],
+            1.0,
+            steady,
+        );
         let group = Group::new(vec![&run; trials]);
         assert_eq!(unsteady_runs(&group).len(), expected, "{trials}: {steady}");
     }

@@ -397,7 +397,7 @@ impl<'c, 'a> Control<'c, 'a> {
             return None;
         }
         let clause = self.clause(HEARTBEAT_DELAY)?;
-        Some(format!(" That keeps the queue short: {clause}."))
+        Some(format!(" {}.", phrases::capitalized(&clause)))
     }
 
     /// Counts the elections with the priority mailbox and with FIFO. Late heartbeats may cause
