@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `injector.rs` | injects faults, and records them |
 //! | `planned.rs` | the `[[faults]]` of a workload, at their times |
+//! | `log.rs` | when each of them began and ended, and its election |
 //! | `positions.rs` | the replicas' log positions meanwhile |
 //! | `kind.rs`, `schedule.rs` | the faults of a stress run, drawn from a seed |
 //! | `targets.rs` | the replicas and links that such a fault hits |
 
 mod injector;
 pub(crate) mod kind;
+pub(crate) mod log;
 pub(crate) mod planned;
 mod positions;
 pub(crate) mod schedule;

@@ -1,7 +1,6 @@
 //! Injects a workload's faults during the load, and measures the cluster's CPU time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
 
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
@@ -14,6 +13,7 @@ use telegraft_generator::engine::recorder::Window;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use super::log::{BegunFault, FaultLog, needs_election};
 use super::positions::PositionPoller;
 use super::{FaultEdge, FaultError, Injector};
 use crate::launch::{Launcher, ResourceUsage};
@@ -25,24 +25,14 @@ const FIND_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 const LATE_THRESHOLD: Duration = Duration::from_millis(100);
 /// How often to poll for a leader, or for a restarted replica to become ready.
 const POLL: Duration = Duration::from_millis(10);
-/// The faults of a leader that last until another replica takes over.
-const NEED_AN_ELECTION: [FaultAction; 3] = [
-    FaultAction::Kill,
-    FaultAction::Pause,
-    FaultAction::Partition,
-];
 
 /// What happened to the cluster during the load.
 #[derive(Debug)]
 pub(crate) struct Injected {
     /// The cluster's resource usage in the measurement window; none if a host did not report it.
     pub(crate) usage: Option<ResourceUsage>,
-    /// For each fault, the time from its start to the next fault or to the window's end.
-    /// The list is empty if the faults are only maintenance.
-    pub(crate) fault_periods: Vec<Range<Instant>>,
-    /// The longest time from a fault of the leader until another replica led; `None` unless every
-    /// such fault led to a new leader.
-    pub(crate) longest_election: Option<Duration>,
+    /// The faults in the order in which they began; empty if they are only maintenance.
+    pub(crate) faults: Vec<BegunFault>,
     /// The replicas that are down. They have to be restarted before the audit.
     pub(crate) down: Vec<NodeId>,
     /// The replicas that have all messages, or will have them soon.
@@ -104,11 +94,9 @@ pub(crate) async fn inject(
         active: BTreeMap::new(),
         non_voters: BTreeSet::new(),
         readiness_tasks: JoinSet::new(),
-        elections: JoinSet::new(),
+        log: FaultLog::default(),
     };
-    let mut fault_starts = Vec::new();
     let mut notes = Vec::new();
-    let measures_outage = !is_maintenance(faults);
     // Each fault waits for a leader, so among simultaneous faults the leader's comes last.
     let mut faults = faults.to_vec();
     faults.sort_by_key(|fault| {
@@ -162,15 +150,12 @@ pub(crate) async fn inject(
             }
         }
         let began = Instant::now();
-        if measures_outage {
-            fault_starts.push(began);
-        }
         if let Some(lasts) = fault.lasts {
             edges.insert((began + lasts, FaultEdge::Ends(index)));
         }
         let id = injection.begin(index, fault, target).await?;
-        if fault.to == FaultTarget::Leader && NEED_AN_ELECTION.contains(&fault.action) {
-            injection.watch_election(began);
+        if needs_election(fault) {
+            injection.watch_election(index, began);
         }
         let at = time_text(fault.at, began - window.from);
         let mut note = format!("{} replica {id} at {at}", fault.action.label());
@@ -185,7 +170,6 @@ pub(crate) async fn inject(
     if running {
         sleep_unless_stopped(window.to, stop).await;
     }
-    let ended_at = Instant::now().clamp(window.from, window.to);
     let usage = match host_measurement {
         Some(measuring) => measuring.await,
         None => Some(ResourceUsage {
@@ -205,18 +189,16 @@ pub(crate) async fn inject(
     }
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
-    let ends = fault_starts.iter().skip(1).copied().chain([ended_at]);
     Ok(Injected {
         usage,
-        longest_election: injection.longest_election(),
-        fault_periods: fault_starts
-            .iter()
-            .zip(ends)
-            .map(|(&start, end)| start..end)
-            .collect(),
         down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
         events: injection.injector.events,
+        faults: if is_maintenance(&faults) {
+            Vec::new()
+        } else {
+            injection.log.finish()
+        },
         positions,
         notes,
     })
@@ -244,8 +226,7 @@ struct Injection<'a> {
     non_voters: BTreeSet<NodeId>,
     /// Each task waits until a new replica votes, or until a restarted one is ready.
     readiness_tasks: JoinSet<ReplicaEvent>,
-    /// Each task waits for a new leader, and returns the time since its fault.
-    elections: JoinSet<Duration>,
+    log: FaultLog,
 }
 
 #[derive(Clone, Copy)]
@@ -270,33 +251,20 @@ impl Injection<'_> {
     }
 
     /// Polls the healthy replicas in the background until one leads.
-    fn watch_election(&mut self, fault_at: Instant) {
-        // An earlier task would take this election for its own.
-        self.elections.abort_all();
+    fn watch_election(&mut self, index: usize, fault_at: Instant) {
         let driver = self.driver;
         let (_, urls) = self.healthy();
-        self.elections.spawn(async move {
+        self.log.watch_election(index, async move {
             while driver.leader(&urls).await.is_none() {
                 // Back off: a short fault causes no election, and the polls must not load the
                 // cluster.
                 sleep(POLL + fault_at.elapsed() / 50).await;
             }
-            fault_at.elapsed()
         });
     }
 
-    /// Returns `None` if an election is unfinished or its task was aborted.
-    fn longest_election(&mut self) -> Option<Duration> {
-        let mut longest = None;
-        while !self.elections.is_empty() {
-            let election = self.elections.try_join_next()?.ok()?;
-            longest = longest.max(Some(election));
-        }
-        longest
-    }
-
     /// Waits until there is a leader, and returns a replica that has `role` at that time.
-    async fn target(&self, role: FaultTarget) -> Result<NodeId, FaultError> {
+    async fn target(&mut self, role: FaultTarget) -> Result<NodeId, FaultError> {
         let (candidates, urls) = self.healthy();
         let leader = loop {
             match self.driver.leader(&urls).await {
@@ -304,6 +272,7 @@ impl Injection<'_> {
                 None => sleep(POLL).await,
             }
         };
+        self.log.stop_watching(Some(leader));
         let mut ids = candidates.iter().map(|replica| replica.id);
         match role {
             FaultTarget::Leader => Ok(leader),
@@ -330,6 +299,7 @@ impl Injection<'_> {
                 replica: id,
             },
         );
+        self.log.begin(index, *fault, id, began);
         match fault.action {
             FaultAction::Kill => {
                 self.injector.record(EventKind::Kill, id, role);
@@ -342,6 +312,7 @@ impl Injection<'_> {
             FaultAction::Restart => {
                 self.injector.record(EventKind::Restart, id, role);
                 self.injector.terminate(id).await?;
+                self.log.end(index);
                 self.start(id).await?;
             }
             FaultAction::Partition => {
@@ -351,6 +322,7 @@ impl Injection<'_> {
             FaultAction::Add => {
                 let new_id = self.add(None)?;
                 self.injector.record_at(began, EventKind::Add, new_id, "");
+                self.log.begin(index, *fault, new_id, began);
                 return Ok(new_id);
             }
             FaultAction::Replace => {
@@ -371,9 +343,16 @@ impl Injection<'_> {
             return Ok(());
         };
         match action {
-            FaultAction::Kill => self.start(replica).await,
-            FaultAction::Pause => self.injector.resume(replica).await,
+            FaultAction::Kill => {
+                self.log.end(index);
+                self.start(replica).await
+            }
+            FaultAction::Pause => {
+                self.log.end(index);
+                self.injector.resume(replica).await
+            }
             FaultAction::Partition => {
+                self.log.end(index);
                 self.injector.record(EventKind::Mend, replica, "");
                 self.set_cuts()
             }

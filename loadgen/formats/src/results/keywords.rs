@@ -15,7 +15,7 @@ use telegraft_cluster::node::Mailbox;
 
 use crate::systems::System;
 pub use crate::workload::ArrivalModel;
-use crate::workload::{Kind, Targets, Tls, Transport};
+use crate::workload::{FaultAction, FaultTarget, Kind, Targets, Tls, Transport};
 
 /// A value that result files write as one fixed word.
 pub trait Word: Copy + Eq + FromStr + Into<&'static str> {
@@ -366,6 +366,8 @@ impl Word for SloResult {}
 impl Word for Operation {}
 impl Word for ReplicaRole {}
 impl Word for EventKind {}
+impl Word for FaultAction {}
+impl Word for FaultTarget {}
 
 impl FromStr for Operation {
     type Err = ParseError;

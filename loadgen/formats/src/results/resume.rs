@@ -14,8 +14,8 @@ use super::directory::{ResultDir, sync_directory};
 use super::error::{Problem, Reason, ResultsError};
 use super::keywords::{Operation, RunVerdict};
 use super::rows::{
-    ClusterLine, ElectionRow, EventRow, GeneratorRow, IntervalRow, PositionRow, RefusalRow,
-    RunLine, RunRow, StageRow,
+    ClusterLine, ElectionRow, EventRow, FaultRow, GeneratorRow, IntervalRow, PositionRow,
+    RefusalRow, RunLine, RunRow, StageRow,
 };
 use super::table::Row;
 use crate::csv_reader::{Cause, CsvError};
@@ -85,6 +85,7 @@ impl Recorded {
         reader.read(|row: &StageRow| &row.run_id);
         reader.read(|row: &RefusalRow| &row.run_id);
         reader.read(|row: &PositionRow| &row.run_id);
+        reader.read(|row: &FaultRow| &row.run_id);
         reader.read(|row: &EventRow| &row.run_id);
         reader.read(|row: &ElectionRow| &row.run_id);
         reader.read(|row: &GeneratorRow| &row.run_id);

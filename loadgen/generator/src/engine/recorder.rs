@@ -28,7 +28,10 @@ use tokio::time::Instant;
 use super::backlog::Backlog;
 use super::samples::{Sample, Sampler};
 use super::wire;
+use super::writes::WARMUP_SPAN;
 pub use super::writes::Writes;
+#[doc(hidden)]
+pub use super::writes::{Gaps, OpenGap, WarmupGaps};
 use crate::driver::{Tries, Trouble};
 use crate::engine::client::Ending;
 use crate::stop::Stop;
@@ -481,12 +484,20 @@ impl Recorder {
         );
     }
 
-    /// Notes an operation for the search for outages. Its times count from the start of the window.
-    fn record_wait(&mut self, kind: Kind, due: Duration, done: Duration, outcome: Ending) {
-        if kind == Kind::Send {
-            self.writes.insert(due, done, outcome);
-        } else if !self.is_open_loop() {
-            self.writes.insert_other(due, done, outcome);
+    /// Notes an operation for the search for outages.
+    fn record_wait(&mut self, kind: Kind, due: Instant, done: Instant, outcome: Ending) {
+        let insert = match kind {
+            Kind::Send => Writes::insert,
+            _ if self.is_open_loop() => return,
+            _ => Writes::insert_other,
+        };
+        let from = self.window.from;
+        if done >= from {
+            insert(&mut self.writes, due - from, done - from, outcome);
+        }
+        if due < from && done + WARMUP_SPAN >= from {
+            let [due, done] = [due, done].map(|moment| moment + WARMUP_SPAN - from);
+            insert(self.writes.warmup_mut(), due, done, outcome);
         }
     }
 
@@ -496,9 +507,7 @@ impl Recorder {
         if done_offset.as_secs() > self.second as u64 {
             self.advance_to(window.second_at(done_offset));
         }
-        if times.done >= window.from {
-            self.record_wait(kind, times.due - window.from, done_offset, outcome);
-        }
+        self.record_wait(kind, times.due, times.done, outcome);
         if outcome != Ending::Ok {
             return;
         }
@@ -585,12 +594,7 @@ impl Recorder {
         // Skip the waiting time of an operation that no client took: the operations ahead of it
         // cover the same period, and there may be millions of such operations.
         let until = if tries.attempts == 0 { due } else { now };
-        self.record_wait(
-            kind,
-            due - window.from,
-            until - window.from,
-            Ending::Unknown,
-        );
+        self.record_wait(kind, due, until, Ending::Unknown);
         let waited_into_window = !self.is_open_loop() && window.overlaps(due, now);
         if window.contains(due) || waited_into_window {
             self.advance_to(window.second_at(now - window.from));

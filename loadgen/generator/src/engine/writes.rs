@@ -2,12 +2,16 @@
 //! is due is not an outage. But the client of a closed loop cannot write while it waits in a read,
 //! so that wait counts too, until any operation succeeds.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::client::Ending;
 use super::ledger::Bitmap;
+
+/// How much of the end of the warm-up is recorded.
+pub(super) const WARMUP_SPAN: Duration = Duration::from_secs(10);
 
 /// The writes in each millisecond since the start of the window.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -24,6 +28,51 @@ pub struct Writes {
     /// Like `waiting`, for those operations.
     #[serde(default)]
     other_waiting: Bitmap,
+    /// The writes of the warm-up. Their times count from [`WARMUP_SPAN`] before the window.
+    #[serde(default)]
+    warmup: Option<Box<Writes>>,
+}
+
+/// The gaps in writes that begin within some time. All times are in milliseconds.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Gaps {
+    /// The longest gap that also ends within that time.
+    pub longest_closed: Option<Range<u64>>,
+    /// The gap that is still open at the end of that time.
+    pub open: Option<OpenGap>,
+    /// When the first gap began.
+    first_start: Option<u64>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct OpenGap {
+    pub start: u64,
+    /// When the next write succeeded, if any did.
+    pub end: Option<u64>,
+}
+
+/// What the end of the warm-up shows of the gaps in writes.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WarmupGaps {
+    pub longest_gap_ms: u64,
+    /// The time from the first recorded write to the start of the window.
+    pub observed_ms: u64,
+}
+
+impl Gaps {
+    fn longest_closed_ms(&self) -> u64 {
+        let longest = self.longest_closed.as_ref();
+        longest.map_or(0, |gap| gap.end - gap.start)
+    }
+
+    /// Returns the length of the longest gap, with the open one cut off at `until`.
+    fn longest_cut_at(&self, until: u64) -> u64 {
+        let open_ms = self.open.map_or(0, |gap| until - gap.start);
+        self.longest_closed_ms().max(open_ms)
+    }
 }
 
 fn millisecond(time: Duration) -> u32 {
@@ -52,6 +101,10 @@ impl Writes {
         }
     }
 
+    pub(super) fn warmup_mut(&mut self) -> &mut Writes {
+        self.warmup.get_or_insert_default()
+    }
+
     /// Adds the writes of another thread.
     pub fn add(&mut self, other: &Writes) {
         self.succeeded.union_with(&other.succeeded);
@@ -59,6 +112,9 @@ impl Writes {
         self.failed.union_with(&other.failed);
         self.other_succeeded.union_with(&other.other_succeeded);
         self.other_waiting.union_with(&other.other_waiting);
+        if let Some(warmup) = &other.warmup {
+            self.warmup_mut().add(warmup);
+        }
     }
 
     /// Returns the last millisecond in which a write succeeded.
@@ -89,46 +145,71 @@ impl Writes {
     /// write is due. It lasts until any write succeeds, or until `until` if none does. A closed
     /// loop's wait in reads is an outage too. All times are in milliseconds.
     pub fn longest_gap(&self, from: u64, until: u64) -> u64 {
-        let last_success = self.last().max(self.other_succeeded.last());
-        self.longest_gap_ending_by(from, until, until.max(last_success.unwrap_or(0)))
+        let gaps = self.gaps(from, until);
+        gaps.longest_cut_at(gaps.open.and_then(|gap| gap.end).unwrap_or(until))
     }
 
     /// Returns the longest gap before the millisecond `fault`. A gap that lasts beyond the fault is
     /// cut off there.
     #[doc(hidden)]
     pub fn longest_gap_before(&self, fault: u64) -> u64 {
-        self.longest_gap_ending_by(0, fault, fault)
+        self.gaps(0, fault).longest_cut_at(fault)
     }
 
-    fn longest_gap_ending_by(&self, from: u64, until: u64, end: u64) -> u64 {
+    #[doc(hidden)]
+    pub fn warmup(&self) -> WarmupGaps {
+        let Some(warmup) = &self.warmup else {
+            return WarmupGaps::default();
+        };
+        let end = u64::from(millisecond(WARMUP_SPAN));
+        let gaps = warmup.gaps(0, end);
+        WarmupGaps {
+            longest_gap_ms: gaps.longest_cut_at(end),
+            observed_ms: gaps.first_start.map_or(0, |start| end - start),
+        }
+    }
+
+    /// Finds the gaps that begin between `from` and `until`. One that is open at `from` counts from
+    /// there.
+    #[doc(hidden)]
+    pub fn gaps(&self, from: u64, until: u64) -> Gaps {
+        let mut gaps = Gaps::default();
         if !self.has_writes() {
-            return 0;
+            return gaps;
         }
         let is_marked = |set: &Bitmap, ms: u64| u32::try_from(ms).is_ok_and(|ms| set.contains(ms));
-        let mut outage_start = None;
+        let last_success = self.last().max(self.other_succeeded.last());
+        let mut gap_start = None;
         let mut is_write_pending = false;
-        let mut longest = 0;
-        for ms in from..=end {
+        for ms in from..=until.max(last_success.unwrap_or(0)) {
+            if ms >= until && gap_start.is_none() {
+                break;
+            }
             let is_unblocked = !is_write_pending && is_marked(&self.other_succeeded, ms);
             if is_marked(&self.succeeded, ms) || is_unblocked {
                 // A write that succeeded within its first millisecond counts as a gap of 1.
-                let gap = match outage_start {
-                    Some(start) => ms - start,
-                    None => 1,
-                };
-                outage_start = None;
+                let gap = gap_start.take().map_or(ms..ms + 1, |start| start..ms);
+                gaps.first_start.get_or_insert(gap.start);
                 is_write_pending = false;
-                longest = longest.max(gap);
+                if ms > until {
+                    gaps.open = Some(OpenGap {
+                        start: gap.start,
+                        end: Some(ms),
+                    });
+                } else if gap.end - gap.start > gaps.longest_closed_ms() {
+                    gaps.longest_closed = Some(gap);
+                }
             }
             is_write_pending |= is_marked(&self.waiting, ms) || is_marked(&self.failed, ms);
             if ms < until && (is_write_pending || is_marked(&self.other_waiting, ms)) {
-                outage_start.get_or_insert(ms);
+                gap_start.get_or_insert(ms);
+                gaps.first_start.get_or_insert(ms);
             }
         }
-        match outage_start {
-            Some(start) => longest.max(until - start),
-            None => longest,
+        if let Some(start) = gap_start {
+            gaps.open = Some(OpenGap { start, end: None });
         }
+        gaps
     }
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use telegraft_formats::results::{
-    ArrivalModel, EventRow, GeneratorRow, LAST_WRITE, Measurement, Measures, Operation, OrOther,
-    ReadConsistency, RunLine, RunRow, SCHEMA_VERSION, utc,
+    ArrivalModel, EventRow, FaultRow, GeneratorRow, LAST_WRITE, Measurement, Measures, Operation,
+    OrOther, ReadConsistency, RunLine, RunRow, SCHEMA_VERSION, utc,
 };
 use telegraft_formats::workload::{AS_NEEDED, Kind, SEEN, Targets};
 use telegraft_generator::audit::Verdict;
@@ -15,9 +15,10 @@ use telegraft_generator::engine::growth::SLOW;
 use telegraft_generator::engine::recorder::Counts;
 
 use super::hash::config_hash;
-use super::outage::Outage;
+use super::outage::{Outage, fault_rows};
 use super::verdict::{is_overloaded, judge, steadiness};
 use super::{Audited, Flaw, Judgement, Measured, Origin, Run, elections, sum_of_kinds};
+use crate::faults::log::longest_election;
 use crate::launch::machine::MachineUse;
 
 /// The verdict and the result rows of a run.
@@ -31,6 +32,7 @@ pub(super) struct Derived {
     /// together.
     pub(super) lines: Vec<RunLine>,
     pub(super) events: Vec<EventRow>,
+    pub(super) faults: Vec<FaultRow>,
     /// Empty unless the job has several generators.
     pub(super) generators: Vec<GeneratorRow>,
 }
@@ -67,6 +69,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     Derived {
         unsteady,
         events: events(&run, audited),
+        faults: fault_rows(&run.planned.id, run.settings().replicas, audited),
         generators: generator_rows(&run, measured),
         judgement,
         extra_operations,
@@ -228,10 +231,7 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         None
     };
     let gap_before = Outage::find(audited).and_then(|outage| outage.before_fault_ms);
-    let new_leader = facts
-        .injected
-        .as_ref()
-        .and_then(|faults| faults.longest_election);
+    let new_leader = longest_election(facts.faults());
     let mut measures = Measures::default();
     for (column, value) in [
         (

@@ -1,6 +1,5 @@
 //! The results of a run's load and of its audit.
 
-use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
@@ -13,9 +12,9 @@ use telegraft_generator::engine::findings::Findings;
 use telegraft_generator::engine::ledger::Ledger;
 use telegraft_generator::engine::message_sizes::MessageSizes;
 use telegraft_generator::engine::recorder::{Counts, Timing, Window, Writes};
-use tokio::time::Instant;
 
 use crate::check::status_time::StatusTime;
+use crate::faults::log::BegunFault;
 use crate::faults::planned::Injected;
 use crate::launch::machine::MachineUse;
 use crate::scrape::Scraped;
@@ -185,11 +184,10 @@ pub struct ClusterFacts {
 }
 
 impl ClusterFacts {
-    /// Returns for each fault the time from its start to the next fault or to the window's end.
-    /// The list is empty if the faults are only maintenance.
-    pub(super) fn fault_periods(&self) -> &[Range<Instant>] {
+    /// Returns the faults in the order in which they began; none if they are only maintenance.
+    pub(super) fn faults(&self) -> &[BegunFault] {
         match &self.injected {
-            Some(injected) => &injected.fault_periods,
+            Some(injected) => &injected.faults,
             None => &[],
         }
     }

@@ -270,7 +270,7 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let Audited {
         measured, facts, ..
     } = audited;
-    let first_fault = facts.fault_periods().first().map(|period| period.start);
+    let first_fault = facts.faults().first().map(|fault| fault.start);
     let mut window = measured.window;
     if let Some(first_fault) = first_fault {
         let total = sum_of_kinds(&measured.collected.total);
@@ -370,7 +370,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
 fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static str> {
     let adds_replica = |fault: &Fault| fault.action.changes_members();
     match &workload.arrival {
-        _ if !facts.fault_periods().is_empty() => Some("replicas were hit by faults"),
+        _ if !facts.faults().is_empty() => Some("replicas were hit by faults"),
         _ if workload.faults.iter().any(adds_replica) => Some("replicas were added"),
         Arrival::Trace { .. } => Some("the load of a recording varies"),
         arrival if arrival.has_varying_rate() => Some("the offered load changes"),

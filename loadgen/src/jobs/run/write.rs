@@ -32,6 +32,7 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     if let Some(injected) = &facts.injected {
         results.append_if_any(&injected.positions)?;
     }
+    results.append_if_any(&derived.faults)?;
     results.append_events(&derived.events)?;
     // `runs.csv` comes last: if a run has its lines there, it has all other results too.
     results.append_lines(&derived.lines)
