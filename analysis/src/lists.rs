@@ -65,6 +65,14 @@ pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>, conjunction
     }
 }
 
+/// Joins the items, and counts equal ones: `2 × a + b`.
+pub(crate) fn counted(items: impl Iterator<Item = String>) -> String {
+    let names = grouped_by(items, String::clone)
+        .into_iter()
+        .map(|same| text_if(same.len() > 1, format!("{} × ", same.len())) + &same[0]);
+    join_non_empty(names, " + ")
+}
+
 /// Returns `1.20 to 3.40`, or one number if the least and the greatest value read the same. `None`
 /// without values.
 pub(crate) fn span(

@@ -12,8 +12,8 @@ use serde::Serialize;
 use serde_json::Value;
 use telegraft_formats::results::stress::{Situation, StressVerdict};
 use telegraft_formats::results::{
-    ClusterLine, ElectionRow, Environment, EventRow, FailureRow, GeneratorRow, IntervalRow,
-    LaterEnvironment, PositionRow, ProbeRow, Row, RunLine, RunRow, StageRow,
+    ClusterLine, ElectionRow, Environment, EventRow, FailureRow, FaultRow, GeneratorRow,
+    IntervalRow, LaterEnvironment, PositionRow, ProbeRow, Row, RunLine, RunRow, StageRow,
 };
 use telegraft_formats::workload::trace::Recording;
 use telegraft_formats::workload::{Kind, Step};
@@ -130,6 +130,8 @@ fn the_page_has_the_columns_of_the_csv_files() {
     assert_eq!(names(&generators), GeneratorRow::columns());
     let positions = documented_columns("positions.csv");
     assert_eq!(names(&positions), PositionRow::columns());
+    let faults = documented_columns("faults.csv");
+    assert_eq!(names(&faults), FaultRow::columns());
     let failures = documented_columns("failures.csv");
     assert_eq!(names(&failures), FailureRow::columns());
     check_columns::<ProbeRow>(&[search]);

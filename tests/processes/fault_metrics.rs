@@ -23,13 +23,13 @@ const TOLERANCE_ENTRIES: f64 = 15.0;
 /// The leader may have 512 KiB in flight, which the socket of a paused replica still receives.
 const WINDOW_ENTRIES: f64 = 66.0;
 
-async fn run_in(dir: &Path, arguments: &str) -> Ended {
+pub(crate) async fn run_in(dir: &Path, arguments: &str) -> Ended {
     let arguments: Vec<&str> = arguments.split_whitespace().collect();
     let mut command = telegraft(&arguments);
     Running::start(command.current_dir(dir)).ended().await
 }
 
-async fn json(dir: &Path, arguments: &str) -> Value {
+pub(crate) async fn json(dir: &Path, arguments: &str) -> Value {
     let output = run_in(dir, arguments).await.exits_with(0);
     serde_json::from_str(&output.stdout).expect("JSON")
 }
@@ -74,6 +74,9 @@ async fn check(action: &str, end: &str, target: &str) {
     let number = |row: &Value, key: &str| row[key].as_f64().expect(key);
     let outage_ms = number(&table["rows"][0], "failover_ms");
     let catch_up_ms = number(&table["rows"][0], "catch_up_ms");
+    let by_fault = &report["tables"]["faults"]["rows"][0];
+    assert_eq!(number(by_fault, "outage_ms"), outage_ms);
+    assert_eq!(number(by_fault, "catch_up_ms"), catch_up_ms);
     let lag = number(
         &report["tables"]["consistency"]["rows"][0],
         "lag_max_entries",

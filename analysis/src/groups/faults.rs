@@ -1,7 +1,5 @@
 //! The timed faults of a benchmark run, from its events.
 
-use std::collections::BTreeSet;
-
 use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::{Fault, FaultTarget};
 
@@ -49,44 +47,46 @@ pub(crate) fn is_one_failover(run: &Run) -> bool {
         return false;
     };
     let has_leader_returned = duration_s(run, fault).is_some() && !run.lost_leader();
-    hits_leader(fault) && !has_leader_returned && !lost_quorum(run)
+    hits_leader(fault) && !has_leader_returned && !run.lost_quorum()
 }
 
 /// Whether a valid trial lost its quorum. The schedule of faults then decides the outage.
 pub(crate) fn any_lost_quorum(group: &Group<'_>) -> bool {
-    group.valid_runs.iter().copied().any(lost_quorum)
+    group.valid_runs.iter().any(|run| run.lost_quorum())
 }
 
-/// Whether the faults left no majority of the voters at some time.
-pub(crate) fn lost_quorum(run: &Run) -> bool {
-    let mut voters = run.config().replicas;
-    let mut down = BTreeSet::new();
-    for row in &run.events {
-        match row.event.known() {
-            Some(
-                EventKind::Kill
-                | EventKind::Pause
-                | EventKind::Restart
-                | EventKind::Partition
-                | EventKind::Replace,
-            ) => {
-                down.insert(row.replica);
-                if down.len() * 2 >= voters {
-                    return true;
-                }
-            }
-            Some(EventKind::Start | EventKind::Resume | EventKind::Mend) => {
-                down.remove(&row.replica);
-            }
-            // A `replace` event names the new replica, which counts as down until it is a voter.
-            Some(EventKind::Vote) => {
-                let is_replacement = down.remove(&row.replica);
-                if !is_replacement {
-                    voters += 1;
-                }
-            }
-            _ => {}
-        }
+/// Whether operations of a valid trial may have succeeded only because its end lifted a fault.
+pub(crate) fn any_lifted_during_outage(group: &Group<'_>) -> bool {
+    let mut runs = group.valid_runs.iter();
+    runs.any(|run| run.was_lifted_during_outage())
+}
+
+/// Whether only one of two clusters lost its quorum. Their ratio would then measure the schedule of
+/// faults.
+pub(crate) fn differ_in_quorum(one: &Group<'_>, other: &Group<'_>) -> bool {
+    !other.is_null_system() && any_lost_quorum(one) != any_lost_quorum(other)
+}
+
+/// A configuration, or a curve of configurations with the same faults.
+pub(crate) trait MayHaveFaults {
+    fn has_faults(&self) -> bool;
+}
+
+impl MayHaveFaults for &Group<'_> {
+    fn has_faults(&self) -> bool {
+        Group::has_faults(self)
     }
-    false
+}
+
+impl MayHaveFaults for Vec<&Group<'_>> {
+    fn has_faults(&self) -> bool {
+        self.first().is_some_and(|group| group.has_faults())
+    }
+}
+
+/// Keeps what ran without faults. A run with faults has no steady state, so whatever describes one
+/// takes its input from here.
+pub(crate) fn fault_free<T: MayHaveFaults>(mut results: Vec<T>) -> Vec<T> {
+    results.retain(|result| !result.has_faults());
+    results
 }

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue, sample};
 use crate::input::op::Op;
@@ -25,8 +26,21 @@ const DISPLAY_PRECISION: f64 = 5e-4;
 /// Divides a metric of `op` in the group `numerator` by the same in the group `denominator`.
 ///
 /// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials,
-/// or if a value is 0, unknown or beyond the timeout.
+/// if a value is 0, unknown or beyond the timeout, or if only one side lost its quorum.
 pub(crate) fn difference(
+    numerator: &Group<'_>,
+    denominator: &Group<'_>,
+    op: &Op,
+    metric: Metric,
+) -> Option<Difference> {
+    if differ_in_quorum(numerator, denominator) {
+        return None;
+    }
+    difference_despite_quorum(numerator, denominator, op, metric)
+}
+
+/// Like [`difference`], also if only one side lost its quorum.
+pub(crate) fn difference_despite_quorum(
     numerator: &Group<'_>,
     denominator: &Group<'_>,
     op: &Op,

@@ -10,15 +10,13 @@ use crate::input::data::Data;
 use crate::input::definition::planned_duration_s;
 use crate::input::run::Run;
 use crate::input::system::is_null_system;
-use crate::lists::{grouped_by, join_non_empty, text_if};
+use crate::lists::{counted, grouped_by, join_non_empty};
 
 /// A longer schedule would not fit into a label, so a checksum stands for its times.
 const MAX_FAULTS_WITH_TIMES: usize = 2;
 
 /// How much shorter than planned a run's measured duration may be, in seconds.
 const DURATION_ERROR_S: f64 = 0.01;
-
-const SEPARATOR: &str = " + ";
 
 /// `null` cannot have faults, and a stress run draws its own, so neither has the setting.
 pub(super) fn assign(data: &mut Data) {
@@ -49,7 +47,7 @@ fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
     let mut faults = faults.to_vec();
     faults.sort_by_key(|fault| fault.at);
     let timed = faults.iter().map(|fault| with_times(fault, duration_s));
-    let schedule = join_non_empty(timed, SEPARATOR);
+    let schedule = join_non_empty(timed, " + ");
     if faults.len() <= MAX_FAULTS_WITH_TIMES {
         return schedule;
     }
@@ -89,11 +87,4 @@ fn observed(runs: &[&Run]) -> String {
         name if name.is_empty() => "unknown".to_owned(),
         name => name,
     }
-}
-
-fn counted(actions: impl Iterator<Item = String>) -> String {
-    let names = grouped_by(actions, String::clone)
-        .into_iter()
-        .map(|same| text_if(same.len() > 1, format!("{} × ", same.len())) + &same[0]);
-    join_non_empty(names, SEPARATOR)
 }

@@ -53,7 +53,7 @@ impl Data {
             let offset = data.runs.len();
             let drawn_here =
                 (0..directory.runs.len()).filter(|run| drawn.contains(&(offset + run)));
-            directory.read_large_files(&drawn_here.collect());
+            directory.read_large_files(&drawn_here.collect(), &data.sources[index].workloads);
             let incomplete = directory.runs.iter().filter_map(completeness::problem);
             directory.problems.extend(incomplete);
             let mut problems = read::truncate_problems(directory.problems);

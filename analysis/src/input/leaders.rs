@@ -1,5 +1,7 @@
 //! The changes of leader during a run.
 
+use std::collections::HashSet;
+
 use telegraft_formats::results::{EventKind, EventRow, Measurement, PositionRow, ReplicaRole};
 
 use super::run::{Run, hits_leader};
@@ -17,23 +19,25 @@ impl Run {
             .find(|position| leads(position))
             .unwrap_or(first)
             .term;
+        let mut polled = Vec::new();
         for position in self.positions.iter().filter(|position| leads(position)) {
             if position.term <= term {
                 continue;
             }
             term = position.term;
-            let detail = format!("term {term}");
-            self.events
-                .retain(|event| event.event != EventKind::Leader || event.detail != detail);
-            self.events.push(EventRow {
+            polled.push(EventRow {
                 schema_version: position.schema_version,
                 run_id: position.run_id.clone(),
                 at_s: position.at_ms as f64 / 1e3,
                 event: EventKind::Leader.into(),
                 replica: position.replica,
-                detail,
+                detail: format!("term {term}"),
             });
         }
+        let terms: HashSet<&String> = polled.iter().map(|event| &event.detail).collect();
+        self.events
+            .retain(|event| event.event != EventKind::Leader || !terms.contains(&event.detail));
+        self.events.extend(polled);
         self.events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     }
 

@@ -10,6 +10,7 @@
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
 //! | `load_shape.rs` | a run's rates of bytes and of deliveries |
+//! | `faults.rs`, `old_faults.rs`, `phases.rs` | a run's faults and their outages, also in old results, and the phases between them |
 //! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
@@ -30,12 +31,15 @@ pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
 pub(crate) mod ends;
+pub(crate) mod faults;
 pub(crate) mod hosts;
 mod leaders;
 mod load_shape;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;
+pub(crate) mod phases;
+pub(crate) mod positions;
 pub(crate) mod resources;
 pub(crate) mod run;
 pub(crate) mod shards;
@@ -50,6 +54,6 @@ mod failures;
 mod fault_schedule;
 mod gather;
 pub(crate) mod goals;
-mod positions;
+mod old_faults;
 mod read;
 mod subject;

@@ -10,6 +10,7 @@ use telegraft_formats::results::{
 };
 
 use super::cluster::LagSample;
+use super::faults::RunFault;
 use super::run::Run;
 
 const POLL_INTERVAL_MS: u64 = PositionRow::POLL_INTERVAL_MS;
@@ -20,7 +21,7 @@ const MAX_UNPOLLED_S: f64 = 1.0;
 /// The faults during which a replica does not respond.
 const STOPS: [EventKind; 3] = [EventKind::Kill, EventKind::Pause, EventKind::Restart];
 /// The events that end a fault of a replica.
-const RETURNS: [EventKind; 3] = [EventKind::Start, EventKind::Resume, EventKind::Mend];
+pub(super) const RETURNS: [EventKind; 3] = [EventKind::Start, EventKind::Resume, EventKind::Mend];
 
 /// The time from the end of a fault until its replica has applied what it missed.
 #[derive(Clone, Copy, Debug)]
@@ -87,11 +88,11 @@ fn poll_of(position: &PositionRow) -> u64 {
     position.at_ms / POLL_INTERVAL_MS
 }
 
-fn time_ms(event: &EventRow) -> u64 {
+pub(super) fn time_ms(event: &EventRow) -> u64 {
     (event.at_s * 1e3).round() as u64
 }
 
-fn is_among(event: &EventRow, kinds: &[EventKind]) -> bool {
+pub(super) fn is_among(event: &EventRow, kinds: &[EventKind]) -> bool {
     kinds.iter().any(|kind| event.event == *kind)
 }
 
@@ -200,25 +201,42 @@ impl Run {
         let replica = self.events[index].replica;
         let mut later = self.events[index + 1..].iter();
         let next = later.find(|event| event.replica == replica && is_among(event, kinds));
-        next.map_or((self.config().duration_s * 1e3).round() as u64, time_ms)
+        next.map_or(self.duration_ms(), time_ms)
     }
 
     /// Returns the longest catch-up after the faults that ended in the measured time.
     pub(crate) fn catch_up(&self) -> Option<CatchUp> {
-        if self.positions.is_empty() {
-            return None;
-        }
         let progress = Progress::new(&self.positions);
-        self.events
-            .iter()
-            .enumerate()
-            .filter(|(_, event)| is_among(event, &RETURNS))
-            .filter(|(_, event)| event.at_s < self.config().duration_s)
-            .map(|(index, _)| self.catch_up_after(index, &progress))
+        self.returns()
+            .map(|index| self.catch_up_after(index, &progress))
             .reduce(|one, other| CatchUp {
                 ms: one.ms.max(other.ms),
                 is_unended: one.is_unended || other.is_unended,
             })
+    }
+
+    /// Returns the catch-up of each of the run's `faults`, if it ended in the measured time.
+    pub(crate) fn catch_ups(&self) -> Vec<Option<CatchUp>> {
+        let progress = Progress::new(&self.positions);
+        let catch_up = |fault: &RunFault| {
+            let end_ms = fault.end_ms?;
+            let index = self.returns().find(|index| {
+                let event = &self.events[*index];
+                event.replica == fault.replica && time_ms(event) >= end_ms
+            })?;
+            Some(self.catch_up_after(index, &progress))
+        };
+        self.faults.iter().map(catch_up).collect()
+    }
+
+    /// Returns the indexes of the events after which the positions show a catch-up.
+    fn returns(&self) -> impl Iterator<Item = usize> {
+        (0..self.events.len()).filter(|index| {
+            let event = &self.events[*index];
+            !self.positions.is_empty()
+                && is_among(event, &RETURNS)
+                && event.at_s < self.config().duration_s
+        })
     }
 
     /// Returns the catch-up that begins with the event at `index`.

@@ -2,6 +2,7 @@
 //!
 //! The small files come first. They determine what is kept of the large ones.
 
+mod faults;
 mod measured;
 mod situations;
 mod verdicts;
@@ -17,6 +18,7 @@ use telegraft_formats::results::{
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{JobOptions, Overrides, Suite};
+use telegraft_formats::workload::Workload;
 
 use crate::input::audit_row::{AuditRow, is_violation};
 use crate::input::data::Source;
@@ -356,8 +358,9 @@ format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
     }
 
     /// Reads the large files. Only the `drawn` runs keep their per-second values.
-    pub(crate) fn read_large_files(&mut self, drawn: &BTreeSet<usize>) {
-        measured::read(self, drawn);
+    pub(crate) fn read_large_files(&mut self, drawn: &BTreeSet<usize>, workloads: &[Workload]) {
+        let completions = measured::read(self, drawn);
+        faults::read(self, workloads, completions);
         self.report_runs_without_row();
     }
 

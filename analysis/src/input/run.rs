@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use telegraft_formats::results::cause::{Cause, causes};
 use telegraft_formats::results::{
-    ArrivalModel, AuditResult, ElectionRow, EventKind, EventRow, GeneratorRow, LAST_WRITE,
-    Latencies, LatencyUs, LogStorage, Measurement, OrOther, Percentile, PositionRow, RefusalRow,
-    RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, SteadyResult, Word as _,
+    AuditResult, ElectionRow, EventRow, GeneratorRow, Latencies, LatencyUs, LogStorage, OrOther,
+    Percentile, PositionRow, RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow,
+    SteadyResult, Word as _,
 };
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
@@ -17,9 +17,11 @@ use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
 use crate::input::counter::Successes;
 use crate::input::ends::Ends;
+use crate::input::faults::RunFault;
 use crate::input::hosts::WritePath;
 use crate::input::load_shape::LoadShape;
-use crate::input::op::{ALL, Op, SEND, delivery, is_pseudo_operation};
+use crate::input::op::{ALL, Op, delivery, is_pseudo_operation};
+use crate::input::phases::Phase;
 use crate::input::shards::split_shard_texts;
 use crate::input::system::{delay_mechanism, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
@@ -34,30 +36,6 @@ const STEADINESS_NOT_JUDGED: &str = "not judged";
 
 /// In the column `steady`, these begin the description of a change during the run.
 const STEADINESS_CHANGED: [&str; 2] = ["throughput ", "the median response time "];
-
-/// How long after a fault an in-flight write may still succeed, in milliseconds.
-const IN_FLIGHT_MS: f64 = 100.0;
-
-/// How far the time of a fault's event may be from the start of its outage, in milliseconds.
-const EVENT_SKEW_MS: f64 = 20.0;
-
-/// A gap between writes is an outage if it exceeds this multiple of the longest gap before the
-/// fault, plus [`JITTER_MS`].
-const OUTAGE_FACTOR: f64 = 2.0;
-
-/// The scheduler or one slow fsync can add this many milliseconds to a gap without any fault.
-pub(crate) const JITTER_MS: f64 = 50.0;
-
-/// The longest time without a successful write after a fault.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Outage {
-    /// It is 0 if the fault caused no outage.
-    pub(crate) ms: f64,
-    /// Whether writes did not resume in the run. The time is then only a lower bound.
-    pub(crate) is_unended: bool,
-    /// The longest gap between writes after the fault, even if it is an ordinary one.
-    pub(crate) gap_ms: f64,
-}
 
 /// The load generator's verdict in the column `steady`. Among shards, the later variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -113,6 +91,10 @@ pub(crate) struct Run {
     pub(crate) refusals: Vec<RefusalRow>,
     /// Faults and changes of leader, in the order of time.
     pub(crate) events: Vec<EventRow>,
+    /// The planned faults in the order in which they began; empty if they are only maintenance.
+    pub(crate) faults: Vec<RunFault>,
+    /// The times between the starts and ends of these faults.
+    pub(crate) phases: Vec<Phase>,
     /// The replicas' log positions in the order of time. Only runs with faults have them.
     pub(crate) positions: Vec<PositionRow>,
     /// The elections after the load.
@@ -234,102 +216,6 @@ impl Run {
     pub(crate) fn has_faults(&self) -> bool {
         self.rows.iter().any(|row| row.failover_ms.is_some())
             || self.events.iter().any(|event| event.event.is_fault())
-    }
-
-    /// Returns the longest time without a successful write after a fault.
-    pub(crate) fn outage(&self) -> Option<Outage> {
-        let gaps = self.rows.iter().filter_map(|row| row.failover_ms);
-        let ms = gaps.reduce(f64::max)?;
-        let is_unended = self.events.iter().any(|event| {
-            event.event.as_str() == LAST_WRITE
-                || self.begins_final_outage(event, ms)
-                || self.is_lifted_during_outage(event, ms)
-        });
-        // A stall before the fault must not hide the loss of a leader.
-        let is_ordinary = !is_unended
-            && !self.lost_leader()
-            && ms <= OUTAGE_FACTOR * self.ordinary_gap_ms() + JITTER_MS;
-        Some(Outage {
-            ms: if is_ordinary { 0.0 } else { ms },
-            is_unended,
-            gap_ms: ms,
-        })
-    }
-
-    /// Whether the leader was killed, or was replaced after a pause or a partition.
-    pub(crate) fn lost_leader(&self) -> bool {
-        let new_leader_ms = self.config().measures.value(Measurement::NewLeaderMs);
-        let last_election = self
-            .events
-            .iter()
-            .rfind(|event| event.event == EventKind::Leader);
-        let mut faults = self.events.iter().filter(|event| hits_leader(event));
-        faults.any(|fault| match fault.event.known() {
-            Some(EventKind::Restart) => false,
-            Some(EventKind::Pause | EventKind::Partition) => {
-                new_leader_ms.is_some() || last_election.is_some_and(|new| new.at_s > fault.at_s)
-            }
-            _ => true,
-        })
-    }
-
-    /// Whether `event` begins a fault that was lifted at the end of the run, before writes resumed.
-    fn is_lifted_during_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
-        let end_s = self.config().duration_s;
-        let is_lifted = self.events.iter().any(|later| {
-            let ends_fault = later.event == EventKind::Resume || later.event == EventKind::Mend;
-            ends_fault && later.replica == event.replica && later.at_s >= end_s
-        });
-        let can_be_lifted = event.event == EventKind::Pause || event.event == EventKind::Partition;
-        if !can_be_lifted || !is_lifted {
-            return false;
-        }
-        if self.has_no_send_after(event.at_s, outage_ms) {
-            return true;
-        }
-        // Otherwise the longest outage may be that of another fault.
-        let is_only_one = self
-            .events
-            .iter()
-            .filter(|row| hits_leader(row))
-            .eq([event]);
-        is_only_one && outage_ms + IN_FLIGHT_MS >= (end_s - event.at_s) * 1e3
-    }
-
-    /// Whether clients waited, and only sends that were in flight succeeded after a fault. At a low
-    /// rate, the outage begins only with the next send, so its length does not show this.
-    fn has_no_send_after(&self, fault_s: f64, outage_ms: f64) -> bool {
-        let Some(last_send_s) = self.ends.and_then(Ends::last_send_s) else {
-            return false;
-        };
-        let silence_ms = (self.config().duration_s - last_send_s) * 1e3;
-        let ordinary_ms = OUTAGE_FACTOR * self.ordinary_gap_ms() + IN_FLIGHT_MS;
-        (last_send_s - fault_s) * 1e3 <= IN_FLIGHT_MS && silence_ms.min(outage_ms) > ordinary_ms
-    }
-
-    /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This
-    /// detects an unended outage in earlier versions, which wrote no [`LAST_WRITE`] event.
-    fn begins_final_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
-        // Only the beginning of a fault names the role of its replica.
-        let begins_fault = event.event.is_fault() && !event.detail.is_empty();
-        let remaining_ms = (self.config().duration_s - event.at_s) * 1e3;
-        let lasts_to_the_end = outage_ms > IN_FLIGHT_MS
-            && (remaining_ms - IN_FLIGHT_MS..remaining_ms + EVENT_SKEW_MS).contains(&outage_ms);
-        begins_fault && self.total(missed) > 0 && lasts_to_the_end
-    }
-
-    /// Returns the longest gap between writes before the fault. If that was not measured, a closed
-    /// loop's median send stands in. An outage can inflate the median of an open loop.
-    fn ordinary_gap_ms(&self) -> f64 {
-        let closed_loop_sends = self
-            .row(SEND)
-            .filter(|row| row.arrival == ArrivalModel::Closed);
-        let median_ms = match closed_loop_sends.map(|row| row.response_p50_us) {
-            Some(LatencyUs::Known(us)) => us as f64 / 1e3,
-            _ => 0.0,
-        };
-        let measured = self.config().measures.value(Measurement::GapBeforeFaultMs);
-        measured.unwrap_or(median_ms)
     }
 
     /// Returns what the audits of the rows found, or `ok`.
@@ -681,34 +567,4 @@ pub(crate) fn ascending(trials: impl Iterator<Item = LatencyUs>) -> Vec<LatencyU
         .collect();
     sorted.sort_by_key(|latency| known_us(*latency).unwrap_or(u64::MAX));
     sorted
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::input::shards::tests::run;
-
-    #[test]
-    fn an_outage_of_an_earlier_version_is_unended_if_it_ends_with_the_measured_time() {
-        let is_unended = |ms| {
-            let mut run = run("", &[1_000], 1);
-            for row in &mut run.rows {
-                row.duration_s = 3.0;
-                row.failover_ms = Some(ms);
-            }
-            run.events.push(EventRow {
-                schema_version: 1,
-                run_id: run.name.clone(),
-                at_s: 1.0,
-                event: EventKind::Kill.into(),
-                replica: 1,
-                detail: "leader".to_owned(),
-            });
-            run.outage().unwrap().is_unended
-        };
-        assert_eq!(
-            [600.0, 1_990.0, 3_400.0].map(is_unended),
-            [false, true, false]
-        );
-    }
 }

@@ -266,6 +266,8 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         refusals: first_non_empty(runs, |run| &run.refusals),
         events: first_non_empty(runs, |run| &run.events),
         missing_ops: distinct(runs.iter().flat_map(|run| run.missing_ops.clone())),
+        // Each shard measured only its own part of a phase.
+        phases: Vec::new(),
         shards: Some(shards),
         ..runs[0].clone()
     };

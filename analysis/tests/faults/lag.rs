@@ -170,6 +170,8 @@ fn lag_and_catch_up_match_the_model_within_one_poll() {
                     );
                 }
                 assert_eq!(catch_up["flags"], "", "{model:?}");
+                let by_fault = &json(dir.path())["tables"]["faults"]["rows"][0];
+                assert_eq!(by_fault["catch_up_ms"], catch_up["catch_up_ms"]);
                 assert_eq!(lag["lag_p50_entries"], 0, "{model:?}");
             }
         }

@@ -1,6 +1,8 @@
 //! Outages, failed runs, and audits that were not possible.
 
 mod lag;
+mod old_results;
+mod tables;
 
 use std::fs;
 use std::path::Path;
@@ -369,6 +371,9 @@ fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
         assert_eq!(text.contains("no write succeeds"), has_quorum, "{text}");
         let costs = &json(dir.path())["tables"]["replica-costs"]["rows"][0];
         assert_eq!(costs.get("replicas_5").unwrap().is_string(), has_quorum);
+        assert_eq!(text.contains("loss of quorum"), !has_quorum, "{text}");
+        let ratios = &json(dir.path())["tables"]["replicas"]["rows"][0];
+        assert_eq!(ratios.get("p99_ratio").unwrap().is_number(), has_quorum);
     }
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn python() -> String {
 }
 
 /// Returns a directory with `raft.py` and its system file. `mistake` may have several names, with commas between them.
-fn project(mistake: &str) -> Project {
+pub(crate) fn project(mistake: &str) -> Project {
     let command = json!([
         python(),
         "raft.py",

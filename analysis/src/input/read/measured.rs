@@ -18,6 +18,7 @@ use crate::input::cluster::{Cluster, RunRows};
 use crate::input::counter::Successes;
 use crate::input::ends::Ends;
 use crate::input::op::{ALL, Op};
+use crate::input::phases::Completions;
 use crate::input::run::Run;
 use crate::input::timeline::Timeline;
 
@@ -33,9 +34,14 @@ const PACKED_LOG: &str = "latency/totals.hlog";
 const MAX_DECODERS: usize = 8;
 
 /// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their per-second
-/// values.
-pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
-    let Some(dir) = &directory.dir else { return };
+/// values. Returns the completions of the runs with faults, by their index.
+pub(super) fn read(
+    directory: &mut Directory,
+    drawn: &BTreeSet<usize>,
+) -> BTreeMap<usize, Completions> {
+    let Some(dir) = &directory.dir else {
+        return BTreeMap::new();
+    };
     let packed = read_packed(dir, &directory.run_index_by_id, &mut directory.problems);
     let next_run = AtomicUsize::new(0);
     let cpus = thread::available_parallelism().map_or(1, usize::from);
@@ -72,7 +78,9 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
             threads.into_iter().flat_map(join_thread).collect();
         (join_thread(intervals), join_thread(cluster), decoded)
     });
+    let mut completions = BTreeMap::new();
     for content in [intervals, cluster] {
+        completions.extend(content.completions);
         directory.problems.extend(content.problems);
         for (id, first_mention) in content.runs_without_row {
             directory
@@ -110,6 +118,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
         }
         directory.problems.extend(decoded.problems);
     }
+    completions
 }
 
 fn join_thread<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
@@ -154,6 +163,8 @@ struct FileContent {
     ends: BTreeMap<usize, Ends>,
     /// By the index of the run.
     successes: BTreeMap<usize, Successes>,
+    /// By the index of the run.
+    completions: BTreeMap<usize, Completions>,
     /// Runs without a row in `runs.csv`, each with its first line.
     runs_without_row: BTreeMap<String, String>,
     problems: Vec<Problem>,
@@ -233,6 +244,9 @@ impl<'a> SecondsReader<'a> {
         if let Some(ends) = Ends::from_row(row, rows[op].duration_s) {
             let sum = self.content.ends.entry(index).or_default();
             *sum = sum.merged(ends);
+        }
+        if self.directory.runs[index].gap_after_faults_ms().is_some() {
+            self.content.completions.entry(index).or_default().add(row);
         }
         if self.drawn.contains(&index) {
             self.content.timelines.entry(index).or_default().add(row);

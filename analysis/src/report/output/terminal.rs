@@ -35,6 +35,8 @@ const SHOWN: &[TableId] = &[
     TableId::Slos,
     TableId::Places,
     TableId::Failover,
+    TableId::Faults,
+    TableId::Phases,
     TableId::Elections,
     TableId::Actors,
     TableId::Growth,

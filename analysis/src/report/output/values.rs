@@ -11,12 +11,13 @@ use telegraft_formats::systems::System;
 
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
+use crate::groups::pairing::{difference, difference_despite_quorum};
 use crate::input::op::ALL;
+use crate::input::run::Run;
 use crate::lists::grouped_by;
 use crate::number::Number;
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, TableId};
+use crate::report::document::{Cell, TableId, UNKNOWN};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{floor, replicas, settings, stress, systems};
 use crate::report::sections::summary::{Row, Summary};
@@ -64,7 +65,11 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     define_rows(&mut text, TableId::Floor, lower_bounds);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {
-        let [outage, _] = measurement(&group.measure(ALL, Metric::Outage));
+        let [mut outage, _] = measurement(&group.measure(ALL, Metric::Outage));
+        // A gap that cannot be judged keeps its macro.
+        if outage == Cell::Unknown && !group.per_trial(Run::gap_after_faults_ms).is_empty() {
+            outage = Cell::text(UNKNOWN);
+        }
         (macro_prefix(group, ""), vec![("Outage", outage)])
     });
     define_rows(&mut text, TableId::Failover, outages);
@@ -132,10 +137,9 @@ fn macro_prefix(group: &Group<'_>, change: &str) -> String {
 
 fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
     let cells = |metric| {
-        ratio(
-            difference(group, base, main_op(group), metric),
-            Number::sig3,
-        )
+        let comparison = difference_despite_quorum(group, base, main_op(group), metric);
+        ratio(comparison, Number::sig3)
+            .map(|cell| replicas::withheld_without_quorum(cell, group, base))
     };
     let [throughput, interval] = cells(Metric::OkPerS);
     let [p99, _] = cells(Metric::P99);

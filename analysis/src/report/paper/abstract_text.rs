@@ -107,6 +107,7 @@ pub(super) fn paragraphs(
             Some(conclusions::consistency_for_abstract(context, verdict)),
             gaps,
             outage,
+            failover::lost_quorum_for_abstract(experiment),
             actor_design.map(|conclusion| conclusion.lesson),
         ])),
         paragraph(present([

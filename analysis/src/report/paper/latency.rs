@@ -3,6 +3,7 @@
 use telegraft_formats::settings::Setting;
 
 use super::workloads::chat_first;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::{P50, P90, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -28,11 +29,12 @@ pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>
     let mut groups = context.main_groups();
     groups.retain(|group| !group.valid_runs.is_empty());
     let mut groups = keep_first_directory(groups, |group| group.directory());
-    let is_open_without_faults = |group: &&Group<'_>| group.is_open() && !group.has_faults();
-    if groups.iter().any(is_open_without_faults) {
-        groups.retain(is_open_without_faults);
-    } else {
+    let mut open = fault_free(groups.clone());
+    open.retain(|group| group.is_open());
+    if open.is_empty() {
         groups.truncate(1);
+    } else {
+        groups = open;
     }
     chat_first(context, groups)
 }

@@ -164,13 +164,16 @@ pub fn write_paper_with(
     }
     for section in &sections {
         let floats = figures(section).map(|(name, figure)| float(&name, figure));
+        let mut answer = answer(section, &context);
+        let mut tables = tables(section);
+        // An author's `main.tex` includes only the answer of this section.
+        if section.name == "systems" {
+            answer += &std::mem::take(&mut tables);
+        }
         texts.extend([
-            (
-                format!("{}-answer", section.name),
-                answer(section, &context),
-            ),
+            (format!("{}-answer", section.name), answer),
             (format!("{}-figure", section.name), floats.collect()),
-            (format!("{}-table", section.name), tables(section)),
+            (format!("{}-table", section.name), tables),
         ]);
         files.extend(
             figures(section).map(|(name, figure)| (format!("{name}.pdf"), figure.pdf.clone())),
@@ -446,7 +449,7 @@ fn answer(section: &PaperSection, context: &Context<'_>) -> String {
     };
     let floats =
         present([named("Figure", figures), named("Table", tables.collect())]).join(" and ");
-    let references = match section.figures.len() + section.tables.len() {
+    let references = match self::figures(section).count() + section.tables.len() {
         0 => String::new(),
         1 => format!(" {floats} shows the measurements."),
         _ => format!(" {floats} show the measurements."),
@@ -494,10 +497,14 @@ fn tables(section: &PaperSection) -> String {
     sources.concat()
 }
 
-/// Returns the figures of a section, with the names of their files and labels.
+/// Returns the figures of a section, with the names of their files and labels. The timeline has a
+/// name of its own, so that it shifts no other's number.
 fn figures(section: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
     let figures = section.figures.iter().enumerate();
-    figures.map(|(nth, figure)| (numbered(section.name, nth), figure))
+    let timeline = section.timeline.iter();
+    figures
+        .map(|(nth, figure)| (numbered(section.name, nth), figure))
+        .chain(timeline.map(|figure| ("timeline".to_owned(), figure)))
 }
 
 fn float(name: &str, figure: &Figure) -> String {

@@ -9,10 +9,11 @@ use crate::report::document::{Document, Figure, Table, TableId, Text};
 use crate::report::sections::answers::Question;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
-    self, actors, consistency, elections, failover, floor, places, stress, systems, transports,
+    self, actors, consistency, elections, failover, faults, floor, places, stress, systems,
+    transports,
 };
 use crate::report::sections::summary::{self, Fact, Label, Summary};
-use crate::report::sections::{own_program, sweep_figures};
+use crate::report::sections::{over_time, own_program, sweep_figures};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, english, phrases, site};
@@ -39,6 +40,8 @@ pub(super) struct PaperSection {
     /// The findings that follow the answer as a list.
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
+    /// A run with faults over time. It follows the other figures.
+    pub(super) timeline: Option<Figure>,
     pub(super) tables: Vec<Table>,
     /// The names of omitted tables. Their labels refer to the first table, which has their values.
     pub(super) replaced_tables: Vec<String>,
@@ -52,6 +55,7 @@ impl PaperSection {
     pub(super) fn finish(&mut self) {
         if self.answer.is_empty() {
             self.figures.clear();
+            self.timeline = None;
             self.tables.clear();
         }
         self.tables.retain(|table| !table.is_empty());
@@ -88,7 +92,7 @@ pub(super) fn sections(
         elections_section(context, document),
         replicas_section(context, summary, document),
         versions_section(all_systems, versions),
-        systems_section(all_systems, versions),
+        systems_section(context, all_systems, versions),
     ]
 }
 
@@ -273,8 +277,18 @@ fn latency_section(
         None
     };
     let is_slowed = |group: &Group<'_>| !group.has_elections() && site::is_simulated(group.runs[0]);
-    let outages = table(document, TableId::Failover);
     let has_delays = lower_bounds.is_some() || context.groups.iter().any(is_slowed);
+    let mut tables = present([
+        deliveries,
+        Some(latency::table(context)),
+        lower_bounds.or(intervals),
+    ]);
+    let experiment = if context.is_part_of_sweep {
+        all_systems
+    } else {
+        context
+    };
+    tables.extend(faults::for_paper(experiment));
     PaperSection {
         name: "latency",
         missing_evidence: if has_delays {
@@ -284,12 +298,8 @@ fn latency_section(
         },
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
-        tables: present([
-            deliveries,
-            Some(latency::table(context)),
-            lower_bounds.or(intervals),
-            outages,
-        ]),
+        timeline: over_time::main_fault_timeline(context),
+        tables,
         ..PaperSection::default()
     }
 }
@@ -354,7 +364,11 @@ fn versions_section(
     }
 }
 
-fn systems_section(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+fn systems_section(
+    context: &Context<'_>,
+    all_systems: &Context<'_>,
+    versions: Option<&Versions<'_, '_>>,
+) -> PaperSection {
     // The section "Before and after" has the throughput of the versions.
     let is_other_system = |group: &Group<'_>| {
         let name = group.config().system.as_str();
@@ -366,13 +380,22 @@ fn systems_section(all_systems: &Context<'_>, versions: Option<&Versions<'_, '_>
     } else {
         None
     };
-    let mut sentences = present([rates, failover::comparison(all_systems)]);
+    let outages = failover::comparison(all_systems);
+    let mut tables = Vec::new();
+    // In a sweep of systems, the section on latency has this table.
+    if outages.is_some() && !context.is_part_of_sweep {
+        let mut table = faults::shortened(&faults::faults_table(all_systems));
+        table.own_title = Some("Outage and recovery by system".to_owned());
+        tables.push(table);
+    }
+    let mut sentences = present([rates, outages]);
     if versions.is_none() {
         sentences.extend(other_program_verdicts(all_systems, None));
     }
     PaperSection {
         name: "systems",
         answer: paragraph(sentences),
+        tables,
         switch: Some("HasSystems"),
         ..PaperSection::default()
     }

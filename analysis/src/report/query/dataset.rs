@@ -202,6 +202,8 @@ pub(crate) enum Flag {
     Overloaded,
     #[strum(to_string = "may be distorted")]
     Distorted,
+    #[strum(to_string = "writes resumed only after the run's end lifted a fault")]
+    LiftedFault,
     #[strum(to_string = "an audit failed")]
     FailedAudit,
     #[strum(to_string = "the search found no rate")]

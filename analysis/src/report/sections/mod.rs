@@ -25,7 +25,7 @@ mod lead;
 pub(crate) mod left_out;
 mod not_counted;
 mod original;
-mod over_time;
+pub(crate) mod over_time;
 pub(crate) mod own_program;
 pub(crate) mod precision;
 pub(crate) mod preconditions;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use telegraft_formats::results::PositionRow;
 use telegraft_formats::systems::Promise;
 
-use super::results::failover::election_timeout;
+use super::results::failover::{self, election_timeout};
 use crate::input::cluster::LagSample;
 use crate::input::run::Run;
 use crate::plots::{self, Colour, MAX_LINES};
@@ -48,6 +48,17 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
 pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
     let runs = plotted_runs(context).into_iter();
     timelines(runs.filter(|run| run.has_faults()))
+}
+
+/// Plots the first valid trial of the configuration that the answer on faults describes, or else of
+/// the first with faults.
+pub(crate) fn main_fault_timeline(context: &Context<'_>) -> Option<Figure> {
+    let main = failover::main_groups(context).unwrap_or_default();
+    let groups = main
+        .into_iter()
+        .chain(failover::with_faults(context).concat());
+    let mut runs = groups.flat_map(|group| group.valid_runs.iter().copied());
+    timelines(runs.find(|run| run.timeline.is_some()).into_iter()).pop()
 }
 
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {

@@ -7,6 +7,7 @@ use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::{Cause, DELAYED_ACK, DELAYED_ACK_ADVICE};
 
 use super::results::systems::MIN_DURABLE_FLUSHES;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::input::run::P50;
@@ -90,12 +91,11 @@ pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
         has_system_file(group.config())
             && context.is_subject(group)
             && !group.is_stress()
-            && !group.has_faults()
             && !site::is_simulated(group.runs[0])
     };
-    let closed = context.select(|group| {
+    let closed = fault_free(context.select(|group| {
         is_plain_benchmark(group) && !group.is_open() && !group.valid_runs.is_empty()
-    });
+    }));
     let single_client = closed.iter().filter(|group| group.config().clients == 1);
     let many_clients = closed.iter().filter(|group| {
         group.config().clients >= MANY_CLIENTS

@@ -71,21 +71,18 @@ impl Claim {
     fn allows_load(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         let is_closed = !group.is_open();
         let is_overload = context.is_overload(group);
-        let is_normal = !group.has_faults() && !is_overload;
         match self {
-            Claim::ReplicationCost | Claim::CpuCost => is_normal && is_closed,
-            Claim::CpuLimitHelps => is_normal && group.config().replicas <= MAX_LIMITED_REPLICAS,
-            Claim::ActorDesign => is_overload && is_closed && !group.has_faults(),
             Claim::FailoverTime => {
+                let mut runs = group.valid_runs.iter().copied();
                 !is_overload
                     && !group.is_overloaded()
                     && !group.valid_runs.is_empty()
-                    && group
-                        .valid_runs
-                        .iter()
-                        .copied()
-                        .all(faults::is_one_failover)
+                    && runs.all(faults::is_one_failover)
             }
+            _ if group.has_faults() => false,
+            Claim::ReplicationCost | Claim::CpuCost => !is_overload && is_closed,
+            Claim::CpuLimitHelps => !is_overload && group.config().replicas <= MAX_LIMITED_REPLICAS,
+            Claim::ActorDesign => is_overload && is_closed,
         }
     }
 }

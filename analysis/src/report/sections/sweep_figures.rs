@@ -6,6 +6,7 @@ use super::results::settings::twin_without_fsync;
 use super::results::sweep::command_paths;
 use super::results::{latency, sharing, transports};
 use crate::groups::differences::differ_only_in_replicas;
+use crate::groups::faults::fault_free;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
@@ -33,11 +34,11 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     curves.retain(|curve| has_line && measured_points(curve) > 0);
     // Faults would hide the effect of the number of replicas, and the normal response times of
     // systems.
-    let is_fault_free = |curve: &Curve<'_, '_>| !curve[0].has_faults();
+    let without_faults = fault_free(curves.clone());
     if varied.setting == Setting::Replicas
-        || (varied.setting == Setting::System && curves.iter().any(is_fault_free))
+        || (varied.setting == Setting::System && !without_faults.is_empty())
     {
-        curves.retain(is_fault_free);
+        curves = without_faults;
     }
     if varied.setting == Setting::System && !context.is_sweep() {
         drop_other_client_counts(context, &mut curves);

@@ -5,8 +5,9 @@ use telegraft_formats::settings::Setting;
 use super::answers::{Answer, Question};
 use super::results::versions::Versions;
 use super::results::{
-    actors, capacity, delivery, efficiency, elections, failover, find_max, floor, growth, latency,
-    places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems, transports,
+    actors, capacity, delivery, efficiency, elections, failover, faults, find_max, floor, growth,
+    latency, places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems,
+    transports,
 };
 use super::{figures, original, over_time, runs, sweep_figures};
 use crate::groups::metric::Metric;
@@ -181,6 +182,8 @@ const TOPICS: [Topic; 11] = [
             section.list(failover::findings(context));
             section.figures(sweep_figures::outages(context));
             section.figures(over_time::timelines_with_faults(context));
+            section.table(faults::faults_table(context));
+            section.table(faults::phases_table(context));
             section.table(failover::table(context));
         },
     },

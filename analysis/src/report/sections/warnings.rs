@@ -114,7 +114,7 @@ fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
         .data
         .runs
         .iter()
-        .partition(|run| run.outage().is_some());
+        .partition(|run| run.gap_after_faults_ms().is_some());
     for occurrence in summarise(others.into_iter()) {
         let cause = match occurrence.worst {
             Cause::Overload(overload) if occurrence.runs == 1 => format!("{overload}"),
@@ -176,7 +176,7 @@ fn interruptions(runs: &[Run]) -> Option<String> {
 
 fn lost_quorum(runs: &[Run]) -> Option<String> {
     let benchmarks = runs.iter().filter(|run| !run.is_stress());
-    let count = benchmarks.filter(|run| faults::lost_quorum(run)).count();
+    let count = benchmarks.filter(|run| run.lost_quorum()).count();
     if count == 0 {
         return None;
     }
@@ -220,7 +220,7 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
 /// Whether the leader changed more often than a planned fault hit it.
 fn has_unplanned_election(run: &Run) -> bool {
     // A leader without a quorum steps down.
-    if faults::lost_quorum(run) {
+    if run.lost_quorum() {
         return false;
     }
     let planned = faults::injected(run).filter(|fault| hits_leader(fault));
@@ -284,7 +284,7 @@ fn no_failover(runs: &[Run]) -> Option<String> {
     let down = runs
         .iter()
         .filter(stayed_down)
-        .filter(|run| !faults::lost_quorum(run));
+        .filter(|run| !run.lost_quorum());
     let systems = distinct(down.clone().map(|run| run.config().system.to_string()));
     if systems.is_empty() {
         return None;

@@ -9,6 +9,7 @@ use telegraft_formats::results::cause::Cause;
 use super::context::Context;
 use super::phrases;
 use crate::groups::causes::summarise;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
@@ -120,8 +121,9 @@ pub(crate) fn lag(run: &Run) -> Option<u64> {
 /// behind.
 pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let mut lagging = Vec::new();
-    for &group in groups.iter().filter(|group| !group.is_stress()) {
-        for run in group.valid_runs.iter().filter(|run| !run.has_faults()) {
+    let groups = fault_free(groups.to_vec()).into_iter();
+    for group in groups.filter(|group| !group.is_stress()) {
+        for run in &group.valid_runs {
             let Some(entries) = lag(run) else { continue };
             let seconds = entries as f64 / run.ok_per_s();
             // Even a replica that keeps up may lack the entries of all requests in flight.

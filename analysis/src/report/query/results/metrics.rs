@@ -4,6 +4,7 @@ use telegraft_formats::results::ELECTION;
 
 use super::entry::{Entry, GroupRef};
 use super::{MAX_RATE, Results};
+use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
@@ -170,6 +171,10 @@ impl<'a> Entry<'a> {
                 .pooled(self.op, Metric::ErrorRate)
                 .known()
                 .is_some_and(|rate| rate.value > 0.0);
+        let is_lifted = matches!(
+            metric,
+            Metric::Response(_) | Metric::Mean | Metric::ErrorRate
+        ) && any_lifted_during_outage(&group);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
         let finished = group.runs.iter().filter(|run| !was_interrupted(run));
         let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
@@ -180,6 +185,7 @@ impl<'a> Entry<'a> {
                 measured.is_lower_bound.then_some(Flag::LowerBound),
                 measured.has_few_samples.then_some(Flag::FewSamples),
                 self.failed_audit(),
+                is_lifted.then_some(Flag::LiftedFault),
                 omits_failures.then_some(Flag::FailedOperations),
                 lacks_histograms.then_some(Flag::MissingHistograms),
                 (group.valid_runs.len() < finished.count()).then_some(Flag::InvalidRuns),
@@ -199,6 +205,7 @@ fn keeps_row_without(metric: Metric, group: &Group<'_>, op: &Op) -> bool {
         Metric::MessageBytesPerS => (op == ALL || op == SEND) && has_row(SEND),
         Metric::AchievedPerS => has_row(op),
         Metric::CatchUp => group.has_faults(),
+        Metric::Outage => group.runs[0].gap_after_faults_ms().is_some(),
         _ => false,
     }
 }

@@ -15,6 +15,7 @@ use super::dataset::{
     Annotations, Dataset, Dimension, Distribution, Flag, MetricInfo, Reading, Row,
 };
 use crate::groups::differences::are_comparable;
+use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -110,6 +111,9 @@ impl Dataset for Results<'_> {
 
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {
         let [entry, base] = [row, reference].map(|row| &self.entries[row]);
+        if differ_in_quorum(&entry.group, &base.group) {
+            return None;
+        }
         if let Some(metric) = entry.metric(metric)
             && entry.op == base.op
             && entry.replicas == base.replicas

@@ -4,7 +4,6 @@ use telegraft_formats::results::Operation;
 use telegraft_formats::workload::Kind;
 
 use super::sharing::leader_cpu_us_per_op;
-use crate::groups::faults::lost_quorum;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, Replicas};
 use crate::input::cluster::ReplicaTotals;
@@ -120,5 +119,5 @@ fn logs_only_acknowledged_messages(run: &Run) -> bool {
         matches!(row.op.known(), Some(Operation::Kind(kind)) if kind.is_write() && kind != Kind::Send)
     });
     let unknown = sends.unknown as f64 + sends.unfinished as f64;
-    !has_other_writes && !lost_quorum(run) && unknown <= MAX_UNKNOWN_SENDS * sends.ok as f64
+    !has_other_writes && !run.lost_quorum() && unknown <= MAX_UNKNOWN_SENDS * sends.ok as f64
 }

@@ -1,12 +1,12 @@
 //! The time without successful writes after a fault.
 
-use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
+use telegraft_formats::results::{EventKind, EventRow, FaultRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
-use crate::groups::faults::{any_lost_quorum, duration_s, injected, lost_quorum};
+use crate::groups::faults::{any_lost_quorum, duration_s, injected};
 use crate::groups::group::Group;
-use crate::input::run::{JITTER_MS, Run};
+use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
@@ -23,6 +23,10 @@ const CAPTION: &str =
 /// Follows the caption if writes continued in a trial.
 const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader had to be replaced, or in which this time clearly exceeded the gaps before the fault. \
     The other trials count as 0 ms.";
+
+/// Follows the caption if a trial's gap could not be judged.
+const UNKNOWN_CAPTION: &str =
+    " A trial is left out if no gap was measured before the fault, so that its outage is unknown.";
 
 /// Follows the caption if the time until a new leader was measured.
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
@@ -89,7 +93,7 @@ fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
 /// Returns when a new leader was first seen, if the clients' outage lasted much longer.
 pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
     let ms = mean_of(group, Measurement::NewLeaderMs)?;
-    if outage_ms(group)?.value > LONGER_THAN_ELECTION * ms + JITTER_MS {
+    if outage_ms(group)?.value > LONGER_THAN_ELECTION * ms + FaultRow::JITTER_MS {
         Some(ms)
     } else {
         None
@@ -132,8 +136,8 @@ pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
 }
 
 /// The configurations with faults. Those that differ only in the system form a set.
-fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let has_failover = |run: &&Run| run.outage().is_some();
+pub(crate) fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    let has_failover = |run: &&Run| run.gap_after_faults_ms().is_some();
     let groups = context.select(|group| group.runs.iter().any(has_failover));
     side_by_side(context, &groups)
 }
@@ -150,7 +154,7 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     let names = kinds.iter().map(|same_kind| {
         fault_name(same_kind[0], same_kind.len()) + &duration_suffix(run, same_kind)
     });
-    listed(names, "and") + &text_if(lost_quorum(run), " with a loss of quorum")
+    listed(names, "and") + &text_if(run.lost_quorum(), " with a loss of quorum")
 }
 
 /// Several faults may cause several outages, and a trial counts with its longest.
@@ -203,7 +207,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
     let has_trials_without_outage = groups
         .iter()
-        .any(|group| trials_with_outage(group) < trial_outages_ms(group).len());
+        .any(|group| trials_with_outage(group) < group.valid_runs.len());
+    let has_unknown = groups
+        .iter()
+        .any(|group| trial_outages_ms(group).len() < group.valid_runs.len());
     let caption = [
         CAPTION,
         if has_bounds { BOUNDS_CAPTION } else { "" },
@@ -214,6 +221,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         } else {
             ""
         },
+        if has_unknown { UNKNOWN_CAPTION } else { "" },
     ]
     .concat();
     let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
@@ -252,8 +260,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     // Outages of 0 ms have no confidence interval, but users' documents may name its column.
     let most_trials = groups.iter().map(|group| group.valid_runs.len()).max();
     let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
-    table.without_columns(|column, cells| {
-        are_unknown(cells) && !(keeps_interval && column.key == "failover_95_ms")
+    table.without_columns(|column, cells| match column.key.as_ref() {
+        "failover_ms" if has_unknown => false,
+        "failover_95_ms" if keeps_interval => false,
+        "failover_trials_ms" if has_unknown && most_trials > Some(1) => false,
+        _ => are_unknown(cells),
     })
 }
 
@@ -332,6 +343,21 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     ))
 }
 
+/// Names the configurations that lost their quorum, if any did.
+pub(crate) fn lost_quorum_for_abstract(context: &Context<'_>) -> Option<String> {
+    let mut groups = with_faults(context).concat();
+    groups.retain(|group| any_lost_quorum(group));
+    let mut sizes = distinct(groups.iter().map(|group| group.config().replicas));
+    sizes.sort_unstable();
+    if sizes.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "With {} replicas, the faults caused a loss of quorum, and the results include that time.",
+        listed(sizes, "and")
+    ))
+}
+
 /// Compares the subject with the systems that had the same faults.
 pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
     let subject = first_directory_sets(context.subject_only()).concat();
@@ -376,7 +402,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let has_grown = events.any(|row| row.event == EventKind::Add);
     let cluster = text_if(has_grown, "initially ") + &replicas(context, group);
     if !is_outage(group) {
-        let range = span(group.per_trial(|run| Some(run.outage()?.gap_ms)), sig3)?;
+        let range = span(group.per_trial(Run::gap_after_faults_ms), sig3)?;
         let text = format!("After {fault} in a cluster of {cluster}, writes continued");
         return Some(format!(
             "{} The longest stall was {range} ms per trial.",

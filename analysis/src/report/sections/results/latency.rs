@@ -5,6 +5,7 @@ use telegraft_formats::results::{LatencyUs, RunRow, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
 use super::delivery;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
@@ -233,10 +234,10 @@ pub(crate) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'
     let groups = keep_first_directory(context.main_groups(), |group| group.directory());
     // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
     // latencies are more meaningful.
-    let open = groups
-        .iter()
-        .find(|group| group.is_open() && !group.has_faults());
-    open.or(groups.first()).copied()
+    let open = fault_free(groups.clone())
+        .into_iter()
+        .find(|group| group.is_open());
+    open.or(groups.first().copied())
 }
 
 /// Gives the latency of the main configuration, or the delivery latency if that was measured.

@@ -7,6 +7,7 @@ pub(super) mod delivery;
 pub(super) mod efficiency;
 pub(crate) mod elections;
 pub(crate) mod failover;
+pub(crate) mod faults;
 pub(super) mod find_max;
 pub(crate) mod floor;
 pub(crate) mod growth;

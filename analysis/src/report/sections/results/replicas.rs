@@ -6,10 +6,10 @@ use telegraft_formats::settings::Setting;
 
 use super::sharing;
 use crate::groups::differences::{differ_only_in_replicas, differ_only_in_settings};
-use crate::groups::faults::any_lost_quorum;
+use crate::groups::faults::{any_lost_quorum, differ_in_quorum, fault_free};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{Difference, difference, in_same_trials};
+use crate::groups::pairing::{Difference, difference, difference_despite_quorum, in_same_trials};
 use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
@@ -73,18 +73,32 @@ pub(crate) fn lost_quorum_note(groups: &[&Group<'_>]) -> Option<Text> {
     if !groups.iter().any(|group| any_lost_quorum(group)) {
         return None;
     }
-    Some(Text::plain(
-        "The ratios include the time in which a cluster had no quorum.",
+    Some(Text::warning(
+        "A cluster that lost its quorum has no ratio to one that did not. Its results include the time without a quorum.",
     ))
 }
 
 /// Returns the ratios of throughput, p50 and p99 with their CIs, and then the values behind them.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let comparisons = Metric::COMPARED.map(|metric| difference(group, base, op, metric));
+    let comparisons =
+        Metric::COMPARED.map(|metric| difference_despite_quorum(group, base, op, metric));
     let ratios = comparisons
         .into_iter()
         .flat_map(|difference| cells::ratio(difference, Number::sig3));
-    ratios.chain(comparisons.map(cells::ratio_basis)).collect()
+    let cells = ratios.chain(comparisons.map(cells::ratio_basis));
+    cells
+        .map(|cell| withheld_without_quorum(cell, group, base))
+        .collect()
+}
+
+/// Replaces a ratio by a marked dash if only one side lost its quorum. Unlike an unknown cell, that
+/// keeps its row, its column and its macro.
+pub(crate) fn withheld_without_quorum(ratio: Cell, group: &Group<'_>, base: &Group<'_>) -> Cell {
+    if ratio != Cell::Unknown && differ_in_quorum(group, base) {
+        Cell::Unknown.marked()
+    } else {
+        ratio
+    }
 }
 
 /// Returns the clusters that differ from `main` only in their number of replicas, from the
@@ -217,11 +231,10 @@ pub(crate) fn comparisons_across_loads<'c, 'a>(
         return Vec::new();
     }
     let mut comparisons = Vec::new();
-    for curve in context.curves_of(Setting::Replicas) {
+    for curve in fault_free(context.curves_of(Setting::Replicas)) {
         if let Some(&small) = curve.iter().find(|group| is_same_cluster(group, small))
             && let Some(&large) = curve.iter().find(|group| is_same_cluster(group, large))
             && let Some(throughput) = difference(large, small, main_op(large), Metric::OkPerS)
-            && !large.has_faults()
             && !large.has_elections()
         {
             comparisons.push(SizeComparison {

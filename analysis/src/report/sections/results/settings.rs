@@ -5,7 +5,7 @@ use telegraft_formats::results::{LogStorage, Operation};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Kind;
 
-use super::replicas::{RATIO_COLUMNS, ratio_cells};
+use super::replicas::{RATIO_COLUMNS, lost_quorum_note, ratio_cells};
 use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -91,6 +91,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         kind_of_trials(&groups)
     );
     let mut table = context.table(TableId::Settings, &caption, &groups, &columns);
+    table.notes.extend(lost_quorum_note(&groups));
     for pair in pairs {
         for op in pair.group.operations() {
             let mut cells = cells::names(pair.base, op);

@@ -4,6 +4,7 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::systems::other_systems;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::id::in_version_row;
 use crate::groups::metric::Metric;
@@ -178,9 +179,9 @@ fn setting_id(setting: Setting, row: &RunLine) -> String {
 
 /// Pairs the first program of a directory with its last one, under each load.
 fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 'a>> {
-    let mut groups = context.select(|group| group.directory() == directory);
+    let mut groups = fault_free(context.select(|group| group.directory() == directory));
     groups.retain(|group| has_system_file(group.config()) && !group.is_stress());
-    groups.retain(|group| !group.has_faults() && !group.has_elections());
+    groups.retain(|group| !group.has_elections());
     let systems = &context.data.sources[directory].systems;
     groups.sort_by_key(|group| {
         systems

@@ -10,8 +10,8 @@ use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
 };
 use crate::report::sections::results::{
-    actors, capacity, delivery, elections, failover, find_max, floor, growth, latency, places,
-    replica_costs, replicas, settings, speed, sweep, transports,
+    actors, capacity, delivery, elections, failover, faults, find_max, floor, growth, latency,
+    places, replica_costs, replicas, settings, speed, sweep, transports,
 };
 use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
@@ -120,6 +120,11 @@ impl Layout {
             omitted_table_warnings
                 .retain(|note| note.is_marked() && !tables[0].notes.contains(note));
             tables.truncate(1);
+            if tables.first().and_then(Table::id) == Some(TableId::Failover)
+                && let Some(by_fault) = faults::for_terminal(context)
+            {
+                tables = by_fault;
+            }
             let second_table = tables.first().and_then(Table::id);
             for headline in all_headlines {
                 headlines.extend(beyond_tables(
@@ -152,6 +157,7 @@ fn beyond_tables(
             replicas::remarks(context)?
         }
         Speed if second_table == Some(TableId::Transports) => return None,
+        Failover if second_table == Some(TableId::Faults) => return None,
         Speed => speed::websocket_answer(context)?,
         Latency if headline.anchor == topics::LATENCY_ANCHOR => {
             latency::answer_beyond_row(context)?

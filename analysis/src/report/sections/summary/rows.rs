@@ -6,6 +6,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
 use crate::groups::differences::{changed, differ_only_in_settings};
+use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::{Group, pooled};
 use crate::groups::id;
 use crate::input::op::delivery;
@@ -302,6 +303,10 @@ fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
     let is_partial = cells::has_many_invalid(group) && group.runs.len() > 1;
     let parts = [
         text_if(group.is_overloaded(), "overloaded"),
+        text_if(
+            any_lifted_during_outage(group),
+            "fault lifted by the run's end",
+        ),
         text_if(is_partial, valid),
         text_if(is_distorted && !group.valid_runs.is_empty(), DISTORTED),
     ];

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::saturation::unmeasured_rates;
 use super::{command_paths, label};
+use crate::groups::faults::{any_lost_quorum, fault_free};
 use crate::groups::findings::{Saturation, effect_metrics};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
@@ -69,6 +70,7 @@ fn curve_effects<'c>(
     let unpaired = text_if(!is_interleaved, "across directories");
     let is_number =
         |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
+    let has_quorum = points.iter().any(|group| !any_lost_quorum(group));
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.header(),
@@ -76,7 +78,7 @@ fn curve_effects<'c>(
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         marked_points: Vec::new(),
         points: (0..points.len())
-            .map(|at| point(usable_group(at), setting, metric))
+            .map(|at| point(usable_group(at), setting, metric, has_quorum))
             .collect(),
     };
     let divide = |from, to| {
@@ -100,10 +102,12 @@ fn curve_effects<'c>(
     effects.collect()
 }
 
-/// A value that is unknown or only a bound becomes 0, which has no ratio.
-fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
+/// A value that is unknown or only a bound becomes 0, which has no ratio. So does that of a cluster
+/// without a quorum, if another point of its curve `has_quorum`.
+fn point(group: &Group<'_>, setting: Setting, metric: Metric, has_quorum: bool) -> (String, f64) {
     let measured = group.measure(ALL, metric);
     let value = match measured.pooled.known() {
+        _ if has_quorum && any_lost_quorum(group) => 0.0,
         Some(estimate) if !measured.is_lower_bound => estimate.value,
         _ => 0.0,
     };
@@ -176,8 +180,8 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
     if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    let curves = context.curves_of(setting);
-    if setting == Setting::Rate && context.is_sweep() && !curves.first()?[0].has_faults() {
+    let curves = fault_free(context.curves_of(setting));
+    if setting == Setting::Rate && context.is_sweep() && !curves.is_empty() {
         return saturation_finding(&curves);
     }
     largest_effect(&setting_effects(context, setting), setting)

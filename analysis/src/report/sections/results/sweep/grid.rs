@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use crate::groups::differences::share_curve;
+use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::op::ALL;
@@ -28,8 +29,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     }
     let setting = column_setting?.setting;
     let value = |group: &Group<'_>| setting.of(group.config());
-    let mut groups = context
-        .select(|group| !group.is_null_system() && !group.has_faults() && value(group).is_some());
+    let mut groups =
+        fault_free(context.select(|group| !group.is_null_system() && value(group).is_some()));
     if !groups.iter().all(|group| group.is_open()) {
         groups.retain(|group| !group.is_open());
     }

@@ -3,6 +3,7 @@
 use telegraft_formats::settings::Setting;
 
 use super::label;
+use crate::groups::faults::fault_free;
 use crate::groups::findings::Saturation;
 use crate::lists::span;
 use crate::number::Number;
@@ -24,9 +25,7 @@ const COLUMNS: [Column; 4] = [
 ];
 
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let mut curves = context.curves_of(Setting::Rate);
-    // After a fault, a cluster falls behind at any rate.
-    curves.retain(|curve| !curve[0].has_faults());
+    let curves = fault_free(context.curves_of(Setting::Rate));
     let mut table = context.table(TableId::Saturation, CAPTION, &curves.concat(), &COLUMNS);
     // The table of results already has the note on invalid runs.
     table.notes.clear();

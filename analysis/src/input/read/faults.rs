@@ -1,0 +1,72 @@
+//! Reads the faults of each run, and measures the phases between them.
+
+use std::collections::BTreeMap;
+
+use telegraft_formats::results::{FaultRow, Hlog, Problem, ResultDir};
+use telegraft_formats::workload::Workload;
+
+use super::{Directory, check_file, exists};
+use crate::input::faults::RunFault;
+use crate::input::old_faults::{begun_fault, reconstruct};
+use crate::input::phases::{Completions, PhaseMeter};
+use crate::input::run::Run;
+
+/// The largest log of per-second histograms that is read, in bytes.
+const MAX_HLOG_BYTES: u64 = 512 << 20;
+
+/// Sets the faults and phases of the runs. `completions` are by the index of their run.
+pub(super) fn read(
+    directory: &mut Directory,
+    workloads: &[Workload],
+    mut completions: BTreeMap<usize, Completions>,
+) {
+    let Some(dir) = directory.dir.clone() else {
+        return;
+    };
+    for (_, row) in directory.rows::<FaultRow>(&dir) {
+        if let Some(index) = directory.run_index_by_id.get(&row.run_id) {
+            let run = &mut directory.runs[*index];
+            run.faults.extend(RunFault::new(&row, run.duration_ms()));
+        }
+    }
+    for (index, run) in directory.runs.iter_mut().enumerate() {
+        // A spreadsheet may have sorted the file by another column.
+        run.faults.sort_by_key(|fault| fault.start_ms);
+        if run.faults.len() < run.events.iter().filter_map(begun_fault).count() {
+            let mut workloads = workloads.iter();
+            let workload = workloads.find(|workload| workload.name == run.config().workload);
+            run.faults = reconstruct(run, workload.map_or(&[], |workload| &workload.faults));
+        }
+        if run.faults.is_empty() {
+            continue;
+        }
+        let completions = completions.remove(&index).unwrap_or_default();
+        let mut meter = PhaseMeter::new(run, &completions);
+        let problems = read_histograms(&dir, run, &mut meter);
+        directory
+            .problems
+            .extend(problems.unwrap_or_else(|problem| vec![problem]));
+        run.phases = meter.finish();
+    }
+}
+
+/// A compact copy of a result directory has no per-second histograms, so they may be missing.
+fn read_histograms(
+    dir: &ResultDir,
+    run: &Run,
+    meter: &mut PhaseMeter,
+) -> Result<Vec<Problem>, Problem> {
+    let file = format!("latency/{}.hlog", run.config().run_id);
+    if !exists(dir.path(), &file) {
+        return Ok(Vec::new());
+    }
+    check_file(dir.path(), &file, MAX_HLOG_BYTES)?;
+    let log = Hlog::for_each(&dir.path().join(&file), |interval| {
+        meter.add(run, &interval);
+    });
+    let mut problems = log.map_or_else(|error| vec![error.into()], |log| log.problems);
+    for problem in &mut problems {
+        problem.file.clone_from(&file);
+    }
+    Ok(problems)
+}
