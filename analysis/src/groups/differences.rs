@@ -84,14 +84,18 @@ pub(crate) fn changed<'s>(
 }
 
 /// Whether two groups of a report ran on the same machine and build, and differ only in the `free`
-/// aspects.
-fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
+/// aspects, and within one system perhaps in the length of their trials.
+fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, mut free: Vec<Aspect>) -> bool {
     let a = one.runs[0];
     let b = other.runs[0];
+    // A second system would add columns in the middle of released tables.
+    if a.config().system == b.config().system && a.is_compared_across_lengths(b) {
+        free.push(Aspect::Of(Setting::Variant));
+    }
     let sides = [one, other].map(|group| (group.config(), &group.settings));
     a.machine_and_build == b.machine_and_build
         && (a.pool() == b.pool() || a.config().system != b.config().system)
-        && differ_only_in(sides, free, Policy::Report)
+        && differ_only_in(sides, &free, Policy::Report)
 }
 
 /// Like [`differ_only_in_aspects`], for settings.
@@ -101,7 +105,7 @@ pub(crate) fn differ_only_in_settings(
     free: &[Setting],
 ) -> bool {
     let free: Vec<Aspect> = free.iter().copied().map(Aspect::Of).collect();
-    differ_only_in_aspects(one, other, &free)
+    differ_only_in_aspects(one, other, free)
 }
 
 pub(crate) fn differ_only_in_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
@@ -115,7 +119,7 @@ pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Sett
     if !changed.contains(&Setting::System) {
         free.extend([Aspect::WarmUp, Aspect::Connections]);
     }
-    differ_only_in_aspects(one, other, &free)
+    differ_only_in_aspects(one, other, free)
 }
 
 /// Whether two of `all` groups are points of one curve along a setting.

@@ -421,10 +421,19 @@ pub(crate) fn null_group_for<'g, 'a>(
     if group.is_null_system() {
         return None;
     }
+    // The ceiling of an earlier day's clusters holds for a later size too.
+    let is_shared_ceiling = |null: &Group<'_>| {
+        null.runs[0].is_compared_across_lengths(group.runs[0])
+            && groups
+                .iter()
+                .any(|other| !other.is_null_system() && other.directory() == null.directory())
+    };
     groups.iter().find(|other| {
         other.is_null_system()
             && other.runs[0].machine_and_build == group.runs[0].machine_and_build
             && have_same_load(other.config(), group.config())
+            && (Setting::Variant.of(other.config()) == Setting::Variant.of(group.config())
+                || is_shared_ceiling(other))
     })
 }
 
@@ -446,7 +455,7 @@ fn load_settings(row: &RunLine) -> Vec<Setting> {
     let request_path = [ClientRtt, Transport, Tls, Cpus, HttpClient]
         .into_iter()
         .filter(|setting| setting.differs_from_default(row));
-    load.chain(request_path).chain([Setting::Variant]).collect()
+    load.chain(request_path).collect()
 }
 
 /// Returns the group of `null` whose throughput is the upper bound for a group. Only closed loops

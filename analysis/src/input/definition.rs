@@ -1,16 +1,18 @@
 //! The parts of a run's stored definition that no setting has. If they differ between directories,
 //! they become the setting `variant`, so that no other setting is blamed for their effect.
 
+mod variant;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use telegraft_formats::results::{ArrivalModel, NOTHING, RunVerdict};
+use telegraft_formats::results::{ArrivalModel, RunVerdict};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite::{DEFAULT_MAX_ERRORS, stored_fields};
 use telegraft_formats::workload::{Arrival, Spacing, Workload};
 
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty};
+pub(crate) use variant::{Variant, assign_variants, trial_length_warning};
 
 /// The keys of a workload that a setting has, or that only name something. ⚠ Every other key
 /// counts, including a new one.
@@ -192,42 +194,7 @@ fn seconds(length: f64) -> String {
     format!("{}s", (length * 100.0).round() / 100.0)
 }
 
-/// Gives each benchmark run its variant, if its workload has several definitions.
-pub(super) fn assign_variants(data: &mut Data) {
-    let benchmarks = (0..data.runs.len()).filter(|at| !data.runs[*at].is_stress());
-    for indexes in grouped_by(benchmarks, |at| workload_and_arrival(&data.runs[*at])) {
-        let directories = grouped_by(indexes, |at| data.runs[*at].source);
-        let definitions: Vec<Definition> = directories
-            .iter()
-            .map(|indexes| Definition::new(data, &data.runs[indexes[0]]))
-            .collect();
-        let varying = varying_fields(&definitions);
-        for (indexes, definition) in directories.iter().zip(&definitions) {
-            let values = varying.iter().map(|field| definition.describe(field));
-            let variant = if varying.is_empty() {
-                NOTHING.to_owned()
-            } else {
-                join_non_empty(values, " + ")
-            };
-            for &at in indexes {
-                data.runs[at].set_derived(Setting::Variant, &variant);
-            }
-        }
-    }
-}
-
 /// Runs that differ in these are never compared.
 fn workload_and_arrival(run: &Run) -> (&str, &str) {
     (&run.config().workload, run.config().arrival.as_str())
-}
-
-fn varying_fields(definitions: &[Definition]) -> BTreeSet<&Field> {
-    let definitions = distinct(definitions);
-    let mut fields = BTreeSet::new();
-    for (at, one) in definitions.iter().enumerate() {
-        for other in &definitions[..at] {
-            fields.extend(one.differences(other));
-        }
-    }
-    fields
 }

@@ -16,6 +16,7 @@ use telegraft_formats::workload::FaultTarget;
 use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
 use crate::input::counter::Successes;
+use crate::input::definition::Variant;
 use crate::input::ends::Ends;
 use crate::input::faults::RunFault;
 use crate::input::hosts::WritePath;
@@ -107,6 +108,8 @@ pub(crate) struct Run {
     pub(crate) source: usize,
     /// The index of the first directory with an equal machine and build.
     pub(crate) machine_and_build: usize,
+    /// How the run's definition differs from those in other directories.
+    pub(crate) variant: Variant,
     /// The shards of a run that was merged from several generators.
     pub(crate) shards: Option<Shards>,
     /// The minimum latency of a write on the run's hosts; none without hosts.

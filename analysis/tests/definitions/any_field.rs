@@ -1,5 +1,5 @@
 //! Changes any one field of a stored configuration. No output may then attribute the difference to
-//! another setting.
+//! another setting. `trial_lengths.rs` has the exception.
 
 use std::path::PathBuf;
 
@@ -56,7 +56,7 @@ polling = { every = <"1s"|"2s">, users = <4|8>, limit = <10|20>, catch_up = <fal
 type Edit = fn(&mut RunRow);
 
 /// The fields in `runs.csv`, each with the setting that has it.
-const COLUMNS: [(Setting, Edit); 12] = [
+const COLUMNS: [(Setting, Edit); 11] = [
     (Setting::Replicas, |row| row.replicas = 5),
     (Setting::System, |row| row.system = "etcd".into()),
     (Setting::Clients, |row| row.clients = 8),
@@ -67,7 +67,6 @@ const COLUMNS: [(Setting, Edit); 12] = [
     (Setting::Consistency, |row| row.consistency = "local".into()),
     (Setting::Targets, |row| row.targets = "any".into()),
     (Setting::Tls, |row| row.tls = Some("on".into())),
-    (Setting::Variant, |row| row.warmup_s += 1.0),
     (Setting::Variant, |row| row.duration_s *= 2.0),
 ];
 
@@ -160,7 +159,13 @@ fn attributions(paths: &[PathBuf], report: &serde_json::Value, setting: Setting)
 #[test]
 #[ignore = "slow: CI runs it"]
 fn one_changed_field_is_attributed_to_its_own_setting_alone() {
-    for change in changes() {
+    let longer_warm_up = Change {
+        setting: Setting::Variant,
+        template: TEMPLATE,
+        suite: suite(TEMPLATE, None),
+        edit: |row| row.warmup_s += 1.0,
+    };
+    for change in changes().into_iter().chain([longer_warm_up]) {
         let (_root, paths) = before_and_after(&change, |_| {});
         let report = json(&paths);
         let case = format!("{:?} in {}", change.setting, change.suite);

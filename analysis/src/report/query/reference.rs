@@ -90,6 +90,8 @@ impl Selection<'_> {
                 || dimension.kind == DimensionKind::Tiebreak
                 || is_by_definition && dimension.kind == DimensionKind::OfWorkload
                 || is_by_system && is_lacking
+                || dimension.setting == Some(Setting::Variant)
+                    && self.has_other_trial_length(row, other)
         };
         self.differences(row, other)
             .filter(|dimension| !may_differ(dimension))

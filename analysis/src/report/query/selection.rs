@@ -338,6 +338,46 @@ impl<'a> Selection<'a> {
         all.split_off(chosen.len())
     }
 
+    /// Like [`Self::other_varying_dimensions`], but without the variant if it only names trial
+    /// lengths, and the rows can be told apart without it.
+    pub(super) fn dimensions_besides_trial_length(
+        &self,
+        chosen: &[&'a Dimension],
+    ) -> Vec<&'a Dimension> {
+        let all = self.other_varying_dimensions(chosen);
+        let (variant, others): (Vec<&Dimension>, Vec<&Dimension>) = all
+            .iter()
+            .partition(|dimension| dimension.setting == Some(Setting::Variant));
+        let [variant] = variant[..] else {
+            return all;
+        };
+        let workload = self.dimension(Key::Workload.name()).ok();
+        let names_only_lengths = partition(&self.rows, workload.as_slice())
+            .iter()
+            .all(|rows| {
+                rows.iter().all(|one| {
+                    rows.iter().all(|other| {
+                        variant.value(*one) == variant.value(*other)
+                            || self.has_other_trial_length(*one, *other)
+                    })
+                })
+            });
+        let are_apart = partition(&self.rows, &[chosen, &others].concat()).len() == self.rows.len();
+        if names_only_lengths && are_apart {
+            others
+        } else {
+            all
+        }
+    }
+
+    /// Whether the variants of two rows differ only in the length of their trials.
+    pub(super) fn has_other_trial_length(&self, row: Row, other: Row) -> bool {
+        match (self.dataset.run(row), self.dataset.run(other)) {
+            (Some((one, _)), Some((other, _))) => one.has_other_trial_length(other),
+            _ => false,
+        }
+    }
+
     fn varies_within_workload(&self, dimension: &Dimension) -> bool {
         let workload = self.dimension(Key::Workload.name()).ok();
         let mut rows = self.rows.clone();

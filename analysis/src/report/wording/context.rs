@@ -141,13 +141,18 @@ impl<'a> Context<'a> {
     /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
         let first_directory = self.first_directory();
-        self.swept().any(|varied| {
-            let first = &self.groups[varied.curves[0][0]];
+        let begins_sweep = |varied: &Varied, first: &Group<'_>| {
             let has_main_configuration = is_from_suite_with_main_config(self.data, first)
                 || self.has_built_in_design(varied, first);
             !has_main_configuration
                 && first.directory() == first_directory
                 && !self.source(first).is_search()
+        };
+        self.swept().any(|varied| {
+            let first_points = varied.first_points(&self.groups);
+            first_points
+                .iter()
+                .any(|at| begins_sweep(varied, &self.groups[*at]))
         })
     }
 

@@ -1,16 +1,17 @@
 //! Finds out from the configurations which settings were varied.
 
 use std::cmp::Reverse;
+use std::iter::zip;
 
 use telegraft_formats::settings::{Setting, Topic};
 
 use super::english;
-use crate::groups::differences::share_curve;
+use crate::groups::differences::{are_comparable, differ_only_in_settings, share_curve};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::data::Data;
 use crate::input::system::is_default;
-use crate::lists::{grouped_by_fit, join_non_empty};
+use crate::lists::{distinct, grouped_by_fit, join_non_empty};
 
 /// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
 /// only a secondary experiment of a larger suite.
@@ -39,6 +40,33 @@ impl Varied {
     /// Whether the setting has no section of its own.
     pub(crate) fn is_general_setting(&self) -> bool {
         !matches!(self.setting, Setting::System | Setting::Replicas)
+    }
+
+    /// Splits a curve into the parts whose trials have one length. ⚠ These parts decide the layout
+    /// of a report, so that results of another length move no column.
+    fn parts_by_length(&self, curve: &[usize], groups: &[Group<'_>]) -> Vec<Vec<usize>> {
+        grouped_by_fit(curve.iter().copied(), |part, at| {
+            self.setting == Setting::Variant
+                || !groups[part[0]].runs[0].has_other_trial_length(groups[*at].runs[0])
+        })
+    }
+
+    /// Returns the most values on any curve that were measured with one trial length.
+    pub(crate) fn value_count(&self, groups: &[Group<'_>]) -> usize {
+        let curves = self.curves.iter();
+        let parts = curves.flat_map(|curve| self.parts_by_length(curve, groups));
+        parts.map(|part| part.len()).max().unwrap_or(0)
+    }
+
+    /// Returns the first point of the first curve, and of each of its parts with several points.
+    pub(crate) fn first_points(&self, groups: &[Group<'_>]) -> Vec<usize> {
+        let curve = &self.curves[0];
+        let parts = self.parts_by_length(curve, groups);
+        let starts = parts
+            .iter()
+            .filter(|part| part.len() > 1)
+            .map(|part| part[0]);
+        distinct([curve[0]].into_iter().chain(starts))
     }
 }
 
@@ -78,9 +106,10 @@ pub(crate) fn varied(data: &Data, groups: &[Group<'_>]) -> Vec<Varied> {
         let first_directory = on_curves.map(|at| groups[*at].directory()).min();
         let is_replicas = varied.setting == Setting::Replicas;
         let is_subject = varied.setting.definition().topic == Topic::Subject;
-        let value_count = varied.curves.iter().map(Vec::len).max();
+        let value_count = varied.value_count(groups);
         (
             !varied.is_swept,
+            value_count == 1,
             first_directory,
             is_replicas,
             !is_subject,
@@ -134,10 +163,23 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
     compared.retain(|at| value(*at).is_some());
     // The curves follow the order of the default system's configurations, and begin with them.
     compared.sort_by_key(|at| !is_default(groups[*at].config()));
-    let mut curves = grouped_by_fit(compared, |curve, at| {
-        share_curve(&groups[curve[0]], &groups[*at], setting, groups)
-    });
+    let fits =
+        |curve: &[usize], at: &usize| share_curve(&groups[curve[0]], &groups[*at], setting, groups);
+    let mut curves = grouped_by_fit(compared, fits);
+    // A point that has joined the curve of another trial length stays on that of its own too.
+    let mut joined: Vec<usize> = Vec::new();
+    for curve in &curves {
+        let first = groups[curve[0]].runs[0];
+        let has_other_length = |at: &&usize| groups[**at].runs[0].has_other_trial_length(first);
+        joined.extend(curve.iter().filter(has_other_length));
+    }
     for curve in &mut curves {
+        let fitting: Vec<usize> = joined
+            .iter()
+            .copied()
+            .filter(|at| fits(curve, at))
+            .collect();
+        curve.extend(fitting);
         // Keep the first group of each value.
         let by_value = grouped_by_fit(curve.drain(..), |same, at| value(same[0]) == value(*at));
         curve.extend(by_value.iter().map(|same| same[0]));
@@ -145,6 +187,23 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
     }
     curves.retain(|curve| curve.len() > 1);
     curves
+}
+
+/// Reorders the groups that differ only in their fault or variant, so that they follow the order of
+/// their directories. ⚠ They have the same macro name and write-up key, which the first one gets.
+pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> Vec<&'c Group<'a>> {
+    let derived = [Setting::Fault, Setting::Variant];
+    let namesakes = grouped_by_fit(0..groups.len(), |same, at| {
+        differ_only_in_settings(groups[same[0]], groups[*at], &derived)
+    });
+    for positions in namesakes {
+        let mut sorted: Vec<&Group<'_>> = positions.iter().map(|at| groups[*at]).collect();
+        sorted.sort_by_key(|group| group.directory());
+        for (at, group) in zip(positions, sorted) {
+            groups[at] = group;
+        }
+    }
+    groups
 }
 
 /// Names a group's value of a key: `16 clients`, `batch 32`.
@@ -174,5 +233,22 @@ pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> 
 pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>], along: Option<Setting>) -> String {
     let mut keys = distinguishing(group, all);
     keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(group).is_some());
-    join_non_empty(keys.into_iter().map(|key| phrase(key, group)), ", ")
+    let phrases = keys.into_iter().flat_map(|key| match (key, along) {
+        (Key::Of(Setting::Variant), Some(along)) => variants_on_curve(group, all, along),
+        _ => vec![phrase(key, group)],
+    });
+    join_non_empty(phrases, ", ")
+}
+
+/// Names the variants of a group's curve. It has several if their trial lengths differ.
+fn variants_on_curve(group: &Group<'_>, all: &[&Group<'_>], along: Setting) -> Vec<String> {
+    let name = |point: &Group<'_>| phrase(Key::Of(Setting::Variant), point);
+    let points = all
+        .iter()
+        .filter(|other| are_comparable(group, other, &[along]));
+    distinct(
+        [name(group)]
+            .into_iter()
+            .chain(points.map(|point| name(point))),
+    )
 }

@@ -47,6 +47,24 @@ fn are_confounded_labels(one: &Dimension, other: &Dimension, rows: &[Row]) -> bo
         && other.follows_from(&[one], rows)
 }
 
+/// Returns the dimensions besides the `chosen` ones that may tell lines apart. The length of trials
+/// splits no line, but is still named if the lines are separate anyway.
+fn line_dimensions<'a>(
+    selection: &Selection<'a>,
+    chosen: &[&'a Dimension],
+    series: &[&'a Dimension],
+) -> Vec<&'a Dimension> {
+    let line_count =
+        |others: &[&Dimension]| partition(&selection.rows, &[series, others].concat()).len();
+    let all = selection.other_varying_dimensions(chosen);
+    let fewer = selection.dimensions_besides_trial_length(chosen);
+    if line_count(&fewer) < line_count(&all) {
+        fewer
+    } else {
+        all
+    }
+}
+
 impl<'a> Lines<'a> {
     pub(super) fn new(
         selection: &Selection<'a>,
@@ -58,7 +76,7 @@ impl<'a> Lines<'a> {
         subjects.retain(|dimension| dimension.kind == DimensionKind::Subject);
         let mut other_dimensions = Vec::new();
         let mut implied = Vec::new();
-        for dimension in selection.other_varying_dimensions(&chosen) {
+        for dimension in line_dimensions(selection, &chosen, series) {
             if dimension.kind == DimensionKind::Subject {
                 subjects.push(dimension);
                 other_dimensions.push(dimension);

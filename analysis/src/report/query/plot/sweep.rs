@@ -476,7 +476,7 @@ fn axis_metrics(
 /// that varies, if its values are numbers.
 fn swept_load<'a>(selection: &Selection<'a>, series: &[&'a Dimension]) -> Option<&'a Dimension> {
     let rows = &selection.rows;
-    let other_dimensions = selection.other_varying_dimensions(series);
+    let other_dimensions = selection.dimensions_besides_trial_length(series);
     if let [only] = other_dimensions[..]
         && rows.iter().all(|row| only.number(*row).is_some())
     {

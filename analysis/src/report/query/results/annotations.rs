@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::entry::Entry;
 use super::{Results, set_up};
 use crate::groups::group::Group;
+use crate::input::definition::trial_length_warning;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
@@ -51,6 +52,11 @@ impl Results<'_> {
             notes.push(Text::plain(
                 "The values come from several directories, so their trials are not paired.",
             ));
+        }
+        // A report has this warning at its top.
+        if self.review.is_some() {
+            let first_runs = groups.iter().map(|group| group.runs[0]);
+            notes.extend(trial_length_warning(first_runs).map(Text::warning));
         }
         let unverified_review = self
             .review
@@ -105,7 +111,12 @@ impl Results<'_> {
                 &data.with_only(|run| names.contains(&run.name)),
             ))
         };
-        sentences.iter().map(Text::terminal).collect()
+        let runs = data.runs.iter().filter(|run| names.contains(&run.name));
+        let in_notes = trial_length_warning(runs).map(|text| Text::warning(text).terminal());
+        let sentences = sentences.iter().map(Text::terminal);
+        sentences
+            .filter(|text| Some(text) != in_notes.as_ref())
+            .collect()
     }
 }
 

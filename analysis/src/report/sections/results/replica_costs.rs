@@ -1,7 +1,5 @@
 //! The summary's table of what more replicas cost under each workload.
 
-use std::collections::BTreeSet;
-
 use telegraft_formats::settings::Setting;
 
 use super::replicas::{curves, sizes_of};
@@ -55,11 +53,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         );
         rows = distinct(rows);
     }
-    let sizes: BTreeSet<usize> = rows
-        .iter()
-        .flatten()
-        .map(|group| group.config().replicas)
-        .collect();
+    let sizes = column_sizes(&rows);
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
         columns.push(Column::owned_text(
@@ -123,6 +117,22 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         .notes
         .insert(0, Text::plain(format!("{NOTE}{unpaired}")));
     (table, method_notes)
+}
+
+/// Returns the cluster sizes in ascending order. ⚠ Those that a later directory adds with another
+/// trial length come last, because scripts may read the others by position.
+fn column_sizes(rows: &[Vec<&Group<'_>>]) -> Vec<usize> {
+    let mut sizes = Vec::new();
+    for row in rows {
+        let earliest = row.iter().min_by_key(|group| group.directory());
+        for group in row {
+            let is_added =
+                earliest.is_some_and(|first| group.runs[0].has_other_trial_length(first.runs[0]));
+            sizes.push((is_added, group.config().replicas));
+        }
+    }
+    sizes.sort_unstable();
+    distinct(sizes.into_iter().map(|(_, size)| size))
 }
 
 /// For example `−35 % (−40 to −30)`.

@@ -21,6 +21,7 @@ use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, ms, percent_of_ceiling};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::main_op;
+use crate::report::wording::varied::first_directory_first;
 use crate::stats::{self, Estimate};
 
 /// A row of a summary: one configuration with all its operations.
@@ -215,7 +216,7 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let curves = swept.flat_map(|varied| context.curves(varied));
     // An election experiment measures elections, so the load before them gets no row.
     let curves = curves.filter(|curve| !curve[0].has_elections());
-    distinct(curves.chain(main_curves(context)).flatten())
+    first_directory_first(distinct(curves.chain(main_curves(context)).flatten()))
 }
 
 fn varies_within_workload(setting: Setting, groups: &[&Group<'_>]) -> bool {

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use telegraft_formats::settings::Setting;
+
 use crate::groups::differences::share_curve;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
@@ -16,8 +18,9 @@ use crate::report::wording::varied::{Varied, distinguishing, phrase};
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
 /// columns.
 pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
-    let value_count = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
-    let column_setting = context.swept().min_by_key(|varied| {
+    let value_count = |varied: &&Varied| varied.value_count(&context.groups);
+    let candidates = context.swept().filter(|varied| value_count(varied) > 1);
+    let column_setting = candidates.min_by_key(|varied| {
         (
             varied.setting.is_derived(),
             value_count(varied),
@@ -65,7 +68,11 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     let title = format!("Grid of {} ({})", metric.header(), metric.unit());
     table.own_title = Some(title);
     let rows = grouped_by_fit(groups, |row, group| {
+        // A row's first cells name its variant.
+        let has_other_variant = keys.contains(&Key::Of(Setting::Variant))
+            && Setting::Variant.varies([row[0].config(), group.config()]);
         share_curve(row[0], group, setting, &context.groups)
+            && !has_other_variant
             && row.iter().all(|other| value(other) != value(group))
     });
     for row in rows {
