@@ -167,7 +167,8 @@ pub fn write_paper_with(
         let mut answer = answer(section, &context);
         let mut tables = tables(section);
         // An author's `main.tex` includes only the answer of this section.
-        if section.name == "systems" {
+        if section.name == "systems" && !tables.is_empty() {
+            answer.push('\n');
             answer += &std::mem::take(&mut tables);
         }
         texts.extend([
