@@ -304,10 +304,7 @@ async fn replacing_the_leader_is_an_outage_and_not_the_cost_of_a_new_replica() {
     let (_, results) = bench(dir.path(), &suite(CLOSED, replace)).await;
     assert!(outage(&results) >= 100);
     let report = results.text("report.md");
-    assert!(
-        !report.contains("In the seconds in which a new replica joins"),
-        "{report}"
-    );
+    assert!(!report.contains("new replica joins"), "{report}");
 }
 
 #[tokio::test]
@@ -445,11 +442,7 @@ async fn the_report_shows_what_a_new_replica_costs() {
         }
         let report = std::fs::read_to_string(dir.path().join("results/report.md"));
         let report = report.expect("there is a report");
-        for words in [
-            "Cost of maintenance",
-            "In the seconds in which a new replica joins",
-            meanwhile,
-        ] {
+        for words in ["Cost of maintenance", "new replica joins", meanwhile] {
             assert!(report.contains(words), "{words}: {report}");
         }
     }

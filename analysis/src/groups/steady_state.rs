@@ -56,10 +56,12 @@ pub(crate) fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     runs
 }
 
-/// Whether the ends of one trial differ by more than the machine's drift. Without the ends, the
-/// load generator's verdict stands.
+/// Whether the ends of one trial differ by more than the machine's drift. Without the ends, and
+/// in a long trial, whose last seconds a quarter would hide, the load generator's verdict stands.
 fn exceeds_drift(group: &Group<'_>, run: &Run) -> bool {
-    let Some(ends) = run.ends else { return true };
+    let Some(ends) = run.ends.filter(|_| !run.is_long()) else {
+        return true;
+    };
     let drift = machine_drift(run.config().duration_s.round());
     quantities(group)
         .any(|quantity| factor(quantity.ratio(ends)) > quantity.min_factor().max(drift))

@@ -160,6 +160,16 @@ fn an_open_loop_has_a_ramp_if_its_response_time_more_than_doubles() {
 }
 
 #[test]
+fn a_small_change_of_a_single_trial_counts_only_if_the_trial_is_long() {
+    for (duration_s, expected) in [(2.0, 0), (180.0, 1)] {
+        let counts = [100, 100, 100, 100, 100, 100, 100, 100, 100, 10];
+        let mut run = closed_loop(counts, 1.0, "throughput fell from 1000 to 100 ops/s");
+        run.rows[0].duration_s = duration_s;
+        assert_eq!(unsteady_runs(&Group::new(vec![&run])).len(), expected);
+    }
+}
+
+#[test]
 fn single_runs_decide_if_they_are_few_or_too_short() {
     for (trials, steady, expected) in [
         (2, "throughput fell from 88 to 4.1 ops/s", 2),

@@ -285,7 +285,7 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
     let (group, comparison) = main_share_of_ceiling(context)?;
     let [with, without] = comparison.values.map(sig3);
     let rates = format!(
-        "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
+        "With {}, throughput is {with} ops/s, compared with {without} for Telegraft's server without consensus or a log.",
         phrases::mix(context, group)
     );
     let single = single_replica_loss(context, group, comparison);

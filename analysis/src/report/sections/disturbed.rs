@@ -129,7 +129,7 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
         distinct(all.iter().map(|disturbance| disturbance.kind.name())),
         "or",
     );
-    let total = context.data.runs.len();
+    let total = relevant_run_count(context);
     if runs == 0 {
         return None;
     }
@@ -191,6 +191,10 @@ fn relevant_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     runs
 }
 
+fn relevant_run_count(context: &Context<'_>) -> usize {
+    context.groups.iter().flat_map(relevant_runs).count()
+}
+
 /// Whether the command was suspended. That has its own warning, and explains a stall or a change.
 fn was_suspended(run: &Run) -> bool {
     let mut causes = run.causes().into_iter();
@@ -227,7 +231,7 @@ impl DisturbedRuns<'_, '_> {
 
     /// Says what happened in how many runs, which results it may distort, and what a user can do.
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
-        let total = context.data.runs.len();
+        let total = relevant_run_count(context);
         let runs = some_of(self.runs.len(), total, "run");
         let distorts = configuration_names(context, &self.distorted);
         let distorts = distorts.map_or(String::new(), |rows| format!(" This may distort {rows}."));

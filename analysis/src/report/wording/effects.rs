@@ -32,6 +32,8 @@ const NO_RATIO_NOTE: &str = "Left out: values that have no ratio, such as zero o
 const BORDERLINE_NOTE: &str =
     "Borderline: not significant once corrected for multiple comparisons.";
 
+const NEGLIGIBLE_NOTE: &str = "Negligible: the whole CI is within 2 % of 1.";
+
 const COLUMNS: [Column; 7] = [
     Column::text("setting", "setting"),
     Column::text("change", "change"),
@@ -351,11 +353,13 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     if points.any(|(_, value)| *value <= 0.0) {
         table.notes.push(Text::plain(NO_RATIO_NOTE));
     }
-    if rows
-        .iter()
-        .any(|(_, verdict)| *verdict == Verdict::Borderline)
-    {
-        table.notes.push(Text::plain(BORDERLINE_NOTE));
+    for (defined, note) in [
+        (Verdict::Borderline, BORDERLINE_NOTE),
+        (Verdict::Negligible, NEGLIGIBLE_NOTE),
+    ] {
+        if rows.iter().any(|(_, verdict)| *verdict == defined) {
+            table.notes.push(Text::plain(note));
+        }
     }
     table.without_empty_columns()
 }

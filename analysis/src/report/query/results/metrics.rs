@@ -177,6 +177,7 @@ impl<'a> Entry<'a> {
         ) && any_lifted_during_outage(&group);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
         let finished = group.runs.iter().filter(|run| !was_interrupted(run));
+        let lacks_runs = group.valid_runs.len() < finished.count().max(1);
         let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
         Some(Reading {
             estimate: measured.pooled.known(),
@@ -188,7 +189,7 @@ impl<'a> Entry<'a> {
                 is_lifted.then_some(Flag::LiftedFault),
                 omits_failures.then_some(Flag::FailedOperations),
                 lacks_histograms.then_some(Flag::MissingHistograms),
-                (group.valid_runs.len() < finished.count()).then_some(Flag::InvalidRuns),
+                lacks_runs.then_some(Flag::InvalidRuns),
                 has_errors.then_some(Flag::RunsWithErrors),
                 (depends_on_load && group.is_overloaded()).then_some(Flag::Overloaded),
             ]),

@@ -246,6 +246,7 @@ fn has_outage(run: &Run) -> bool {
 /// no cluster got a new replica.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut ratios = Vec::new();
+    let mut joins = Vec::new();
     let mut restarts = Vec::new();
     let configurations = runs_with_new_replicas(context);
     for run in configurations
@@ -267,17 +268,23 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
                 .filter_map(p99_ratio),
         );
         for phase in phases(&run.events) {
-            if phase.task == Task::Restart {
-                restarts.extend(phase.to_s.map(|to_s| to_s - phase.from_s));
+            let duration_s = phase.to_s.map(|to_s| to_s - phase.from_s);
+            match phase.task {
+                Task::Restart => restarts.extend(duration_s),
+                Task::Join | Task::Replace => joins.extend(duration_s),
+                Task::Checkpoint => {}
             }
         }
     }
-    let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
-    let mut text = format!(
-        "In the seconds in which a new replica joins, the median per-second p99 is up to {ratio} times its baseline"
-    );
-    if let Some(longest) = restarts.into_iter().reduce(f64::max) {
-        text += &format!("; a restart takes up to {} s", sig3(longest));
+    let highest = |values: Vec<f64>| values.into_iter().reduce(f64::max).map(sig3);
+    let mut text = match highest(ratios) {
+        Some(ratio) => format!(
+            "In the seconds in which a new replica joins, the median per-second p99 is up to {ratio} times its baseline"
+        ),
+        None => format!("A new replica joins in up to {} s", highest(joins)?),
+    };
+    if let Some(longest) = highest(restarts) {
+        text += &format!("; a restart takes up to {longest} s");
     }
     Some(text + ".")
 }
