@@ -324,7 +324,11 @@ impl RunRows {
             for row in second {
                 cluster.replicas.entry(row.replica).or_default().add(row);
                 seconds.entry(row.replica).or_default().push(row.state);
-                cluster.lag_samples.extend(row.lag_behind(leader));
+            }
+            // `load` may scrape only followers, which then have nothing to be compared with.
+            if leader.is_some() || second.len() >= run.replicas {
+                let samples = second.iter().filter_map(|row| row.lag_behind(leader));
+                cluster.lag_samples.extend(samples);
             }
         }
         ClusterSummary {
@@ -391,6 +395,19 @@ mod tests {
             log_bytes_per_s: Some(10.0),
             ..ClusterRow::default()
         }
+    }
+
+    #[test]
+    fn a_follower_that_is_scraped_alone_has_no_lag() {
+        let mut rows = RunRows::default();
+        let run = RunRow {
+            duration_s: 5.0,
+            replicas: 3,
+            ..RunRow::default()
+        };
+        let follower = row(0, 2, "follower", 4, [100, 100]);
+        rows.add(2, &ClusterLine::new(follower, None), &run);
+        assert_eq!(rows.finish(&run).cluster.lag_samples, []);
     }
 
     /// Replica 1 leads for two seconds and then hangs. Replica 2 leads from the third second on,

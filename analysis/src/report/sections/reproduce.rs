@@ -20,7 +20,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let runs = data.runs.iter().map(|run| run.config());
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(
-        "This takes {} s of load in {}, plus the time to start and audit each cluster.",
+        "These results took {} s of load in {}, plus the time to start and audit each cluster.",
         rounded_seconds(seconds),
         pluralize(data.runs.len(), "run")
     )));
