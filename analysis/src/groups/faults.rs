@@ -55,6 +55,13 @@ pub(crate) fn any_lost_quorum(group: &Group<'_>) -> bool {
     group.valid_runs.iter().any(|run| run.lost_quorum())
 }
 
+/// Whether no valid trial had an outage for certain, and the gap of one could not be judged.
+pub(crate) fn has_unknown_outage(group: &Group<'_>) -> bool {
+    let outages = group.per_trial(Run::outage);
+    outages.len() < group.per_trial(Run::gap_after_faults_ms).len()
+        && outages.iter().all(|outage| outage.ms == 0.0)
+}
+
 /// Whether operations of a valid trial may have succeeded only because its end lifted a fault.
 pub(crate) fn any_lifted_during_outage(group: &Group<'_>) -> bool {
     let mut runs = group.valid_runs.iter();

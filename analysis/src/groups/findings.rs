@@ -7,7 +7,7 @@
 use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
 
-use super::faults::any_lost_quorum;
+use super::faults::{any_lost_quorum, has_unknown_outage};
 use super::group::Group;
 use super::metric::Metric;
 use super::pairing::{Change, Difference, difference};
@@ -102,7 +102,9 @@ pub(crate) fn effect_metrics<'g>(
 ) -> Vec<(Metric, Vec<&'g Group<'g>>)> {
     let mut leading = curve[0].leading_metric();
     // An outage of 0 ms has no ratio.
-    let has_outage = |group: &&&Group<'_>| group.pooled(ALL, Metric::Outage).known().is_some();
+    let has_outage = |group: &&&Group<'_>| {
+        group.pooled(ALL, Metric::Outage).known().is_some() || has_unknown_outage(group)
+    };
     if leading == Metric::Outage && curve.iter().filter(has_outage).count() < 2 {
         leading = curve[0].load_metric();
     }

@@ -31,10 +31,12 @@ impl Group<'_> {
         }
     }
 
-    /// Whether any run, valid or not, measured a metric.
+    /// Whether any run, valid or not, measured a metric. The gap after a fault counts as an outage
+    /// here, even if it cannot be judged.
     pub(crate) fn has(&self, metric: Metric) -> bool {
-        self.runs
-            .iter()
-            .any(|run| metric.trial_value(run, ALL).is_some())
+        self.runs.iter().any(|run| match metric {
+            Metric::Outage => run.gap_after_faults_ms().is_some(),
+            _ => metric.trial_value(run, ALL).is_some(),
+        })
     }
 }

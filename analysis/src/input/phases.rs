@@ -14,8 +14,8 @@ use crate::stats::Responses;
 const BIN_MS: u64 = 100;
 const BINS_PER_S: u64 = 10;
 
-/// A fault begins a few milliseconds after its planned time. A phase keeps a bin that began at most
-/// this long before it. Otherwise it would lose the first second, which has the fault's effect.
+/// A fault begins a few milliseconds after its planned time. A phase's throughput includes a bin
+/// that began at most this long before it.
 const INJECTION_DELAY_MS: u64 = 20;
 
 /// The start or the end of a fault.
@@ -35,7 +35,8 @@ pub(crate) struct Phase {
     pub(crate) span_ms: Range<u64>,
     /// The successes in the phase's bins, and the length of these bins in seconds.
     pub(crate) completed: Option<(f64, f64)>,
-    /// The operations that ended in the phase's whole seconds; none if a file lacks some.
+    /// The operations that ended in the phase's whole seconds; none if a file lacks some, or if the
+    /// phase began too late.
     pub(crate) responses: Option<Responses>,
 }
 
@@ -77,17 +78,33 @@ impl Completions {
             .sum()
     }
 
+    /// Whether anything succeeded in the whole bins of a span. If not, the successes in an earlier
+    /// part of its first bin must not be taken for the span's.
+    fn has_successes(&self, span_ms: &Range<u64>, run: &Run) -> bool {
+        self.ok_in(span_ms.start.div_ceil(BIN_MS)..span_ms.end / BIN_MS, run) > Some(0)
+    }
+
     /// Returns the bins that lie inside a span of time.
     fn bins_inside(&self, span_ms: &Range<u64>, run: &Run) -> Range<u64> {
         let end = span_ms.end / BIN_MS;
-        let first_whole = span_ms.start.div_ceil(BIN_MS);
-        // If nothing succeeded later, the first bin's successes would be taken for the phase's.
-        let has_successes = self.ok_in(first_whole..end, run) > Some(0);
-        if has_successes && span_ms.start % BIN_MS <= INJECTION_DELAY_MS {
+        if self.has_successes(span_ms, run) && span_ms.start % BIN_MS <= INJECTION_DELAY_MS {
             span_ms.start / BIN_MS..end
         } else {
-            first_whole..end
+            span_ms.start.div_ceil(BIN_MS)..end
         }
+    }
+
+    /// Returns the whole seconds of a phase. The plan decides the first one, which has the fault's
+    /// effect. Returns `None` if the phase missed a whole bin of it.
+    fn seconds_inside(&self, phase: &Phase, run: &Run) -> Option<Range<u64>> {
+        let span_ms = &phase.span_ms;
+        // The last second also has the operations that ended after the run.
+        let end = span_ms.end.min(run.duration_ms().saturating_sub(1)) / 1000;
+        if !self.has_successes(span_ms, run) {
+            return Some(span_ms.start.div_ceil(1000)..end);
+        }
+        let first = phase.planned_start_ms.div_ceil(1000);
+        (span_ms.start / BIN_MS <= first * BINS_PER_S).then_some(first..end)
     }
 }
 
@@ -109,28 +126,26 @@ struct MeteredPhase {
 
 impl PhaseMeter {
     pub(super) fn new(run: &Run, completions: &Completions) -> PhaseMeter {
-        // The last second also has the operations that ended after the run.
-        let last_second = run.duration_ms().saturating_sub(1) / 1000;
         let measure = |mut phase: Phase| {
             let bins = completions.bins_inside(&phase.span_ms, run);
             if !bins.is_empty() {
                 let seconds = (bins.end - bins.start) as f64 / BINS_PER_S as f64;
-                let ok = completions.ok_in(bins.clone(), run);
+                let ok = completions.ok_in(bins, run);
                 phase.completed = ok.map(|ok| (ok as f64, seconds));
             }
-            let whole_seconds =
-                bins.start.div_ceil(BINS_PER_S)..last_second.min(bins.end / BINS_PER_S);
-            let totals: Option<Vec<&SecondTotals>> = whole_seconds
-                .clone()
-                .map(|second| completions.second(second, run))
-                .collect();
+            let whole_seconds = completions.seconds_inside(&phase, run);
+            let totals: Option<Vec<&SecondTotals>> = whole_seconds.clone().and_then(|seconds| {
+                seconds
+                    .map(|second| completions.second(second, run))
+                    .collect()
+            });
             phase.responses = totals.as_ref().map(|totals| Responses {
                 latencies: Latencies::default(),
                 missed: sum(totals.iter().map(|second| second.missed)),
             });
             MeteredPhase {
                 phase,
-                whole_seconds,
+                whole_seconds: whole_seconds.unwrap_or_default(),
                 ok: sum(totals.iter().flatten().map(|second| second.ok)),
             }
         };

@@ -377,6 +377,19 @@ fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
     }
 }
 
+#[test]
+fn a_ratio_to_a_cluster_without_a_quorum_keeps_its_row_and_columns() {
+    let dir = with_fault("kill", "follower", &[run(2, 1, 2_000), run(5, 1, 10)]);
+    let effect = &json(dir.path())["tables"]["effects"]["rows"][0];
+    assert_eq!(effect["change"], "2 → 5");
+    assert_eq!(effect["ratio"], "⚠ –");
+    let table = paper(dir.path())("replicas-table");
+    assert!(
+        table.contains("{ratio}") && table.contains("{change}"),
+        "{table}"
+    );
+}
+
 fn append_event(dir: &Path, cells: &str) {
     let path = dir.join("events.csv");
     let events = fs::read_to_string(&path).unwrap();

@@ -1,7 +1,11 @@
 //! The cases of the rules for results without `faults.csv`. Each run lasts 10 s, and has a fault at
 //! 2 s.
 
+use serde_json::Value;
+use telegraft_analysis::report;
+
 use super::{FIRST_RUN, append_event, json, run, with_fault};
+use crate::paper::paper;
 use crate::query::{query, table};
 use crate::set_run_column;
 
@@ -61,4 +65,45 @@ fn each_case_gets_its_verdict_in_both_tables() {
         let queried = &table(&query(dir.path()), "", "", "failover")[0];
         assert_eq!(queried["failover_ms"].is_null(), expected == Unknown);
     }
+}
+
+#[test]
+fn an_unknown_outage_is_reported_with_its_gap() {
+    let dir = with_fault("kill", "follower", &[run(3, 1, 396)]);
+    set_run_column(dir.path(), FIRST_RUN, "arrival", "open");
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    for text in [
+        draft.styled_summary(""),
+        paper(dir.path())("latency-answer"),
+    ] {
+        assert!(
+            text.contains("396") && text.contains("is unknown"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_sweep_of_unknown_outages_keeps_its_column_its_effect_and_its_figure() {
+    let dir = with_fault(
+        "kill",
+        "follower",
+        &[
+            run(3, 10, 396),
+            run(3, 40, 410),
+            run(5, 10, 380),
+            run(5, 40, 420),
+        ],
+    );
+    for nth in 0..4 {
+        set_run_column(dir.path(), &format!("variant-{nth}-t1"), "arrival", "open");
+    }
+    let report = json(dir.path());
+    let [result, effect] = ["results", "effects"].map(|name| &report["tables"][name]["rows"][0]);
+    assert_eq!(result.get("failover_ms"), Some(&Value::Null));
+    assert_eq!(effect["metric"], "write outage");
+    assert_eq!(effect["ratio"], "⚠ –");
+    assert!(!report.to_string().contains("writes continued without"));
+    report::write_all(&[dir.path().to_owned()], dir.path()).unwrap();
+    assert!(dir.path().join("plots/failover-replicas.svg").exists());
 }

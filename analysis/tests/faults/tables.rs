@@ -234,6 +234,36 @@ fn a_lasting_loss_of_quorum_has_no_throughput_and_marks_the_error_rate() {
 }
 
 #[test]
+fn a_late_fault_keeps_its_outage_in_the_p99_or_gets_a_dash() {
+    for (start_ms, p99_ms) in [
+        (1_025, json!(800)),
+        (1_099, json!(800)),
+        (1_100, json!(null)),
+    ] {
+        let dir = results(&[Trial {
+            faults: &[&format!(
+                "kill,1,leader,1000,,{start_ms},,{start_ms},800,true,790"
+            )],
+            events: &[],
+            seconds: &[FAST, FAILOVER, SLOW, SLOW],
+        }]);
+        assert_rows(dir.path(), "phases", "p99_ms", &json!([[1], [p99_ms]]));
+    }
+}
+
+#[test]
+fn a_duplicated_row_is_a_problem_and_no_second_fault() {
+    let dir = results(&[Trial {
+        faults: &[OVERLAPPING.faults[0]; 2],
+        events: &[],
+        ..OVERLAPPING
+    }]);
+    assert_rows(dir.path(), "faults", "outage_ms", &json!([[800]]));
+    let report = super::json(dir.path()).to_string();
+    assert!(report.contains("duplicate row for pause"), "{report}");
+}
+
+#[test]
 fn a_phase_ends_where_its_late_fault_really_began() {
     let dir = results(&[Trial {
         faults: &[

@@ -1,11 +1,11 @@
 //! Reads the faults of each run, and measures the phases between them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
-use telegraft_formats::results::{FaultRow, Hlog, Problem, ResultDir};
+use telegraft_formats::results::{FaultRow, Hlog, Problem, ResultDir, Row};
 use telegraft_formats::workload::Workload;
 
-use super::{Directory, check_file, exists};
+use super::{Directory, SkippedRows, check_file, exists};
 use crate::input::faults::RunFault;
 use crate::input::old_faults::{begun_fault, reconstruct};
 use crate::input::phases::{Completions, PhaseMeter};
@@ -23,12 +23,7 @@ pub(super) fn read(
     let Some(dir) = directory.dir.clone() else {
         return;
     };
-    for (_, row) in directory.rows::<FaultRow>(&dir) {
-        if let Some(index) = directory.run_index_by_id.get(&row.run_id) {
-            let run = &mut directory.runs[*index];
-            run.faults.extend(RunFault::new(&row, run.duration_ms()));
-        }
-    }
+    read_rows(directory, &dir);
     for (index, run) in directory.runs.iter_mut().enumerate() {
         // A spreadsheet may have sorted the file by another column.
         run.faults.sort_by_key(|fault| fault.start_ms);
@@ -48,6 +43,28 @@ pub(super) fn read(
             .extend(problems.unwrap_or_else(|problem| vec![problem]));
         run.phases = meter.finish();
     }
+}
+
+fn read_rows(directory: &mut Directory, dir: &ResultDir) {
+    let mut skipped = SkippedRows::new(FaultRow::FILE);
+    let mut seen = HashSet::new();
+    for (line, row) in directory.rows::<FaultRow>(dir) {
+        let Some(&index) = directory.run_index_by_id.get(&row.run_id) else {
+            continue;
+        };
+        if seen.insert((index, row.action.to_string(), row.replica, row.start_ms)) {
+            let run = &mut directory.runs[index];
+            run.faults.extend(RunFault::new(&row, run.duration_ms()));
+        } else {
+            skipped.add(line, || {
+                format!(
+                    "{} has a duplicate row for {} of replica {}: the first is used",
+                    row.run_id, row.action, row.replica
+                )
+            });
+        }
+    }
+    directory.problems.extend(skipped.finish());
 }
 
 /// A compact copy of a result directory has no per-second histograms, so they may be missing.

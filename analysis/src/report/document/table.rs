@@ -277,6 +277,16 @@ impl Cell {
         if is_wanted { self } else { Cell::Unknown }
     }
 
+    /// Replaces a value by a marked dash. Unlike an unknown cell, that keeps its row, its column and
+    /// its macro.
+    pub(crate) fn withheld_if(self, is_withheld: bool) -> Self {
+        if is_withheld && self != Cell::Unknown {
+            Cell::Unknown.marked()
+        } else {
+            self
+        }
+    }
+
     pub(crate) fn marked_if(self, is_marked: bool) -> Self {
         if is_marked { self.marked() } else { self }
     }

@@ -9,11 +9,11 @@ use std::fmt::Write as _;
 
 use telegraft_formats::systems::System;
 
+use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, difference_despite_quorum};
 use crate::input::op::ALL;
-use crate::input::run::Run;
 use crate::lists::grouped_by;
 use crate::number::Number;
 use crate::report::document::text::one_line;
@@ -67,7 +67,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     let outages = faulty.into_iter().flatten().map(|group| {
         let [mut outage, _] = measurement(&group.measure(ALL, Metric::Outage));
         // A gap that cannot be judged keeps its macro.
-        if outage == Cell::Unknown && !group.per_trial(Run::gap_after_faults_ms).is_empty() {
+        if outage == Cell::Unknown && has_unknown_outage(group) {
             outage = Cell::text(UNKNOWN);
         }
         (macro_prefix(group, ""), vec![("Outage", outage)])

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
+use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
@@ -369,6 +370,7 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
             "did not resume within the trial"
         }
         _ if failover::unrecovered_trials(group) > 0 => "did not always resume within the trial",
+        _ if has_unknown_outage(group) => return None,
         _ if !failover::is_outage(group) => "continue without an outage",
         _ if failover::early_leader_ms(group).is_some() => {
             "stop for much longer than the election takes"

@@ -5,14 +5,14 @@ use telegraft_formats::settings::Setting;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
+use crate::groups::pairing::difference_despite_quorum;
 use crate::input::run::{P50, P99};
 use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
 use crate::report::sections::results::replica_costs::change;
 use crate::report::sections::results::replicas::{
-    comparisons_across_loads, curves, lost_quorum_note, sizes_of,
+    comparisons_across_loads, curves, lost_quorum_note, sizes_of, withheld_without_quorum,
 };
 use crate::report::sections::results::sharing::leader_cpu_us_per_op;
 use crate::report::wording::cells;
@@ -55,6 +55,17 @@ fn write_and_read_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<
         .collect()
 }
 
+/// Returns the throughput relative to `base`: the ratio, its CI, and both as a change in percent.
+fn compared(group: &Group<'_>, base: Option<&Group<'_>>) -> [Cell; 3] {
+    let Some(base) = base else {
+        return [Cell::Unknown, Cell::Unknown, Cell::Unknown];
+    };
+    let comparison = difference_despite_quorum(group, base, main_op(group), Metric::OkPerS);
+    let [ratio, interval] = cells::ratio(comparison, Number::sig3);
+    let percent = comparison.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison)));
+    [ratio, interval, percent].map(|cell| withheld_without_quorum(cell, group, base))
+}
+
 /// Compares each cluster size with the next smaller one. Open loops are left out, because their
 /// throughput is the offered rate.
 pub(super) fn table(context: &Context<'_>) -> Table {
@@ -88,17 +99,16 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     for (nth, group) in groups.iter().enumerate() {
         let config = group.config();
         let op = main_op(group);
-        let step = groups[..nth]
+        let smaller = groups[..nth]
             .last()
-            .filter(|smaller| differ_only_in_replicas(group, smaller))
-            .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
+            .filter(|smaller| differ_only_in_replicas(group, smaller));
+        let [ratio, interval, _] = compared(group, smaller.copied());
         let smallest = groups[..nth]
             .iter()
             .find(|other| differ_only_in_replicas(group, other));
-        let total = smallest.and_then(|smallest| difference(group, smallest, op, Metric::OkPerS));
+        let [_, _, total] = compared(group, smallest.copied());
         let [messages, _] = cells::measurement(&group.measure(op, Metric::MessagesPerOp));
         let [rate, _] = cells::estimate(group.throughput(op));
-        let [ratio, interval] = cells::ratio(step, Number::sig3);
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
         let is_unlimited = config.cpus().is_none();
         table.row(vec![
@@ -110,7 +120,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             rate,
             ratio,
             interval,
-            total.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison))),
+            total,
             cells::latency(cells::response(group, op, P50)).only_if(is_unlimited),
             cells::percentile(group, op, P99).only_if(is_unlimited),
             Cell::number(leader_cpu_us_per_op(group)),

@@ -140,12 +140,13 @@ pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
             let with_outage = curve.iter().filter(|group| group.has(Metric::Outage));
             with_outage.count() > 1
         });
-        figures.extend(by_setting(
-            context,
-            varied.setting,
-            &curves.concat(),
-            &[Metric::Outage],
-        ));
+        let plots = by_setting(context, varied.setting, &curves.concat(), &[Metric::Outage]);
+        // Authors' texts refer to the figure, even if it has no point.
+        if plots.is_empty() && !curves.is_empty() {
+            let heading = heading_by_setting(Metric::Outage, varied.setting);
+            figures.push(empty_figure(&heading, "No outage is known."));
+        }
+        figures.extend(plots);
     }
     figures
 }
@@ -165,7 +166,12 @@ pub(super) fn by_setting(
     groups: &[&Group<'_>],
     metrics: &[Metric],
 ) -> Vec<Figure> {
-    let subject = match metrics[0] {
+    let heading = heading_by_setting(metrics[0], setting);
+    plot(context, groups, &layout(setting.name(), metrics), &heading)
+}
+
+fn heading_by_setting(metric: Metric, setting: Setting) -> Heading {
+    let subject = match metric {
         Metric::Response(_) => "Response time".to_owned(),
         Metric::ElectionTime => "Median election time".to_owned(),
         Metric::DeliveryLatency => "Median delivery latency".to_owned(),
@@ -175,8 +181,7 @@ pub(super) fn by_setting(
         Setting::Rtt => format!("{subject} by added RTT"),
         _ => format!("{subject} by {}", setting.names().title),
     };
-    let heading = heading(name(metrics[0], setting), title);
-    plot(context, groups, &layout(setting.name(), metrics), &heading)
+    heading(name(metric, setting), title)
 }
 
 pub(super) fn layout(x: &str, metrics: &[Metric]) -> PlotLayout {
@@ -213,18 +218,21 @@ pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> V
     match view.figures(layout, heading) {
         Ok(figures) => figures,
         Err(QueryError::Unknown { given, .. }) if layout.y.contains(&given) => Vec::new(),
-        Err(error) => vec![error_figure(heading, &error)],
+        Err(error) => vec![empty_figure(
+            heading,
+            &format!("The plot could not be drawn: {error}"),
+        )],
     }
 }
 
 /// Stands in for a plot, so that the rest of the report is still written.
-fn error_figure(heading: &Heading, error: &QueryError) -> Figure {
+fn empty_figure(heading: &Heading, caption: &str) -> Figure {
     let empty = sweep::Sweep {
         heading: heading.clone(),
         ..sweep::Sweep::default()
     };
     Figure {
-        caption: Text::plain(format!("The plot could not be drawn: {error}")),
+        caption: Text::plain(caption),
         ..Figure::from_plot(sweep::draw(&empty), "")
     }
 }

@@ -83,6 +83,7 @@ fn compare_along(
         let changed = samples[to].as_ref()?.mean();
         let baseline = samples[from].as_ref()?.mean();
         Some(Ratio {
+            is_withheld: false,
             mean: changed.divided_by(baseline),
             noise: NOISE,
         })

@@ -29,6 +29,8 @@ const PER_TRIAL_NOTE: &str =
 
 const NO_RATIO_NOTE: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
 
+const WITHHELD_NOTE: &str = "No ratio: only one side lost its quorum, or an outage is unknown.";
+
 const BORDERLINE_NOTE: &str =
     "Borderline: not significant once corrected for multiple comparisons.";
 
@@ -65,6 +67,8 @@ pub(crate) struct Ratio {
     pub(crate) mean: LogMean,
     /// The largest relative change that does not matter.
     pub(crate) noise: f64,
+    /// Whether the ratio would mislead. It keeps its row and its columns, with dashes.
+    pub(crate) is_withheld: bool,
 }
 
 /// A row of the table.
@@ -108,8 +112,21 @@ impl Ratio {
         self.mean.estimate(1.0)
     }
 
+    fn p(self) -> Option<f64> {
+        self.mean.p().filter(|_| !self.is_withheld)
+    }
+
     fn change(self) -> Change {
+        if self.is_withheld {
+            return Change::Untested;
+        }
         Change::classify(self.estimate(), self.noise)
+    }
+
+    /// Returns the ratio and its CI.
+    fn cells(self) -> [Cell; 2] {
+        let shown = cells::estimated_ratio(Some(self.estimate()), Number::sig3);
+        shown.map(|cell| cell.withheld_if(self.is_withheld))
     }
 
     /// The size of the change in either direction: 1 or more.
@@ -227,6 +244,10 @@ impl Comparison {
         }
     }
 
+    fn is_quotable(&self) -> bool {
+        !self.is_intermediate && !self.ratio.is_withheld
+    }
+
     pub(crate) fn is_quotient_of_rows(&self) -> bool {
         let quotient = self.curve.value(self.to) / self.curve.value(self.from);
         (self.ratio.estimate().value / quotient - 1.0).abs() < QUOTIENT_TOLERANCE
@@ -237,7 +258,7 @@ impl Comparison {
 fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
     let mut judged = Vec::new();
     for same_setting in grouped_by(all, |row| row.curve.setting.clone()) {
-        let p_values = same_setting.iter().filter_map(|row| row.ratio.mean.p());
+        let p_values = same_setting.iter().filter_map(|row| row.ratio.p());
         let has_effect = any_is_significant(p_values.collect(), same_setting.len());
         for row in grouped_by(same_setting, |row| row.curve.metric.clone()).concat() {
             let verdict = match row.ratio.change() {
@@ -274,9 +295,10 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
     for mut rows in grouped_by(judge(all), |&(row, _)| {
         (&row.curve.setting, &row.curve.metric)
     }) {
-        let count = rows.len();
-        let main_rows = rows.iter().filter(|(row, _)| !row.is_intermediate);
+        let main_rows = rows.iter().filter(|(row, _)| row.is_quotable());
         if main_rows.count() > MAX_TERMINAL_ROWS {
+            rows.retain(|(row, _)| !row.ratio.is_withheld);
+            let count = rows.len();
             let value = |row: &Comparison| row.ratio.estimate().value;
             rows.sort_by(|(a, _), (b, _)| value(a).total_cmp(&value(b)));
             rows.drain(1..count - 1);
@@ -326,7 +348,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     let mut table = Table::new(TableId::Effects, Text::plain(CAPTION), &COLUMNS);
     for (row, verdict) in rows {
         let curve = &row.curve;
-        let [ratio, interval] = cells::estimated_ratio(Some(row.ratio.estimate()), Number::sig3);
+        let [ratio, interval] = row.ratio.cells();
         table.row(vec![
             Cell::text(&curve.setting),
             row.change_cell(),
@@ -346,7 +368,13 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
         table.own_title = Some(format!("Effects on {metric}"));
         table.columns[at] = table.columns[at].clone().data_only();
     }
-    if !rows.iter().all(|(row, _)| row.is_quotient_of_rows()) {
+    if rows.iter().any(|(row, _)| row.ratio.is_withheld) {
+        table.notes.push(Text::warning(WITHHELD_NOTE));
+    }
+    if !rows
+        .iter()
+        .all(|(row, _)| row.ratio.is_withheld || row.is_quotient_of_rows())
+    {
         table.notes.push(Text::plain(PER_TRIAL_NOTE));
     }
     let mut points = rows.iter().flat_map(|(row, _)| &row.curve.points);
@@ -368,7 +396,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
 /// that is not.
 pub(crate) fn largest(all: &[Comparison]) -> Option<(&Comparison, Verdict)> {
     let mut judged = judge(all);
-    judged.retain(|(row, _)| !row.is_intermediate);
+    judged.retain(|(row, _)| row.is_quotable());
     judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
     judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
     judged.pop()

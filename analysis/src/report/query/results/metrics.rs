@@ -206,7 +206,7 @@ fn keeps_row_without(metric: Metric, group: &Group<'_>, op: &Op) -> bool {
         Metric::MessageBytesPerS => (op == ALL || op == SEND) && has_row(SEND),
         Metric::AchievedPerS => has_row(op),
         Metric::CatchUp => group.has_faults(),
-        Metric::Outage => group.runs[0].gap_after_faults_ms().is_some(),
+        Metric::Outage => group.has(metric),
         _ => false,
     }
 }

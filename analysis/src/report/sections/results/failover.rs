@@ -4,10 +4,11 @@ use telegraft_formats::results::{EventKind, EventRow, FaultRow, Measurement, Run
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
-use crate::groups::faults::{any_lost_quorum, duration_s, injected};
+use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, injected};
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, listed, span, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
@@ -27,6 +28,10 @@ const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader h
 /// Follows the caption if a trial's gap could not be judged.
 const UNKNOWN_CAPTION: &str =
     " A trial is left out if no gap was measured before the fault, so that its outage is unknown.";
+
+/// Follows a gap that could not be judged.
+pub(super) const UNKNOWN_OUTAGE: &str =
+    "No gap was measured before the fault, so the outage is unknown.";
 
 /// Follows the caption if the time until a new leader was measured.
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
@@ -56,6 +61,10 @@ const COLUMNS: [Column; 12] = [
     Column::number("gap_before_fault_ms", "gap before fault", "ms"),
     Column::number("outages", "outages", ""),
 ];
+
+fn trial_gaps_ms(group: &Group<'_>) -> Vec<f64> {
+    group.per_trial(Run::gap_after_faults_ms)
+}
 
 fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(|run| Some(run.outage()?.ms))
@@ -137,8 +146,7 @@ pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
 
 /// The configurations with faults. Those that differ only in the system form a set.
 pub(crate) fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let has_failover = |run: &&Run| run.gap_after_faults_ms().is_some();
-    let groups = context.select(|group| group.runs.iter().any(has_failover));
+    let groups = context.select(|group| group.has(Metric::Outage));
     side_by_side(context, &groups)
 }
 
@@ -281,12 +289,12 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     distinct(sentences).into_iter().map(Text::plain).collect()
 }
 
-/// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage
-/// is unknown.
-fn sets_with_outage<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+/// Returns the sets of [`with_faults`] without stress runs, and without configurations that have no
+/// valid trial.
+fn measured_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut sets = with_faults(context);
     for set in &mut sets {
-        set.retain(|group| !group.is_stress() && outage_ms(group).is_some());
+        set.retain(|group| !group.is_stress() && !trial_gaps_ms(group).is_empty());
     }
     sets.retain(|set| !set.is_empty());
     sets
@@ -306,7 +314,7 @@ pub(crate) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Gr
 
 /// Returns all configurations that the answer covers.
 fn first_directory_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    keep_first_directory(sets_with_outage(context), |set| set[0].directory())
+    keep_first_directory(measured_sets(context), |set| set[0].directory())
 }
 
 /// Describes a group's faults. Adds its settings if other configurations had the same faults.
@@ -323,7 +331,7 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
 /// Gives the main configuration's mean outage, without the details of its load.
 pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = main_groups(context)?[0];
-    if any_lost_quorum(group) {
+    if any_lost_quorum(group) || has_unknown_outage(group) {
         return None;
     }
     let fault = scenario(context, group);
@@ -366,7 +374,7 @@ pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
             .iter()
             .any(|subject| subject.runs[0].name == group.runs[0].name)
     };
-    let mut sets = sets_with_outage(context);
+    let mut sets = measured_sets(context);
     sets.retain(|set| set.iter().any(is_subject));
     if !sets.iter().any(|set| set.len() > 1) {
         return None;
@@ -381,11 +389,32 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> {
     let by_fault = grouped_by(sets.iter().cloned(), |set| faults(set[0]));
-    let texts = by_fault.iter().filter_map(|sets| match &sets.concat()[..] {
-        [group] => sentence(context, group),
-        groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
+    let texts = by_fault.iter().flat_map(|sets| {
+        let all = sets.concat();
+        let (unknown, known): (Vec<&Group<'_>>, _) =
+            all.iter().partition(|group| has_unknown_outage(group));
+        let outages = match &known[..] {
+            [] => None,
+            [group] => sentence(context, group),
+            groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
+        };
+        outages.into_iter().chain(gaps_sentence(&unknown, &all))
     });
     texts.reduce(|text, next| format!("{text} {next}"))
+}
+
+/// Gives the gaps of those configurations among `all` whose outage is `unknown`.
+fn gaps_sentence(unknown: &[&Group<'_>], all: &[&Group<'_>]) -> Option<String> {
+    let range = span(unknown.iter().flat_map(|group| trial_gaps_ms(group)), sig3)?;
+    let labels = unknown.iter().map(|group| label_among(group, all, None));
+    let labels = text_if(
+        unknown.len() < all.len(),
+        format!(" ({})", join_non_empty(labels, "; ")),
+    );
+    Some(format!(
+        "After {}, the longest gap in writes was {range} ms{labels}. {UNKNOWN_OUTAGE}",
+        faults(unknown[0])
+    ))
 }
 
 /// Ends a sentence with the load of a group.
@@ -402,7 +431,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let has_grown = events.any(|row| row.event == EventKind::Add);
     let cluster = text_if(has_grown, "initially ") + &replicas(context, group);
     if !is_outage(group) {
-        let range = span(group.per_trial(Run::gap_after_faults_ms), sig3)?;
+        let range = span(trial_gaps_ms(group), sig3)?;
         let text = format!("After {fault} in a cluster of {cluster}, writes continued");
         return Some(format!(
             "{} The longest stall was {range} ms per trial.",

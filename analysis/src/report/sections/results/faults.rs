@@ -6,6 +6,7 @@ use telegraft_formats::results::Percentile;
 use telegraft_formats::workload::units::duration_text;
 
 use super::failover::{self, election_timeout_ms, with_faults};
+use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
 use crate::input::faults::{FaultPlan, Outage, RunFault};
 use crate::input::phases::{Cut, Phase};
@@ -248,6 +249,9 @@ pub(crate) fn for_terminal(context: &Context<'_>) -> Option<Vec<Table>> {
     {
         faults.remove_column(at);
         faults.notes.push(Text::plain(capitalized(&timeout) + "."));
+    }
+    if has_unknown_outage(group) {
+        faults.notes.push(Text::plain(failover::UNKNOWN_OUTAGE));
     }
     if let Some(note) = failover::retry_timeout_note(group) {
         faults.notes.push(Text::plain(note).trim_start());

@@ -2,8 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::replicas::{curves, sizes_of};
-use crate::groups::faults::any_lost_quorum;
+use super::replicas::{curves, lost_quorum_note, sizes_of};
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::pairing::{Difference, difference};
@@ -19,8 +18,6 @@ use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
 const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 % CIs.";
-
-const NO_QUORUM_NOTE: &str = "A change is omitted if one of its two clusters lost its quorum.";
 
 /// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -62,9 +59,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         ));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
-    if rows.concat().into_iter().any(any_lost_quorum) {
-        table.notes.push(Text::plain(NO_QUORUM_NOTE));
-    }
+    table.notes.extend(lost_quorum_note(&rows.concat()));
     let mut method_notes = String::new();
     let mut spans_directories = false;
     for groups in rows {
@@ -78,9 +73,6 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                 .find(|group| group.config().replicas == *size)?;
             if *group == base {
                 return baseline_value(base);
-            }
-            if any_lost_quorum(group) || any_lost_quorum(base) {
-                return None;
             }
             let comparison = difference(group, base, main_op(base), metric)?;
             spans_directories |= comparison.spans_directories;

@@ -91,14 +91,9 @@ pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<C
         .collect()
 }
 
-/// Replaces a ratio by a marked dash if only one side lost its quorum. Unlike an unknown cell, that
-/// keeps its row, its column and its macro.
+/// Replaces a ratio by a marked dash if only one side lost its quorum.
 pub(crate) fn withheld_without_quorum(ratio: Cell, group: &Group<'_>, base: &Group<'_>) -> Cell {
-    if ratio != Cell::Unknown && differ_in_quorum(group, base) {
-        Cell::Unknown.marked()
-    } else {
-        ratio
-    }
+    ratio.withheld_if(differ_in_quorum(group, base))
 }
 
 /// Returns the clusters that differ from `main` only in their number of replicas, from the

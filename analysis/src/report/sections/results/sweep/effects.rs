@@ -5,21 +5,25 @@ use telegraft_formats::settings::Setting;
 
 use super::saturation::unmeasured_rates;
 use super::{command_paths, label};
-use crate::groups::faults::{any_lost_quorum, fault_free};
+use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
 use crate::groups::findings::{Saturation, effect_metrics};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
-use crate::groups::metric::Metric;
-use crate::groups::pairing::{difference, share_directory};
+use crate::groups::metric::{Metric, TrialValue};
+use crate::groups::pairing::{
+    Difference, SharedTrials, difference_despite_quorum, share_directory,
+};
 use crate::input::op::ALL;
+use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
-use crate::number::{Number, sig3};
+use crate::number::{Number, mean, sig3};
 use crate::report::document::{Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
 use crate::report::wording::election_timeouts;
 use crate::report::wording::varied::phrase;
+use crate::stats::NOISE;
 
 /// A comparison, with the configurations on both sides.
 struct Effect<'c> {
@@ -70,7 +74,6 @@ fn curve_effects<'c>(
     let unpaired = text_if(!is_interleaved, "across directories");
     let is_number =
         |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
-    let has_quorum = points.iter().any(|group| !any_lost_quorum(group));
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.header(),
@@ -78,16 +81,10 @@ fn curve_effects<'c>(
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         marked_points: Vec::new(),
         points: (0..points.len())
-            .map(|at| point(usable_group(at), setting, metric, has_quorum))
+            .map(|at| point(usable_group(at), setting, metric))
             .collect(),
     };
-    let divide = |from, to| {
-        let change = difference(usable_group(to), usable_group(from), ALL, metric)?;
-        Some(Ratio {
-            mean: change.mean,
-            noise: change.noise,
-        })
-    };
+    let divide = |from, to| ratio(usable_group(to), usable_group(from), metric);
     let comparisons = if context.swept().map(|varied| varied.setting).eq([setting]) {
         curve.comparisons_of_every_value(divide)
     } else {
@@ -102,12 +99,43 @@ fn curve_effects<'c>(
     effects.collect()
 }
 
-/// A value that is unknown or only a bound becomes 0, which has no ratio. So does that of a cluster
-/// without a quorum, if another point of its curve `has_quorum`.
-fn point(group: &Group<'_>, setting: Setting, metric: Metric, has_quorum: bool) -> (String, f64) {
+fn ratio(changed: &Group<'_>, baseline: &Group<'_>, metric: Metric) -> Option<Ratio> {
+    let is_unknown = is_unjudged(changed, metric) || is_unjudged(baseline, metric);
+    let change = if is_unknown {
+        gap_difference(changed, baseline)?
+    } else {
+        difference_despite_quorum(changed, baseline, ALL, metric)?
+    };
+    Some(Ratio {
+        mean: change.mean,
+        noise: change.noise,
+        is_withheld: is_unknown || differ_in_quorum(changed, baseline),
+    })
+}
+
+/// Whether `metric` is an outage that is unknown. Its gaps then select the table's rows.
+fn is_unjudged(group: &Group<'_>, metric: Metric) -> bool {
+    metric == Metric::Outage && has_unknown_outage(group)
+}
+
+fn gap_difference(changed: &Group<'_>, baseline: &Group<'_>) -> Option<Difference> {
+    let gap = |run: &Run| {
+        Some((
+            run.round(),
+            TrialValue::Rate(run.gap_after_faults_ms()?, 1.0),
+        ))
+    };
+    let sides = [changed, baseline].map(|group| group.per_trial(gap));
+    SharedTrials::new(sides.each_ref().map(Vec::as_slice)).difference(None, Metric::Outage, NOISE)
+}
+
+/// A value that is unknown or only a bound becomes 0, which has no ratio.
+fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     let measured = group.measure(ALL, metric);
     let value = match measured.pooled.known() {
-        _ if has_quorum && any_lost_quorum(group) => 0.0,
+        _ if is_unjudged(group, metric) => {
+            mean(&group.per_trial(Run::gap_after_faults_ms)).unwrap_or(0.0)
+        }
         Some(estimate) if !measured.is_lower_bound => estimate.value,
         _ => 0.0,
     };

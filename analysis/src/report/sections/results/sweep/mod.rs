@@ -16,6 +16,7 @@ use std::path::Path;
 use telegraft_formats::settings::Setting;
 
 use super::failover;
+use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
@@ -145,17 +146,10 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     let with_outage = groups
         .iter()
         .filter(|group| group.has(Metric::Outage) && !group.valid_runs.is_empty());
-    let kinds = grouped_by(with_outage, |group| {
-        (failover::faults(group), failover::is_outage(group))
-    });
+    let kinds = grouped_by(with_outage, |group| fault_note(group));
     let mut notes = Vec::new();
     for same_fault in &kinds {
-        let faults = failover::faults(same_fault[0]);
-        let mut note = if failover::is_outage(same_fault[0]) {
-            format!("Write outage: the longest wait for any write to succeed after {faults}")
-        } else {
-            format!("After {faults}, writes continued without an outage")
-        };
+        let mut note = fault_note(same_fault[0]);
         if kinds.len() > 1 {
             let rows = same_fault.iter().map(|group| label(context, group, None));
             note += &format!(" ({})", join_non_empty(rows, "; "));
@@ -169,6 +163,19 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
         notes.push(Text::plain(note).trim_start());
     }
     notes
+}
+
+fn fault_note(group: &Group<'_>) -> String {
+    let faults = failover::faults(group);
+    if failover::is_outage(group) {
+        format!("Write outage: the longest wait for any write to succeed after {faults}")
+    } else if has_unknown_outage(group) {
+        format!(
+            "The outage after {faults} is unknown, because no gap was measured before the fault"
+        )
+    } else {
+        format!("After {faults}, writes continued without an outage")
+    }
 }
 
 /// Names a group, or its curve `along` a setting.
