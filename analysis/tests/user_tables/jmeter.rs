@@ -141,7 +141,7 @@ fn the_users_columns_override_the_default() {
     }
     let only_unit = messages(&write_log(dir.path(), &log, "unit=ms"));
     assert!(
-        only_unit.contains(r#""elapsed" is not used"#),
+        only_unit.contains(r#""elapsed" is not used. If it is the response time, add"#),
         "{only_unit}"
     );
     assert_eq!(p99(dir.path(), &log, "ignore=label"), ["392"]);
@@ -229,8 +229,32 @@ fn the_threads_split_a_stepped_test_but_no_ramp_up() {
         counts(&[(1, 40), (2, 80), (3, 120)]),
         "allThreads=1 40, allThreads=2 80, allThreads=3 120"
     );
+    assert_eq!(
+        counts(&[(1, 100), (2, 150), (3, 700)]),
+        "allThreads=1 100, allThreads=2 150, allThreads=3 700"
+    );
     assert_eq!(counts(&[(1, 40), (2, 80), (3, 900)]), "1020");
     assert_eq!(counts(&[(10, 900), (5, 3)]), "903");
+}
+
+#[test]
+fn a_note_names_pooled_threads_but_no_other_standard_column() {
+    let dir = tempfile::tempdir().unwrap();
+    let text = messages(&write_log(dir.path(), &text(two_samplers()), ""));
+    let note = r#"Requests that differ in "allThreads" are pooled"#;
+    assert!(text.contains(note), "{text}");
+}
+
+#[test]
+fn a_further_column_of_errors_decides_unless_the_user_names_the_outcome() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = format!(
+        "timeStamp,elapsed,label,success,error\n{}2,9,post,true,timeout\n",
+        "1,4,post,true,\n".repeat(4)
+    );
+    assert_eq!(error_rates(&write_log(dir.path(), &log, "")), "20");
+    let chosen = write_log(dir.path(), &log, "successes=success");
+    assert_eq!(error_rates(&chosen), "0");
 }
 
 #[test]
@@ -254,8 +278,8 @@ fn a_further_column_is_still_guessed_at() {
 #[test]
 fn another_log_with_similar_names_gets_no_default() {
     let dir = tempfile::tempdir().unwrap();
-    let log = "timestamp,elapsed,label,success,latency_ms\n1,60,post,true,4\n2,61,post,true,6\n\
-        3,62,post,true,8\n";
+    let log = "timestamp,elapsed,label,success,thread_name,latency_ms\n1,60,post,true,main,4\n\
+        2,61,post,true,main,6\n3,62,post,true,main,8\n";
     assert_eq!(
         rows(&write_log(dir.path(), log, ""), "mean", "mean_ms"),
         ["6"]

@@ -68,7 +68,8 @@ fn the_right_columns_decide() {
         ("is_error", "False False False True", "", "25"),
         ("status,is_error", "200,0 200,0 200,1 503,1", "", "50"),
         ("status,hasError", "200,no 200,no 200,no 200,yes", "", "25"),
-        ("status,is_success", "200,1 200,1 200,1 200,0", "", "25"),
+        ("status,is_valid", "200,1 200,1 200,1 404,1", "", "25"),
+        ("status,is_valid", "200,1 200,1 200,1 0,1", "", "25"),
         ("is_leader,status", "1,200 1,200 0,200 0,503", "", "50 0"),
         ("status,ok", "200,1 200,1 404,1 503,1", "", "25"),
         ("status,ok", "200,1 200,0 503,0 503,1", "", "75"),
@@ -219,6 +220,11 @@ fn a_success_with_an_error_status_gets_a_warning_with_both_counts() {
     assert_eq!(error_rates(&query), "0");
     let counts = r#"0 requests failed according to "success", and 2 according to "status""#;
     assert!(messages(&query).contains(counts));
+
+    let no_response = log(&[("get,200,True", 7), ("get,0,True", 2), ("get,-1,True", 1)]);
+    let text = messages(&write_log(dir.path(), &no_response, ""));
+    let counts = r#"and 3 according to "status". Counted as successful: 3 requests with a 0 or -1"#;
+    assert!(text.contains(counts), "{text}");
 
     let agreeing = log(&[("get,200,True", 8), ("get,503,False", 2)]);
     assert!(!messages(&write_log(dir.path(), &agreeing, "")).contains("disagree"));

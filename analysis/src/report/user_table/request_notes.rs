@@ -96,6 +96,7 @@ fn conflict_warning(table: &RunTable, conflict: &StatusConflict) -> Text {
     for (requests, statuses, is_failure) in [
         (counts.server_errors, "5xx", conflict.counts_server_errors),
         (counts.client_errors, "4xx", false),
+        (counts.without_response, "0 or -1", false),
     ] {
         if requests > 0 {
             let outcome = if is_failure { "failed" } else { "successful" };
@@ -122,7 +123,7 @@ pub(super) fn jmeter_note(table: &RunTable) -> Option<Text> {
             .then(Text::code(format!("--columns {defaults}")));
     }
     Some(text.then(Text::parse(
-        ". Its other standard columns are no settings. Your own `--columns` overrides this.",
+        ". Its other standard columns are not settings. Your own `--columns` overrides this.",
     )))
 }
 
@@ -241,7 +242,7 @@ fn hidden_tail_warning(log: &RunTable) -> Option<Text> {
 fn unused_elapsed_warning(table: &RunTable) -> Option<Text> {
     let mut unused = table.columns.iter().filter(|column| column.is_unknown());
     let name = &unused.find(|column| column.name == "elapsed")?.name;
-    let condition = " If it is the response time, as in JMeter's logs".to_owned();
+    let condition = " If it is the response time".to_owned();
     let remedy = advice(condition, option(Meaning::Latency, name));
     Some(Text::warning(format!("{name:?} is not used.")).then(remedy))
 }

@@ -49,6 +49,9 @@ const UNUSED: [&str; 13] = [
 /// A ramp-up ends in a plateau with more than this many times the requests of any step before it.
 const RAMP_UP_FACTOR: usize = 4;
 
+/// Each step of a ramp-up has less than this percentage of all requests.
+const SHORT_STEP_PERCENT: usize = 10;
+
 /// Whether every file is a log of JMeter.
 pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column]) -> bool {
     sources.iter().all(|source| {
@@ -60,11 +63,12 @@ pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column]) -> bool {
     })
 }
 
-/// Users' own scripts write `timestamp`, `elapsed` and `response_code` too, and not always in ms.
+/// Users' own scripts write `timestamp`, `elapsed` and `thread_name` too, and not always in ms.
 fn is_distinctive(name: &str) -> bool {
     name == TIME_STAMP
-        || name.eq_ignore_ascii_case("responseCode")
-        || is_among(name, &["threadName", ALL_THREADS])
+        || ["responseCode", "threadName", ALL_THREADS]
+            .iter()
+            .any(|standard| name.eq_ignore_ascii_case(standard))
 }
 
 /// Whether a column has a time. A line without any time is no request.
@@ -87,7 +91,12 @@ fn is_among(name: &str, standard_names: &[&str]) -> bool {
         .any(|standard| standard.eq_ignore_ascii_case(&name))
 }
 
-fn is_standard(name: &str) -> bool {
+/// Whether a standard column may name a setting, so that readers must know if it is pooled.
+pub(super) fn may_be_setting(name: &str) -> bool {
+    is_among(name, &[LABEL, ALL_THREADS])
+}
+
+pub(super) fn is_standard(name: &str) -> bool {
     [&REQUIRED[..], &OUTCOME_DETAILS, &UNUSED, &[ALL_THREADS]]
         .iter()
         .any(|names| is_among(name, names))
@@ -184,7 +193,7 @@ fn is_stepped(threads: &Column, tally: &ValueCounts) -> bool {
         && !is_ramp_up(threads, tally)
 }
 
-/// Whether the threads start one by one, and then run together for most of the test.
+/// Whether the threads start one by one in short steps, and then run together for most of the test.
 fn is_ramp_up(threads: &Column, tally: &ValueCounts) -> bool {
     let mut levels: Vec<u64> = threads
         .texts
@@ -194,7 +203,11 @@ fn is_ramp_up(threads: &Column, tally: &ValueCounts) -> bool {
     levels.sort_unstable();
     let mut requests = tally.counts.clone();
     requests.sort_unstable();
+    let [.., longest_step, plateau] = requests[..] else {
+        return false;
+    };
+    let total: usize = requests.iter().sum();
     let has_one_plateau =
-        matches!(requests[..], [.., second, most] if most > RAMP_UP_FACTOR * second);
+        plateau > RAMP_UP_FACTOR * longest_step && 100 * longest_step < SHORT_STEP_PERCENT * total;
     has_one_plateau && levels.windows(2).all(|pair| pair[1] - pair[0] == 1)
 }

@@ -1,7 +1,8 @@
 //! Decides which columns of a request log say whether a request failed.
 //!
 //! 1. If `--columns` names errors or successes, only these columns decide. A chosen label is no
-//!    outcome, unless it can be nothing else: `label=success` only asks for rows.
+//!    outcome, unless it can be nothing else: `label=success` only asks for rows. JMeter's
+//!    default overrules only JMeter's standard columns.
 //! 2. Otherwise the columns decide that are named like successes, errors or a status. Successes
 //!    overrule HTTP statuses below 500, because a client may expect a 404. They do not overrule a
 //!    server error, because many scripts write a success whenever a response arrives.
@@ -14,7 +15,7 @@ use super::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_done, is_status_code, means_no_error,
 };
 use super::survey::ValueCounts;
-use super::{MAX_TRIALS, long_form};
+use super::{MAX_TRIALS, jmeter, long_form};
 
 /// A column with the outcome of each request.
 pub(super) struct OutcomeColumn {
@@ -82,12 +83,18 @@ pub(super) fn find(
         .iter()
         .any(|outcome| outcome.is_chosen && choices.is_default(&columns[outcome.position].name));
     for outcome in &mut found {
-        let is_http = has_http_statuses(&columns[outcome.position]);
+        let column = &columns[outcome.position];
+        let is_http = has_http_statuses(column);
+        let is_overruled = if has_default {
+            jmeter::is_standard(&column.name)
+        } else {
+            has_chosen
+        };
         outcome.role = if outcome.is_chosen {
             Role::Decides
-        } else if has_default && is_http {
+        } else if is_overruled && has_default && is_http {
             Role::OverruledByDefault
-        } else if has_chosen {
+        } else if is_overruled {
             Role::Overruled
         } else if has_successes && is_http {
             Role::FailsServerErrors
@@ -136,7 +143,7 @@ fn candidate(
 /// `is_error` means the same as `error`.
 fn notation_by_name(name: &str) -> Notation {
     match without_verb(name).map(|rest| Notation::by_name(&rest)) {
-        Some(notation @ (Notation::Errors | Notation::Successes)) => notation,
+        Some(Notation::Errors) => Notation::Errors,
         _ => Notation::by_name(name),
     }
 }

@@ -11,7 +11,7 @@ use super::outcome_cells::{
 };
 use super::outcome_columns::OutcomeColumn;
 use super::survey::ValueCounts;
-use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
+use super::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter, labels};
 use crate::csv_reader::normal_name;
 
 /// Finds the labels. Each column holds only its distinct values, from the first pass. Returns the
@@ -42,6 +42,9 @@ pub(super) fn find(
         let is_outcome =
             column.basis == Basis::Outcome || outcomes.iter().any(|outcome| outcome.position == at);
         if column.basis == Basis::Standard && !is_outcome {
+            if column.is_unknown() && column.varies() && jmeter::may_be_setting(&column.name) {
+                pooled.push(at);
+            }
             continue;
         }
         if is_outcome && column.varies() || resembles_outcome(column, meaning_by_name) {

@@ -2,7 +2,7 @@
 
 use super::column::Column;
 use super::failures::RowCounts;
-use super::outcome_cells::{Outcome, http_status};
+use super::outcome_cells::{Outcome, http_status, is_status_code};
 use super::pick;
 
 /// A column of HTTP statuses that contradicts a column of successes.
@@ -22,12 +22,14 @@ pub struct StatusConflict {
 pub struct ConflictCounts {
     /// The failures according to the successes alone.
     pub failed_by_successes: usize,
-    /// The requests with a status from 400.
+    /// The requests with a status from 400, or without a response.
     pub failed_by_status: usize,
     /// The successes with a status from 400 to 499.
     pub client_errors: usize,
     /// The successes with a status from 500.
     pub server_errors: usize,
+    /// The successes with a status of 0 or -1, which says that there was no response.
+    pub without_response: usize,
 }
 
 impl StatusConflict {
@@ -42,13 +44,16 @@ impl StatusConflict {
     ) -> Option<StatusConflict> {
         let count_row = |row: usize| {
             let requests_if = |is_counted: bool| usize::from(is_counted) * rows[row].requests;
-            let code = http_status(&columns[status].texts[row]);
+            let text = &columns[status].texts[row];
+            let code = http_status(text);
+            let lacks_response = code.is_none() && is_status_code(text);
             let is_success = outcomes[row] == Some(Outcome::Succeeded);
             ConflictCounts {
                 failed_by_successes: requests_if(outcomes[row] == Some(Outcome::Failed)),
-                failed_by_status: requests_if(matches!(code, Some(400..))),
+                failed_by_status: requests_if(lacks_response || matches!(code, Some(400..))),
                 client_errors: requests_if(is_success && matches!(code, Some(400..500))),
                 server_errors: requests_if(is_success && matches!(code, Some(500..))),
+                without_response: requests_if(is_success && lacks_response),
             }
         };
         let conflict = StatusConflict {
@@ -71,7 +76,7 @@ impl StatusConflict {
 
     fn affects_a_row(&self) -> bool {
         let total = self.total();
-        total.client_errors + total.server_errors > 0
+        total.client_errors + total.server_errors + total.without_response > 0
     }
 
     /// Whether the status fails a row that the successes accept.
@@ -87,6 +92,7 @@ impl StatusConflict {
             total.failed_by_status += row.failed_by_status;
             total.client_errors += row.client_errors;
             total.server_errors += row.server_errors;
+            total.without_response += row.without_response;
         }
         total
     }
