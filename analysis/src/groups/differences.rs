@@ -8,6 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::share_directory;
 use crate::groups::settings::{Aspect, Settings};
 use crate::input::system::{asked_for_same_reads, delays_differ, is_null_system};
+use crate::lists::{distinct, listed};
 use crate::number::all_digits;
 
 /// What must agree besides the settings.
@@ -120,6 +121,45 @@ pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Sett
         free.extend([Aspect::WarmUp, Aspect::Connections]);
     }
     differ_only_in_aspects(one, other, free)
+}
+
+/// Names the trial lengths that a ratio or a line may mix. Returns `None` if no comparison needs
+/// two lengths.
+pub(crate) fn trial_length_warning(groups: &[&Group<'_>]) -> Option<String> {
+    let mut groups = groups.to_vec();
+    groups.sort_by_key(|group| group.directory());
+    let mut lengths = Vec::new();
+    for one in &groups {
+        for other in &groups {
+            let [a, b] = [one.runs[0], other.runs[0]];
+            if a.has_other_trial_length(b)
+                && a.lacks_length_of(b)
+                && differ_in_one_setting_besides_variant(one, other)
+            {
+                lengths.extend([a.trial_length(), b.trial_length()]);
+            }
+        }
+    }
+    if lengths.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "The directories differ in their warm-up or duration ({}), which may affect comparisons between them.",
+        listed(distinct(lengths), "vs")
+    ))
+}
+
+/// Uses the wider policy, because a table also compares systems and `null` across trial lengths.
+fn differ_in_one_setting_besides_variant(one: &Group<'_>, other: &Group<'_>) -> bool {
+    let sides = [one, other].map(|group| (group.config(), &group.settings));
+    Setting::ALL.into_iter().any(|setting| {
+        let free = [
+            Aspect::Of(setting),
+            Aspect::Of(Setting::Variant),
+            Aspect::Connections,
+        ];
+        differ_only_in(sides, &free, Policy::Compare)
+    })
 }
 
 /// Whether two of `all` groups are points of one curve along a setting.

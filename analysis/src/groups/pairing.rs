@@ -10,6 +10,8 @@
 
 use std::collections::BTreeSet;
 
+use telegraft_formats::settings::Setting;
+
 use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue, sample};
@@ -53,6 +55,7 @@ pub(crate) fn difference_despite_quorum(
     let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
         spans_directories: !share_directory(&numerator.valid_runs, &denominator.valid_runs),
+        spans_variants: Setting::Variant.varies([numerator.config(), denominator.config()]),
         ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
     })
 }
@@ -160,6 +163,7 @@ impl<'a> SharedTrials<'a> {
             mean,
             tests: 1.0,
             spans_directories: false,
+            spans_variants: false,
             values: [a, b],
             is_paired: self.is_paired,
             is_geometric_mean: self.count() > 1
@@ -187,6 +191,8 @@ pub(crate) struct Difference {
     /// Whether two groups of a report were measured by different commands, so that the machine may
     /// have changed in between.
     pub(crate) spans_directories: bool,
+    /// Whether the variants of two groups differ, for example in the length of their trials.
+    pub(crate) spans_variants: bool,
     /// Whether `values` are geometric means over trials, and not pooled values.
     pub(crate) is_geometric_mean: bool,
     /// Whether the ratio differs from the quotient of the two table rows. `values` must then be
@@ -198,6 +204,11 @@ pub(crate) struct Difference {
 }
 
 impl Difference {
+    /// Returns the variant if the sides do not share it. A sentence must not name it as a condition.
+    pub(crate) fn unshared_setting(self) -> Option<Setting> {
+        self.spans_variants.then_some(Setting::Variant)
+    }
+
     /// Names the basis of the ratio: `9 paired trials`, or `the geometric mean of 9 trials`.
     pub(crate) fn trials(&self) -> String {
         let kind = if self.is_paired { "paired " } else { "" };

@@ -12,7 +12,7 @@ use telegraft_formats::workload::{Arrival, Spacing, Workload};
 
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-pub(crate) use variant::{Variant, assign_variants, trial_length_warning};
+pub(crate) use variant::{Variant, assign_variants};
 
 /// The keys of a workload that a setting has, or that only name something. ⚠ Every other key
 /// counts, including a new one.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
+use telegraft_analysis::report::write_paper;
 use telegraft_formats::results::RunRow;
 
 use super::{KILL, SUITE, column, json, with_faults};
@@ -125,6 +126,64 @@ fn a_later_size_gets_its_ratio_and_joins_the_line() {
             );
         }
     }
+}
+
+#[test]
+fn an_effect_names_the_conditions_of_its_own_two_sides() {
+    let root = tempfile::tempdir().unwrap();
+    let report = json(&[
+        day(root.path(), "monday", SUITE, &[1, 2], UNCHANGED),
+        day(root.path(), "tuesday", SUITE, &[5], TWICE_AS_LONG),
+    ]);
+    assert_eq!(
+        column(&report, "effects", "with"),
+        [
+            "duration 0.4s",
+            "duration 0.4s vs duration 0.8s, across directories"
+        ]
+    );
+}
+
+#[test]
+fn a_single_size_in_the_first_directory_keeps_the_columns_ascending() {
+    let root = tempfile::tempdir().unwrap();
+    let report = json(&[
+        day(root.path(), "tuesday", SUITE, &[0, 5], LONGER_WARM_UP),
+        day(root.path(), "monday", SUITE, &[1, 3], UNCHANGED),
+    ]);
+    let columns = &report["tables"]["replica-costs"]["columns"];
+    let keys = [1, 2, 3].map(|at| &columns[at]["key"]);
+    assert_eq!(keys, ["replicas_1", "replicas_3", "replicas_5"]);
+}
+
+#[test]
+fn the_paper_names_no_trial_length_that_only_one_side_has() {
+    let root = tempfile::tempdir().unwrap();
+    let paths = [
+        day(root.path(), "tuesday", SUITE, &[0, 5], LONGER_WARM_UP),
+        day(root.path(), "monday", SUITE, &[1, 3], UNCHANGED),
+    ];
+    let out = root.path().join("paper");
+    write_paper(&paths, &out).unwrap();
+    for (name, comparison) in [
+        ("abstract", "going from 1 to 5 replicas"),
+        ("replicas-answer", "Compared with 1 replica"),
+    ] {
+        let text = fs::read_to_string(out.join(format!("generated/{name}.tex"))).unwrap();
+        let line = text.lines().find(|line| line.contains(comparison));
+        assert!(line.is_some_and(|line| !line.contains("warmup")), "{text}");
+    }
+}
+
+#[test]
+fn results_that_differ_in_two_settings_get_no_warning() {
+    let root = tempfile::tempdir().unwrap();
+    let crash = with_faults(KILL);
+    let report = json(&[
+        day(root.path(), "crash", &crash, &[5], LONGER_WARM_UP),
+        day(root.path(), "calm", SUITE, &[3], UNCHANGED),
+    ]);
+    assert!(!is_warned(&report));
 }
 
 #[test]

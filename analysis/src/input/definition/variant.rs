@@ -11,7 +11,7 @@ use telegraft_formats::settings::Setting;
 use super::{Definition, Field, workload_and_arrival};
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed};
+use crate::lists::{distinct, grouped_by, join_non_empty};
 
 const SEPARATOR: &str = " + ";
 
@@ -128,30 +128,14 @@ impl Run {
             && other.lacks_length_of(self)
     }
 
-    fn lacks_length_of(&self, other: &Run) -> bool {
+    /// Names the warm-up and the duration, as far as they vary.
+    pub(crate) fn trial_length(&self) -> &str {
+        &self.variant.trial_length
+    }
+
+    /// Whether this run's configuration was never measured with the other's trial length.
+    pub(crate) fn lacks_length_of(&self, other: &Run) -> bool {
         let lengths = &self.variant.measured_lengths;
         !lengths.contains(&other.variant.trial_length)
     }
-}
-
-/// Names the trial lengths that a ratio or a line may mix. Returns `None` if each configuration was
-/// measured with all of them.
-pub(crate) fn trial_length_warning<'r>(runs: impl Iterator<Item = &'r Run>) -> Option<String> {
-    let with_length = runs.filter(|run| !run.variant.trial_length.is_empty());
-    let configurations = grouped_by(with_length, |&run| run.configuration());
-    let mut lengths = Vec::new();
-    for one in configurations.iter().map(|runs| runs[0]) {
-        for other in configurations.iter().map(|runs| runs[0]) {
-            if one.has_other_trial_length(other) && one.lacks_length_of(other) {
-                lengths.extend([&one.variant.trial_length, &other.variant.trial_length]);
-            }
-        }
-    }
-    if lengths.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "The directories differ in their warm-up or duration ({}), which may affect comparisons between them.",
-        listed(distinct(lengths), "vs")
-    ))
 }

@@ -34,7 +34,7 @@ name if a space follows: \\Name{} operations.
 CI of the throughput.
 % Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response \
 times in ms.
-% A ratio compares paired trials. For the p99, its operands are their geometric means: \
+% Within a directory, a ratio compares paired trials. For the p99, its operands are their geometric means: \
 PNinetyNineRatioNumerator and PNinetyNineRatioDenominator.
 ";
 

@@ -193,7 +193,9 @@ fn effect(
         Setting::Cpus,
         Setting::MessageBytes,
     ];
-    let mut load = phrases::settings(context, group, &context.constant(group, &already_named));
+    let mut omitted = context.constant(group, &already_named);
+    omitted.extend(comparison.unshared_setting());
+    let mut load = phrases::settings(context, group, &omitted);
     load.retain(|setting| *setting != clients(group));
     load.insert(0, phrases::mix(context, group));
     format!(
@@ -269,7 +271,7 @@ fn effect_for_abstract(
 ) -> String {
     let load = [
         vec![mostly(context, group)],
-        phrases::settings(context, group, &[]),
+        phrases::settings(context, group, comparison.unshared_setting().as_slice()),
     ]
     .concat();
     let load = listed(&load, "and");

@@ -7,9 +7,9 @@ use telegraft_formats::settings::Setting;
 use super::results::{delivery, slos};
 use super::{disturbed, own_program, precision};
 use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
+use crate::groups::differences::trial_length_warning;
 use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
-use crate::input::definition::trial_length_warning;
 use crate::input::run::{Run, hits_leader};
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
@@ -85,7 +85,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(no_failover(runs));
     warnings.extend(own_program::warnings(context, audience));
     warnings.extend(delivery::undelivered_warning(context));
-    warnings.extend(trial_length_warning(runs.iter()));
+    warnings.extend(trial_length_warning(&context.all()));
     warnings.extend(context.data.warnings());
     for source in &context.data.sources {
         if let Some(build) = &source.environment

@@ -6,7 +6,7 @@ use std::iter::zip;
 use telegraft_formats::settings::{Setting, Topic};
 
 use super::english;
-use crate::groups::differences::{are_comparable, differ_only_in_settings, share_curve};
+use crate::groups::differences::{differ_only_in_settings, share_curve};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::data::Data;
@@ -229,26 +229,26 @@ pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> 
     [keys, Key::varying(&similar)].concat()
 }
 
-/// Names a group among `all` others, or its curve `along` a setting.
-pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>], along: Option<Setting>) -> String {
-    let mut keys = distinguishing(group, all);
-    keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(group).is_some());
-    let phrases = keys.into_iter().flat_map(|key| match (key, along) {
-        (Key::Of(Setting::Variant), Some(along)) => variants_on_curve(group, all, along),
-        _ => vec![phrase(key, group)],
-    });
-    join_non_empty(phrases, ", ")
+/// Names a group among `all` others.
+pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>]) -> String {
+    label_of_points(&[group], all, None)
 }
 
-/// Names the variants of a group's curve. It has several if their trial lengths differ.
-fn variants_on_curve(group: &Group<'_>, all: &[&Group<'_>], along: Setting) -> Vec<String> {
-    let name = |point: &Group<'_>| phrase(Key::Of(Setting::Variant), point);
-    let points = all
-        .iter()
-        .filter(|other| are_comparable(group, other, &[along]));
-    distinct(
-        [name(group)]
-            .into_iter()
-            .chain(points.map(|point| name(point))),
-    )
+/// Names some points of one curve `along` a setting. They have several variants if their trial
+/// lengths differ.
+pub(crate) fn label_of_points(
+    points: &[&Group<'_>],
+    all: &[&Group<'_>],
+    along: Option<Setting>,
+) -> String {
+    let first = points[0];
+    let mut keys = distinguishing(first, all);
+    keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(first).is_some());
+    let phrases = keys.into_iter().map(|key| match key {
+        Key::Of(Setting::Variant) => {
+            distinct(points.iter().map(|point| phrase(key, point))).join(" vs ")
+        }
+        _ => phrase(key, first),
+    });
+    join_non_empty(phrases, ", ")
 }

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use super::entry::Entry;
 use super::{Results, set_up};
+use crate::groups::differences::trial_length_warning;
 use crate::groups::group::Group;
-use crate::input::definition::trial_length_warning;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
@@ -55,8 +55,7 @@ impl Results<'_> {
         }
         // A report has this warning at its top.
         if self.review.is_some() {
-            let first_runs = groups.iter().map(|group| group.runs[0]);
-            notes.extend(trial_length_warning(first_runs).map(Text::warning));
+            notes.extend(trial_length_warning(&groups).map(Text::warning));
         }
         let unverified_review = self
             .review
@@ -111,8 +110,10 @@ impl Results<'_> {
                 &data.with_only(|run| names.contains(&run.name)),
             ))
         };
-        let runs = data.runs.iter().filter(|run| names.contains(&run.name));
-        let in_notes = trial_length_warning(runs).map(|text| Text::warning(text).terminal());
+        let is_selected =
+            |group: &Group<'_>| group.runs.iter().any(|run| names.contains(&run.name));
+        let groups = self.context.select(is_selected);
+        let in_notes = trial_length_warning(&groups).map(|text| Text::warning(text).terminal());
         let sentences = sentences.iter().map(Text::terminal);
         sentences
             .filter(|text| Some(text) != in_notes.as_ref())

@@ -59,7 +59,7 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
             LatencyUs::BeyondTimeout => (u64::MAX, "longer than the run".to_owned()),
             LatencyUs::None => continue,
         };
-        let label = label_among(group, &groups, None);
+        let label = label_among(group, &groups);
         let text = time + &text_if(!label.is_empty(), format!(" ({label})"));
         medians.push(Median { group, us, text });
     }

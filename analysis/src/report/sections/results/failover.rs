@@ -324,7 +324,7 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
     faults(group)
         + &text_if(
             similar.len() > 1,
-            format!(" ({})", label_among(group, &similar, None)),
+            format!(" ({})", label_among(group, &similar)),
         )
 }
 
@@ -406,7 +406,7 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
 /// Gives the gaps of those configurations among `all` whose outage is `unknown`.
 fn gaps_sentence(unknown: &[&Group<'_>], all: &[&Group<'_>]) -> Option<String> {
     let range = span(unknown.iter().flat_map(|group| trial_gaps_ms(group)), sig3)?;
-    let labels = unknown.iter().map(|group| label_among(group, all, None));
+    let labels = unknown.iter().map(|group| label_among(group, all));
     let labels = text_if(
         unknown.len() < all.len(),
         format!(" ({})", join_non_empty(labels, "; ")),
@@ -486,7 +486,7 @@ fn comparison_sentence(
                 notes.push(format!("{name}{min}–{max} ms"));
             }
         } else {
-            notes.push(label_among(group, groups, None));
+            notes.push(label_among(group, groups));
         }
         if let Some(ms) = early_leader_ms(group) {
             notes.push(format!("new leader after {} ms", sig3(ms)));

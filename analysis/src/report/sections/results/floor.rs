@@ -270,10 +270,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let series = curves.into_iter().enumerate();
     let series = series.map(|(nth, (base, resource, points))| plots::floor::Series {
         label: join_non_empty(
-            [
-                label_among(base, &bases, None),
-                format!("slower {resource}"),
-            ],
+            [label_among(base, &bases), format!("slower {resource}")],
             ", ",
         ),
         colour: Colour::Hue(nth),

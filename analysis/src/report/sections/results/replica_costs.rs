@@ -111,15 +111,18 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     (table, method_notes)
 }
 
-/// Returns the cluster sizes in ascending order. ⚠ Those that a later directory adds with another
-/// trial length come last, because scripts may read the others by position.
+/// Returns the cluster sizes in ascending order. ⚠ If the earliest trial length makes a row by
+/// itself, sizes of another length come last, because scripts may read the others by position.
 fn column_sizes(rows: &[Vec<&Group<'_>>]) -> Vec<usize> {
     let mut sizes = Vec::new();
     for row in rows {
         let earliest = row.iter().min_by_key(|group| group.directory());
+        let has_other_length = |group: &Group<'_>| {
+            earliest.is_some_and(|first| group.runs[0].has_other_trial_length(first.runs[0]))
+        };
+        let earlier_sizes = row.iter().filter(|group| !has_other_length(group)).count();
         for group in row {
-            let is_added =
-                earliest.is_some_and(|first| group.runs[0].has_other_trial_length(first.runs[0]));
+            let is_added = earlier_sizes > 1 && has_other_length(group);
             sizes.push((is_added, group.config().replicas));
         }
     }

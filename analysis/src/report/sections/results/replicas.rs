@@ -152,7 +152,12 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let main = curves.last()?;
     let (text, ratios) = effect(context, main)?;
     let load = main[0].config().workload.clone();
-    let common = [vec![load], phrases::load(context, main[0], &[])].concat();
+    let unshared = ratios.iter().find_map(|ratio| ratio.unshared_setting());
+    let common = [
+        vec![load],
+        phrases::load(context, main[0], unshared.as_slice()),
+    ]
+    .concat();
     let mut first = ended_comparison(&text, &common, &ratios);
     if let Some(others) = finding_across_loads(context, main) {
         first = format!("{first} {others}");
@@ -264,7 +269,8 @@ pub(crate) fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) 
     for comparison in &loads {
         if comparison.throughput.is_significant() {
             let workload = &comparison.large.config().workload;
-            let load = phrases::load(context, comparison.large, &[]).join(", ");
+            let unshared = comparison.throughput.unshared_setting();
+            let load = phrases::load(context, comparison.large, unshared.as_slice()).join(", ");
             let percent = signed_percent(comparison.throughput.ratio.value);
             changes.push(format!("{percent} % in {workload} ({load})"));
         }

@@ -199,7 +199,8 @@ pub(crate) fn fsync_cost_finding(context: &Context<'_>) -> Option<String> {
                 baseline.config().workload.clone(),
                 phrases::replicas(context, baseline),
             ];
-            common.extend(phrases::load(context, baseline, &[]));
+            let unshared = comparison.unshared_setting();
+            common.extend(phrases::load(context, baseline, unshared.as_slice()));
             Some(phrases::ended_comparison(&text, &common, &[comparison]))
         })
 }

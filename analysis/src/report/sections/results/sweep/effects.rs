@@ -60,24 +60,21 @@ fn curve_effects<'c>(
     metric: Metric,
     points: &[&'c Group<'c>],
 ) -> Vec<Effect<'c>> {
-    let [first, _, ..] = points else {
+    if points.len() < 2 {
         return Vec::new();
-    };
+    }
     let with_error_runs: Vec<_> = points
         .iter()
         .map(|group| group.with_usable_invalid_runs(metric))
         .collect();
     let usable_group = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
-    let is_interleaved = points
-        .iter()
-        .all(|group| share_directory(&group.runs, &first.runs));
-    let unpaired = text_if(!is_interleaved, "across directories");
     let is_number =
         |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.header(),
-        label: join_non_empty([label(context, first, Some(setting)), unpaired], ", "),
+        // Each comparison gets the label of its own two points.
+        label: String::new(),
         is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
         marked_points: Vec::new(),
         points: (0..points.len())
@@ -90,13 +87,40 @@ fn curve_effects<'c>(
     } else {
         curve.comparisons(divide)
     };
-    let effects = comparisons.into_iter().map(|comparison| Effect {
-        baseline: points[comparison.from],
-        changed: points[comparison.to],
-        comparison,
-        metric,
+    let effects = comparisons.into_iter().map(|mut comparison| {
+        let baseline = points[comparison.from];
+        let changed = points[comparison.to];
+        comparison.curve.label = conditions(context, setting, [baseline, changed], points);
+        Effect {
+            comparison,
+            metric,
+            baseline,
+            changed,
+        }
     });
     effects.collect()
+}
+
+/// Names what tells a comparison from the others of its setting. ⚠ The text is part of a write-up
+/// key, so all `points` of the sides' trial lengths decide whether it spans directories.
+fn conditions(
+    context: &Context<'_>,
+    setting: Setting,
+    sides: [&Group<'_>; 2],
+    points: &[&Group<'_>],
+) -> String {
+    let has_length_of_a_side = |point: &Group<'_>| {
+        sides
+            .iter()
+            .any(|side| !point.runs[0].has_other_trial_length(side.runs[0]))
+    };
+    let is_interleaved = points
+        .iter()
+        .filter(|point| has_length_of_a_side(point))
+        .all(|point| share_directory(&point.runs, &sides[0].runs));
+    let unpaired = text_if(!is_interleaved, "across directories");
+    let settings = label(context, &sides, Some(setting));
+    join_non_empty([settings, unpaired], ", ")
 }
 
 fn ratio(changed: &Group<'_>, baseline: &Group<'_>, metric: Metric) -> Option<Ratio> {

@@ -27,7 +27,7 @@ use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::{disturbed, sweep_figures};
 use crate::report::wording::context::Context;
-use crate::report::wording::varied::label_among;
+use crate::report::wording::varied::label_of_points;
 
 /// Returns the tables of a sweep's summary.
 pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {
@@ -151,7 +151,9 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     for same_fault in &kinds {
         let mut note = fault_note(same_fault[0]);
         if kinds.len() > 1 {
-            let rows = same_fault.iter().map(|group| label(context, group, None));
+            let rows = same_fault
+                .iter()
+                .map(|group| label(context, &[**group], None));
             note += &format!(" ({})", join_non_empty(rows, "; "));
         }
         notes.push(Text::plain(note + "."));
@@ -178,8 +180,9 @@ fn fault_note(group: &Group<'_>) -> String {
     }
 }
 
-/// Names a group, or its curve `along` a setting.
-fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> String {
+/// Names a single group, or some points of one curve `along` a setting.
+fn label(context: &Context<'_>, points: &[&Group<'_>], along: Option<Setting>) -> String {
+    let group = points[0];
     let groups = groups(context);
     let has_several_pools = groups
         .iter()
@@ -188,7 +191,7 @@ fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> St
         has_several_pools,
         format!("in {}", context.source(group).name),
     );
-    join_non_empty([label_among(group, &groups, along), directory], ", ")
+    join_non_empty([label_of_points(points, &groups, along), directory], ", ")
 }
 
 /// Names the figure of the leading metric by the main swept setting.

@@ -32,7 +32,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut gaps = Vec::new();
     for curve in &curves {
         let saturation = Saturation::find(curve);
-        let name = match label(context, curve[0], Some(Setting::Rate)) {
+        let name = match label(context, curve, Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
         };
