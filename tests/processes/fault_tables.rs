@@ -179,11 +179,12 @@ fn check_phases(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
         );
 
         let goes_on = !latencies_in(from + 100.0..to - 100.0).is_empty();
-        let first_second = ((from - 20.0) / 1e3).ceil() * 1e3;
-        let end_second = ((to / 1e3).floor() * 1e3).min(run_ms - 1e3);
-        let latencies = latencies_in(first_second..end_second);
+        let has_whole_seconds = from % 1e3 < 100.0 && to % 1e3 < 100.0;
+        // The last phase includes the drain.
+        let end_ms = if to < run_ms { to - to % 1e3 } else { f64::MAX };
+        let latencies = latencies_in(from - from % 1e3..end_ms);
         for (column, share) in [("p50_ms", 0.5), ("p99_ms", 0.99)] {
-            if !goes_on || latencies.is_empty() {
+            if !goes_on || !has_whole_seconds || latencies.is_empty() {
                 assert_eq!(row[column], Value::Null, "{row}");
                 continue;
             }

@@ -35,8 +35,8 @@ pub(crate) struct Phase {
     pub(crate) span_ms: Range<u64>,
     /// The successes in the phase's bins, and the length of these bins in seconds.
     pub(crate) completed: Option<(f64, f64)>,
-    /// The operations that ended in the phase's whole seconds; none if a file lacks some, or if the
-    /// phase began too late.
+    /// The operations that ended in the phase's seconds; none if a file lacks some, or if the phase
+    /// begins or ends within a second.
     pub(crate) responses: Option<Responses>,
 }
 
@@ -94,17 +94,20 @@ impl Completions {
         }
     }
 
-    /// Returns the whole seconds of a phase. The plan decides the first one, which has the fault's
-    /// effect. Returns `None` if the phase missed a whole bin of it.
-    fn seconds_inside(&self, phase: &Phase, run: &Run) -> Option<Range<u64>> {
-        let span_ms = &phase.span_ms;
-        // The last second also has the operations that ended after the run.
-        let end = span_ms.end.min(run.duration_ms().saturating_sub(1)) / 1000;
-        if !self.has_successes(span_ms, run) {
-            return Some(span_ms.start.div_ceil(1000)..end);
-        }
-        let first = phase.planned_start_ms.div_ceil(1000);
-        (span_ms.start / BIN_MS <= first * BINS_PER_S).then_some(first..end)
+    /// Returns the seconds that cover a span, to within a bin at either end. Returns `None` if there
+    /// are none, because a part of the span may lack the operations that waited for the fault.
+    fn seconds_covering(&self, span_ms: &Range<u64>, run: &Run) -> Option<Range<u64>> {
+        let second_at = |ms: u64| (ms % 1000 < BIN_MS).then_some(ms / 1000);
+        let end = if span_ms.end < run.duration_ms() {
+            second_at(span_ms.end)?
+        } else if run.was_lifted_during_outage() {
+            // The last second also has the operations that ended after the run.
+            return None;
+        } else {
+            span_ms.end.div_ceil(1000)
+        };
+        let first = second_at(span_ms.start)?;
+        self.has_successes(span_ms, run).then_some(first..end)
     }
 }
 
@@ -133,7 +136,7 @@ impl PhaseMeter {
                 let ok = completions.ok_in(bins, run);
                 phase.completed = ok.map(|ok| (ok as f64, seconds));
             }
-            let whole_seconds = completions.seconds_inside(&phase, run);
+            let whole_seconds = completions.seconds_covering(&phase.span_ms, run);
             let totals: Option<Vec<&SecondTotals>> = whole_seconds.clone().and_then(|seconds| {
                 seconds
                     .map(|second| completions.second(second, run))

@@ -245,7 +245,10 @@ impl<'a> Marks<'a> {
         let mut caption = Vec::new();
         let has_kind = |kind| self.marks.iter().any(|mark| mark.kind == kind);
         if has_kind(MarkKind::Fault) {
-            caption.push("▼ and a dashed line: start or end of a fault.".to_owned());
+            caption.push(
+                "▼ and a dashed line: start or end of a fault, or another labelled event."
+                    .to_owned(),
+            );
         }
         if has_kind(MarkKind::Leader) {
             caption.push("◆ and a dotted line: leader change.".to_owned());

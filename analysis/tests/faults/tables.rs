@@ -141,7 +141,7 @@ fn overlapping_faults_have_their_own_outages_and_phases() {
         ["0s: no fault", 2.004, 1_000, 0.5, 1],
         ["2s: pause leader", 2, 300, 2, 800],
         ["4s: kill follower", 1, 200, 2, 4],
-        ["5s: end of pause leader", 1.996, 400, 1, 2],
+        ["5s: end of pause leader", 1.996, 400, 2, 9_000],
     ]);
     assert_rows(dir.path(), "phases", PHASE_COLUMNS, &phases);
 
@@ -234,20 +234,20 @@ fn a_lasting_loss_of_quorum_has_no_throughput_and_marks_the_error_rate() {
 }
 
 #[test]
-fn a_late_fault_keeps_its_outage_in_the_p99_or_gets_a_dash() {
-    for (start_ms, p99_ms) in [
-        (1_025, json!(800)),
-        (1_099, json!(800)),
-        (1_100, json!(null)),
+fn a_phase_has_the_percentiles_of_all_its_seconds_or_dashes() {
+    for (planned_ms, start_ms, p99_ms) in [
+        (1_000, 1_025, json!([[1], [800]])),
+        (1_000, 1_099, json!([[1], [800]])),
+        (1_000, 1_100, json!([[null], [null]])),
+        (1_300, 1_302, json!([[null], [null]])),
     ] {
+        let fault = format!("kill,1,leader,{planned_ms},,{start_ms},,{start_ms},800,true,790");
         let dir = results(&[Trial {
-            faults: &[&format!(
-                "kill,1,leader,1000,,{start_ms},,{start_ms},800,true,790"
-            )],
+            faults: &[&fault],
             events: &[],
             seconds: &[FAST, FAILOVER, SLOW, SLOW],
         }]);
-        assert_rows(dir.path(), "phases", "p99_ms", &json!([[1], [p99_ms]]));
+        assert_rows(dir.path(), "phases", "p99_ms", &p99_ms);
     }
 }
 

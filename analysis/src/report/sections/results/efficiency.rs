@@ -25,7 +25,8 @@ operation. *Log per message*: growth of one replica's log, if it gets only ackno
 the replicas, without trials on a reused cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
 
 const FAULTS_NOTE: &str = "\
-Log growth and fdatasyncs are those of the replicas that no fault hit. Leader CPU needs a leader that ran throughout.";
+Log growth and fdatasyncs are those of the replicas that no fault hit, and are unknown after a loss of quorum. \
+Leader CPU covers the seconds with a leader, and is unknown if a fault hit the leader.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),

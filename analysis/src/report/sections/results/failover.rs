@@ -346,7 +346,10 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     };
     Some(format!(
         "After {fault}, no write succeeds for {bound_prefix} {ms} ms{}.{}",
-        text_if(has_several_faults(group), " in the longest outage"),
+        text_if(
+            has_several_faults(group),
+            " (the mean of each trial's longest outage)"
+        ),
         new_leader_note(group)
     ))
 }

@@ -22,7 +22,8 @@ use crate::stats::{self, Responses};
 
 const FAULTS_CAPTION: &str = "\
 Means over the trials. *Outage*: the longest gap after the fault in which clients waited and no write succeeded. \
-It is 0 if no leader was lost and the gap did not clearly exceed those before the first fault. Simultaneous faults share their gap.";
+It is 0 if no leader was lost and the gap did not clearly exceed those before the first fault. Simultaneous faults share their gap. \
+A gap counts from its fault, whereas a run's write outage may include the wait just before it.";
 
 const BOUNDS_CAPTION: &str = " A time with > is a lower bound.";
 
@@ -53,8 +54,9 @@ const FAULT_COLUMNS: [Column; 11] = [
 ];
 
 const PHASES_CAPTION: &str = "\
-All operations between the starts and ends of the faults. Throughput comes from the 100 ms bins inside a phase. \
-Percentiles come from the whole seconds inside it, except the run's last second.";
+All operations between the starts and ends of the faults. Throughput comes from the 100 ms bins inside a phase.";
+
+const WHOLE_SECONDS: &str = "Percentiles come from whole seconds, so a phase must begin and end less than 100 ms after one.";
 
 const BY_COMPLETION: &str =
     "Operations count where they completed, so an open loop's backlog appears in a later phase.";
@@ -182,7 +184,7 @@ fn time_text(ms: u64) -> String {
 /// Length, throughput and latency of each phase.
 pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     let groups = with_faults(context).concat();
-    let caption = format!("{PHASES_CAPTION} {BY_COMPLETION}");
+    let caption = format!("{PHASES_CAPTION} {WHOLE_SECONDS} {BY_COMPLETION}");
     let mut table = context.table(TableId::Phases, &caption, &groups, &PHASE_COLUMNS);
     for group in groups {
         let phases = group.valid_runs.iter().flat_map(|run| &run.phases);
@@ -257,6 +259,7 @@ pub(crate) fn for_terminal(context: &Context<'_>) -> Option<Vec<Table>> {
         faults.notes.push(Text::plain(note).trim_start());
     }
     phases.notes.retain(|note| !faults.notes.contains(note));
+    phases.notes.push(Text::plain(WHOLE_SECONDS));
     if group.is_open() {
         phases.notes.push(Text::plain(BY_COMPLETION));
     }

@@ -21,7 +21,7 @@ use crate::report::wording::varied::label_among;
 use crate::report::wording::{english, phrases, trials};
 
 const CAPTION: &str = "\
-*Lower bound*: a round trip to the nearest majority, plus an fsync. Disk latency was measured before \
+*Lower bound*: the client's round trip, a round trip to the nearest majority, and an fsync. Disk latency was measured before \
 the first run, with the log's write pattern (overwrite, then fdatasync). With several clients, sends also queue behind each other.";
 
 const ON_HOSTS: &str =
