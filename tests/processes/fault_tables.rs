@@ -65,10 +65,12 @@ fn samples(results: &Results) -> Vec<Sample> {
     samples
 }
 
-/// Returns the times in which a send was due and none succeeded.
+/// Returns the times in which a send was due and none succeeded. They begin with the first sampled
+/// success, because sends of the warm-up may have succeeded before it, and have no samples.
 fn gaps(samples: &[Sample]) -> Vec<Range<f64>> {
     let mut gaps = Vec::new();
-    let mut last_success = 0.0_f64;
+    let first_success = samples.iter().find(|send| send.is_ok);
+    let mut last_success = first_success.expect("a send succeeded").done;
     let mut first_pending = 0;
     for (index, sample) in samples.iter().enumerate().filter(|(_, send)| send.is_ok) {
         let pending = samples[first_pending..].iter().map(|send| send.due);
