@@ -1,9 +1,14 @@
 //! The limit of open files and sockets of this process.
 
+mod budget;
+
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// How many file descriptors a server does not use for clients' connections, but keeps for the log,
-/// the peers, forwarding and all else.
+#[doc(hidden)]
+pub use budget::Budget;
+
+/// The most file descriptors that a server keeps from clients' connections, for the log, the peers,
+/// forwarding and all else. A small cluster keeps fewer.
 pub const SERVER_RESERVE: u64 = 512;
 
 /// Raises this process's soft limit of open files to the hard limit. The processes that it starts

@@ -2,9 +2,9 @@
 //! system's, and a simulation uses those of [`testbed::sim`](crate::testbed::sim).
 
 mod clock;
-mod counted;
 mod disk;
 mod fs_disk;
+mod guarded;
 mod observer;
 mod spawner;
 mod transport;
@@ -15,10 +15,11 @@ use rand::TryRng;
 use rand::rngs::{SysError, SysRng};
 
 pub use clock::{Clock, SystemClock};
-#[doc(hidden)]
-pub use counted::DescriptorPermit;
 pub use disk::{Disk, DiskFile, Space};
 pub use fs_disk::FsDisk;
+#[doc(hidden)]
+pub use guarded::DescriptorPermit;
+pub(crate) use guarded::guarded;
 pub use observer::{Observer, Queues};
 pub(crate) use spawner::blocking;
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};

@@ -288,6 +288,12 @@ pub trait Backend: Send + Sync + 'static {
         None
     }
 
+    /// Returns the number of other members. The server reserves file descriptors for them.
+    #[doc(hidden)]
+    fn peer_count(&self) -> usize {
+        0
+    }
+
     /// Returns the fields of the status that are not in [`NodeStatus`].
     fn status_details(&self) -> StatusDetails {
         StatusDetails::default()
@@ -359,6 +365,8 @@ pub(crate) trait AnyBackend: Send + Sync {
 
     fn cluster_id(&self) -> Option<&str>;
 
+    fn peer_count(&self) -> usize;
+
     fn status_details(&self) -> StatusDetails;
 
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>>;
@@ -428,6 +436,10 @@ impl<B: Backend> AnyBackend for B {
 
     fn cluster_id(&self) -> Option<&str> {
         Backend::cluster_id(self)
+    }
+
+    fn peer_count(&self) -> usize {
+        Backend::peer_count(self)
     }
 
     fn status_details(&self) -> StatusDetails {

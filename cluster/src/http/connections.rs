@@ -23,6 +23,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::connection_rounds::ConnectionRounds;
 use super::departure::FinWatch;
+use super::forward::MIN_LINK_TIMEOUT;
 use super::handler::Handler;
 use super::io::{ClientIo, refusal};
 use super::limits::MAX_HEAD_BYTES;
@@ -205,6 +206,9 @@ impl Server {
         let now = clock.advance();
         self.now_ms.store(now, Ordering::Relaxed);
         let options = &self.handler.options;
+        self.handler
+            .descriptors
+            .set_peers(self.handler.backend.peer_count());
         let mut open = self.lock();
         let crowded = out_of_resources || self.handler.descriptors.is_crowded();
         let idle_timeout = |is_crowded| {
@@ -215,12 +219,14 @@ impl Server {
             }
         };
         let idle = idle_timeout(crowded);
+        let idle_link = idle.max(MIN_LINK_TIMEOUT).min(options.idle_timeout);
         // A client that does not read its long page holds a permit that other sockets may be waiting for.
         let paging = idle_timeout(self.handler.sockets.are_long_pages_crowded());
         let over = |limit: Duration, since: u64| {
             u128::from(now.saturating_sub(since)) >= limit.as_millis()
         };
-        let closed = close(&open, |stage, since| match stage {
+        let closed = close(&open, |phase, stage, since| match stage {
+            Stage::Idle if phase.is_link() => over(idle_link, since),
             Stage::Idle | Stage::Resting => over(idle, since),
             Stage::Head => over(options.head_timeout, since),
             Stage::Answering | Stage::Streaming => over(options.idle_timeout, since),
@@ -233,6 +239,9 @@ impl Server {
         }
         drop(open);
         self.handler.forwarder.sweep(idle);
+        if crowded {
+            self.handler.close_links_to_former_leaders();
+        }
         self.handler
             .counters
             .timed_out
@@ -256,7 +265,7 @@ impl Server {
                 if late {
                     tracing::warn!("{} connections are cut off", open.len());
                 }
-                close(&open, |stage, _| late || stage == Stage::Idle)
+                close(&open, |_, stage, _| late || stage == Stage::Idle)
             };
             abort(closed);
             if late {
@@ -273,11 +282,12 @@ impl Server {
 }
 
 /// Marks the connections that meet `condition` as closing, and returns the handles of their tasks.
-fn close(open: &Open, condition: impl Fn(Stage, u64) -> bool) -> Vec<AbortHandle> {
+fn close(open: &Open, condition: impl Fn(&Phase, Stage, u64) -> bool) -> Vec<AbortHandle> {
     open.values()
         .filter_map(|(phase, task)| {
             let task = task.as_ref()?;
-            phase.close_if(&condition).then(|| task.clone())
+            let is_closing = phase.close_if(|stage, since| condition(phase, stage, since));
+            is_closing.then(|| task.clone())
         })
         .collect()
 }
@@ -365,7 +375,9 @@ impl Connection {
         }
         let upgrade = request.extensions_mut().remove::<OnUpgrade>();
         let handler = &self.server.handler;
-        let mut reply = handler.answer(request, self.local, &self.fin).await;
+        let mut reply = handler
+            .answer(request, self.local, &self.fin, &self.phase)
+            .await;
         if let Some(stream) = upgrade
             && let Some(handshake) = reply.extensions_mut().remove()
         {

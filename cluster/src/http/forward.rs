@@ -4,6 +4,7 @@
 //! sent, the leader may have proposed the write. If the connection then breaks, the outcome is unknown
 //! and the client gets 504. ⚠ Only the client can repeat such a write, with the same key.
 
+mod destination;
 mod half_close;
 mod link;
 mod pool;
@@ -16,7 +17,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
 use super::departure::Departure;
@@ -25,7 +26,10 @@ use super::outgoing::Outgoing;
 use super::problem::{self, Failure, seconds};
 use super::reply::{LEADER, Reply};
 use crate::env::Transport;
-use pool::{Checkout, LinkPool};
+use destination::Destination;
+use link::Link;
+pub(super) use pool::MIN_LINK_TIMEOUT;
+use pool::{Checkout, ConnectError, LinkPool};
 
 /// How long to keep waiting for the leader's answer after the leader's own deadline.
 const MARGIN: Duration = Duration::from_secs(1);
@@ -37,7 +41,7 @@ const LINK_WAIT_DIVISOR: u32 = 10;
 /// The longest answer to a write, in bytes. Answers are a few numbers, or a problem document.
 const MAX_ANSWER_BYTES: usize = 64 << 10;
 
-const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_HEADER);
+pub(super) const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_HEADER);
 
 /// Forwards requests, and keeps connections to the leader.
 #[derive(Debug)]
@@ -69,6 +73,14 @@ impl Forwarder {
         self.pool.sweep(idle_timeout);
     }
 
+    /// Closes the links to all replicas but the leader at `url`, also those in use.
+    pub(super) fn close_links_to_others(&self, url: &str) {
+        if let Some(address) = url.strip_prefix(self.scheme) {
+            self.pool.follow(address);
+            self.pool.evict_former_leaders();
+        }
+    }
+
     /// Sends a request to the leader at `url` and returns its answer.
     pub(super) async fn forward(
         &self,
@@ -78,7 +90,6 @@ impl Forwarder {
         deadline: Duration,
         departure: &Departure,
     ) -> Result<Reply, Failure> {
-        let waiting = deadline + MARGIN;
         let scheme = self.scheme;
         let Some(address) = url.strip_prefix(scheme) else {
             return Err(unreachable(url, &format!("its address is not {scheme}")));
@@ -103,56 +114,112 @@ impl Forwarder {
                 headers.insert(HeaderName::from_static(name), value.clone());
             }
         }
-        let link_deadline = Instant::now() + MAX_LINK_WAIT.min(deadline / LINK_WAIT_DIVISOR);
-        let exchange = self.exchange(url, address, request, link_deadline, departure);
-        timeout(waiting, exchange).await.unwrap_or_else(|_| {
-            Err(Failure::new(
-                problem::UNANSWERED,
-                format!(
-                    "the leader at {url} did not answer within {}",
-                    seconds(waiting)
-                ),
-            ))
-        })
+        let exchange = Exchange {
+            pool: &self.pool,
+            url,
+            leader: self.pool.follow(address),
+            began: Instant::now(),
+            deadline,
+            departure,
+        };
+        exchange.run(request).await
+    }
+}
+
+/// One forwarded request.
+struct Exchange<'a> {
+    pool: &'a Arc<LinkPool>,
+    url: &'a str,
+    leader: Destination,
+    began: Instant,
+    deadline: Duration,
+    departure: &'a Departure,
+}
+
+/// How an attempt on one link has ended.
+enum Attempt {
+    Answered(Reply),
+    /// The leader had closed the connection, and nothing was sent.
+    Unsent(Box<Request<Full<Bytes>>>),
+}
+
+impl Exchange<'_> {
+    async fn run(&self, mut request: Request<Full<Bytes>>) -> Result<Reply, Failure> {
+        let url = self.url;
+        let waiting = self.deadline + MARGIN;
+        let end = self.began + waiting;
+        loop {
+            // Nothing has been sent yet, so each failure is a 503.
+            let (link, is_fresh) = timeout_at(end, self.ready_link())
+                .await
+                .map_err(|_| unreachable(url, &ConnectError::Timeout.to_string()))??;
+            let sending = self.leader.unless_evicted(self.attempt(link, request));
+            let attempt = timeout_at(end, sending)
+                .await
+                .map_err(|_| {
+                    unanswered(format!(
+                        "the leader at {url} did not answer within {}",
+                        seconds(waiting)
+                    ))
+                })?
+                .ok_or_else(|| {
+                    unanswered(format!(
+                        "another replica leads now, and the former leader at {url} has not answered"
+                    ))
+                })??;
+            match attempt {
+                Attempt::Answered(reply) => return Ok(reply),
+                Attempt::Unsent(_) if is_fresh => {
+                    return Err(unreachable(url, "it closes the connection"));
+                }
+                Attempt::Unsent(unsent) => request = *unsent,
+            }
+        }
     }
 
-    async fn exchange(
-        &self,
-        url: &str,
-        address: &str,
-        mut request: Request<Full<Bytes>>,
-        link_deadline: Instant,
-        departure: &Departure,
-    ) -> Result<Reply, Failure> {
-        let lost = |error: hyper::Error| {
-            Failure::new(
-                problem::UNANSWERED,
-                format!("the connection to the leader at {url} broke: {error}"),
-            )
-        };
-        let (link, answer) = loop {
-            let checkout = timeout_at(link_deadline, self.pool.check_out(address))
+    /// Returns a link that can take a request, and whether it is new.
+    async fn ready_link(&self) -> Result<(Link, bool), Failure> {
+        let link_deadline = self.began + MAX_LINK_WAIT.min(self.deadline / LINK_WAIT_DIVISOR);
+        loop {
+            let checkout = timeout_at(link_deadline, self.pool.check_out(self.leader.address()))
                 .await
                 .map_err(|_| Failure::overloaded("all connections to the leader are in use"))?;
-            let (mut link, fresh) = match checkout {
-                Checkout::Idle(link) => (link, false),
-                Checkout::MayConnect(permit) => match self.pool.connect(address, permit).await {
-                    Ok(link) => (link, true),
-                    Err(error) => return Err(unreachable(url, &error.to_string())),
-                },
-            };
-            if !fresh && !link.becomes_ready().await {
-                continue;
+            match checkout {
+                Checkout::Idle(mut link) => {
+                    if link.becomes_ready().await {
+                        return Ok((link, false));
+                    }
+                }
+                Checkout::MayConnect(permit) => {
+                    return match self.pool.connect(&self.leader, permit).await {
+                        Ok(link) => Ok((link, true)),
+                        Err(error) => Err(unreachable(self.url, &error.to_string())),
+                    };
+                }
             }
-            let replace = || self.pool.replace(address);
-            match link.send(request, departure, replace).await {
-                Ok(answer) => break (link, answer),
-                Err(mut error) => match error.take_message() {
-                    // The leader had closed this connection, and nothing was sent.
-                    Some(unsent) if !fresh => request = unsent,
-                    Some(_) => return Err(unreachable(url, "it closes the connection")),
-                    None => return Err(lost(error.into_error())),
-                },
+        }
+    }
+
+    async fn attempt(
+        &self,
+        mut link: Link,
+        request: Request<Full<Bytes>>,
+    ) -> Result<Attempt, Failure> {
+        let url = self.url;
+        let replace = || self.pool.replace(&self.leader);
+        let answer = match link.send(request, self.departure, replace).await {
+            Ok(answer) => answer,
+            Err(mut error) => {
+                return error
+                    .take_message()
+                    .map(Box::new)
+                    .map(Attempt::Unsent)
+                    .ok_or_else(|| {
+                        let error = error.into_error();
+                        unanswered(format!(
+                            "the connection to the leader at {url} broke: {error}"
+                        ))
+                    });
             }
         };
         let (mut parts, body) = answer.into_parts();
@@ -160,13 +227,10 @@ impl Forwarder {
             .collect()
             .await
             .map_err(|error| {
-                Failure::new(
-                    problem::UNANSWERED,
-                    format!("the leader at {url} broke off its answer: {error}"),
-                )
+                unanswered(format!("the leader at {url} broke off its answer: {error}"))
             })?
             .to_bytes();
-        self.pool.check_in(address, link);
+        self.pool.check_in(self.leader.address(), link);
         let mut reply = Response::new(body.into());
         *reply.status_mut() = parts.status;
         for name in [CONTENT_TYPE, RETRY_AFTER, LEADER] {
@@ -174,8 +238,12 @@ impl Forwarder {
                 reply.headers_mut().insert(name, value);
             }
         }
-        Ok(reply)
+        Ok(Attempt::Answered(reply))
     }
+}
+
+fn unanswered(detail: String) -> Failure {
+    Failure::new(problem::UNANSWERED, detail)
 }
 
 fn unreachable(url: &str, why: &str) -> Failure {

@@ -17,13 +17,14 @@ use super::body::{self, RequestBodies};
 use super::departure::{Departure, FinWatch};
 use super::descriptor_budget::DescriptorBudget;
 use super::draining::Draining;
-use super::forward::{Forwarder, redirect};
+use super::forward::{FORWARDED, Forwarder, redirect};
 use super::guard::{Access, Guard};
 use super::headers::{self, RequestHeaders};
 use super::limits::{HttpOptions, MAX_URI_BYTES};
 use super::metrics::{self, Counters};
 use super::pages::Pages;
 use super::parameters::Parameters;
+use super::phase::Phase;
 use super::problem::{self, Failure};
 use super::refusal::Refusal;
 use super::reply::{self, CLUSTER, LEADER, Reply};
@@ -31,6 +32,7 @@ use super::route::{Route, Target, Write};
 use super::socket::{Handshake, Sockets};
 use super::{action, answer, members};
 use crate::chat::{Action, SessionKey};
+use crate::descriptors::Budget;
 use crate::env::Transport;
 
 /// Handles the requests of all connections.
@@ -57,7 +59,11 @@ impl Handler {
         access: Access,
         file_limit: u64,
     ) -> Self {
-        let descriptors = Arc::new(DescriptorBudget::new(file_limit, options.max_connections));
+        let files_per_link = to_leader.descriptors_per_connection();
+        let budget = Budget::new(file_limit, options.max_connections, files_per_link)
+            .with_peers(backend.peer_count());
+        budget.warn_of_low_limit();
+        let descriptors = DescriptorBudget::new(budget);
         Handler {
             cluster: backend.cluster_id().and_then(|id| id.try_into().ok()),
             backend,
@@ -79,14 +85,21 @@ impl Handler {
         request: Request<Incoming>,
         local: SocketAddr,
         fin: &Arc<FinWatch>,
+        phase: &Phase,
     ) -> Reply {
         let expects_continue = headers::expects_continue(request.headers());
         let (head, mut incoming) = request.into_parts();
-        let mut close = false;
-        let mut reply = match self.carry_out(&head, &mut incoming, local, fin).await {
+        let is_refused_link = head.headers.contains_key(FORWARDED) && !self.accept_link(phase);
+        let outcome = if is_refused_link {
+            Err(Failure::overloaded("the leader has too many connections"))
+        } else {
+            self.carry_out(&head, &mut incoming, local, fin).await
+        };
+        let mut close = is_refused_link;
+        let mut reply = match outcome {
             Ok(reply) => reply,
             Err(failure) => {
-                close = !body::drain(expects_continue, &mut incoming).await;
+                close |= !body::drain(expects_continue, &mut incoming).await;
                 failure.into_response()
             }
         };
@@ -110,6 +123,28 @@ impl Handler {
                 .insert(CONNECTION, HeaderValue::from_static("close"));
         }
         reply
+    }
+
+    /// Returns whether a follower may forward over this connection. A new link must leave the last
+    /// places to clients.
+    fn accept_link(&self, phase: &Phase) -> bool {
+        if phase.is_link() {
+            return true;
+        }
+        if !self.descriptors.has_last_places() {
+            // A new leader may still wait for its predecessor.
+            self.close_links_to_former_leaders();
+            return false;
+        }
+        phase.mark_as_link();
+        true
+    }
+
+    /// Frees the descriptors of the requests that wait for a replica that leads no more.
+    pub(super) fn close_links_to_former_leaders(&self) {
+        if let Some(url) = self.backend.leader().and_then(|leader| leader.url) {
+            self.forwarder.close_links_to_others(&url);
+        }
     }
 
     /// The leader's URL as a header, if it is known.

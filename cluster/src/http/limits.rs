@@ -30,7 +30,7 @@ pub struct HttpOptions {
     /// long answer.
     pub idle_timeout: Duration,
     /// How long a connection may be idle when there are nearly `max_connections`. Only connections in use
-    /// then stay open.
+    /// then stay open, and those of followers, which close their own.
     pub crowded_idle_timeout: Duration,
     /// The most open connections. Further ones get 503 and are closed. The process's limit of open files can lower this
     /// bound. The default allows for ten thousand idle connections.

@@ -94,6 +94,8 @@ pub use read_answer::{MAX_READY_BYTES, MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
 #[doc(hidden)]
 pub use simulated::SimServer;
+#[doc(hidden)]
+pub use socket::MAX_SOCKET_FORWARDS;
 
 use std::future::Future;
 use std::io::Result;

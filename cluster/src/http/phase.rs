@@ -2,7 +2,7 @@
 //! have been in a stage for too long.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// What a connection does. [`Phase::stage`] relies on the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
@@ -26,16 +26,32 @@ pub(super) enum Stage {
     Closing,
 }
 
-/// A connection's stage and the time at which it began, in milliseconds of the server's clock. Both are in
-/// one word, so that they change together.
+/// What decides a connection's timeout.
 #[derive(Debug)]
-pub(super) struct Phase(AtomicU64);
+pub(super) struct Phase {
+    /// The stage and the time at which it began, in milliseconds of the server's clock. Both are in one
+    /// word, so that they change together.
+    word: AtomicU64,
+    /// Whether a follower forwards requests over this connection.
+    is_link: AtomicBool,
+}
 
 impl Phase {
     const STAGE_BITS: u32 = 3;
 
     pub(super) fn new(now_ms: u64) -> Self {
-        Phase(AtomicU64::new(Phase::word(Stage::Idle, now_ms)))
+        Phase {
+            word: AtomicU64::new(Phase::word(Stage::Idle, now_ms)),
+            is_link: AtomicBool::new(false),
+        }
+    }
+
+    pub(super) fn is_link(&self) -> bool {
+        self.is_link.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn mark_as_link(&self) {
+        self.is_link.store(true, Ordering::Relaxed);
     }
 
     fn word(stage: Stage, since_ms: u64) -> u64 {
@@ -49,12 +65,12 @@ impl Phase {
     /// Enters `stage` if the phase still has the value `word`. Returns whether it did.
     fn replace(&self, word: u64, stage: Stage, since_ms: u64) -> bool {
         let (next, order) = (Phase::word(stage, since_ms), Ordering::Relaxed);
-        self.0.compare_exchange(word, next, order, order).is_ok()
+        self.word.compare_exchange(word, next, order, order).is_ok()
     }
 
     /// Changes the stage from `from` to `to`. Does nothing if the connection is in another stage.
     pub(super) fn advance(&self, from: Stage, to: Stage, now_ms: u64) {
-        let word = self.0.load(Ordering::Relaxed);
+        let word = self.word.load(Ordering::Relaxed);
         if Phase::stage(word) == from {
             // The exchange fails only if `close_if` has just changed the stage. The connection then stays
             // in `Closing`.
@@ -64,14 +80,14 @@ impl Phase {
 
     /// Begins a stage. Returns false if the connection is being closed.
     pub(super) fn enter(&self, stage: Stage, now_ms: u64) -> bool {
-        let word = self.0.load(Ordering::Relaxed);
+        let word = self.word.load(Ordering::Relaxed);
         Phase::stage(word) != Stage::Closing && self.replace(word, stage, now_ms)
     }
 
     /// Enters [`Stage::Closing`] if `condition` accepts the stage and the time at which it began. No request
     /// begins after that. Returns whether the stage has changed.
     pub(super) fn close_if(&self, condition: impl Fn(Stage, u64) -> bool) -> bool {
-        let word = self.0.load(Ordering::Relaxed);
+        let word = self.word.load(Ordering::Relaxed);
         // `Closing` has no timeout, so its time does not matter.
         condition(Phase::stage(word), word >> Phase::STAGE_BITS)
             && self.replace(word, Stage::Closing, 0)

@@ -273,6 +273,11 @@ impl Backend for Node {
         Some(&self.0.cluster_id)
     }
 
+    fn peer_count(&self) -> usize {
+        let members = self.0.context.shared.members();
+        members.all().len().saturating_sub(1)
+    }
+
     fn status_details(&self) -> StatusDetails {
         self.report_details()
     }

@@ -174,6 +174,59 @@ async fn connections_beyond_the_limit_get_503() {
     .await;
 }
 
+/// Opens a connection, and returns it with the status of its first request.
+async fn connect_and_ask(server: &Server, request: String) -> (Client, u16) {
+    let mut client = Client::connect(server.address).await;
+    client.send(request).await;
+    let status = client.receive().await.status;
+    (client, status)
+}
+
+fn forwarded_write() -> String {
+    post("/v1/users", "telegraft-forwarded: 1\r\n", USER)
+}
+
+#[tokio::test]
+async fn a_crowded_leader_keeps_the_idle_link_of_a_follower() {
+    let options = HttpOptions {
+        max_connections: 8,
+        crowded_idle_timeout: SHORT,
+        ..options()
+    };
+    let server = Server::with(&Fake::new(), options).await;
+    let (mut link, _) = connect_and_ask(&server, forwarded_write()).await;
+    let mut idle = Vec::new();
+    for _ in 0..6 {
+        idle.push(connect_and_ask(&server, get("/healthz")).await.0);
+    }
+    // The link has been idle for longer than this connection, which the server closes.
+    assert!(idle[0].try_receive().await.is_none());
+    link.send(forwarded_write()).await;
+    assert_eq!(link.receive().await.status, 201);
+}
+
+#[tokio::test]
+async fn links_of_followers_leave_the_last_places_to_clients() {
+    let options = HttpOptions {
+        max_connections: 16,
+        ..options()
+    };
+    let server = Server::with(&Fake::new(), options).await;
+    let mut links = Vec::new();
+    for _ in 0..14 {
+        let (link, status) = connect_and_ask(&server, forwarded_write()).await;
+        assert_eq!(status, 201);
+        links.push(link);
+    }
+    let (mut refused, status) = connect_and_ask(&server, forwarded_write()).await;
+    assert_eq!(status, 503);
+    assert!(refused.try_receive().await.is_none());
+    let (_client, status) = connect_and_ask(&server, get("/healthz")).await;
+    assert_eq!(status, 200);
+    links[0].send(forwarded_write()).await;
+    assert_eq!(links[0].receive().await.status, 201);
+}
+
 #[tokio::test]
 async fn idle_connections_are_closed_sooner_near_the_limit() {
     let options = HttpOptions {

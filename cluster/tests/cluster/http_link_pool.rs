@@ -76,7 +76,7 @@ impl Rig {
     }
 
     fn change_leader(&self) {
-        let url = Some("http://second".to_owned());
+        let url = Some(format!("{}second", self.network.scheme));
         *self.follower.leader.lock().unwrap() = Some(LeaderInfo { id: 3, url });
     }
 
@@ -170,7 +170,7 @@ async fn a_late_response_of_the_former_leader_closes_no_link_to_the_new_one() {
 
 /// A limit of open files, and the connections to the leader that `docs/limits.md` gives for it.
 const FILE_LIMIT: u64 = 1024;
-const MAX_LINKS: usize = 288;
+const MAX_LINKS: usize = 880;
 
 #[tokio::test(start_paused = true)]
 async fn writes_beyond_the_budget_share_its_links() {
@@ -204,6 +204,43 @@ async fn a_full_budget_delays_replacements_and_refuses_writes_within_their_deadl
     assert_eq!(rig.leader.take_writes().len(), MAX_LINKS);
     rig.set_latency(LATENCY);
     assert_eq!(timeout(clients.timeout, rig.write("")).await, Ok(201));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_frozen_leader_with_all_links_does_not_block_the_next_one() {
+    let rig = Rig::new(MS, FILE_LIMIT);
+    rig.set_latency(60_000 * MS);
+    let began = Instant::now();
+    let to_frozen_leader = join_all((0..MAX_LINKS).map(|_| rig.write("")));
+    let to_new_leader = async {
+        sleep(1500 * MS).await;
+        rig.set_latency(LATENCY);
+        rig.change_leader();
+        rig.write("").await
+    };
+    let (former, new) = tokio::join!(to_frozen_leader, to_new_leader);
+    assert_eq!((former, new), (vec![504; MAX_LINKS], 201));
+    assert!(began.elapsed() < 2000 * MS);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_hands_over_has_time_for_its_responses() {
+    let rig = Rig::new(MS, FILE_LIMIT);
+    rig.set_latency(LATENCY);
+    let to_former_leader = join_all((0..MAX_LINKS).map(|_| rig.write("")));
+    let to_new_leader = async {
+        sleep(LATENCY / 2).await;
+        rig.change_leader();
+        rig.write("").await
+    };
+    let (former, new) = tokio::join!(to_former_leader, to_new_leader);
+    assert_eq!((former, new), (vec![201; MAX_LINKS], 201));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_that_was_never_sent_has_a_known_outcome() {
+    let rig = Rig::with_scheme("https://", 60_000 * MS, FILE_LIMIT);
+    assert_eq!(rig.write("telegraft-timeout: 500\r\n").await, 503);
 }
 
 #[tokio::test(start_paused = true)]

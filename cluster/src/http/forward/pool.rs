@@ -1,6 +1,7 @@
 //! A follower's pool of connections to the leader, within the server's budget of descriptors.
 
 use std::collections::VecDeque;
+use std::future::pending;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -8,15 +9,20 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
+use super::destination::{Destination, Leaders};
 use super::link::Link;
 use crate::env::{DescriptorPermit, Transport};
 use crate::http::descriptor_budget::DescriptorBudget;
 
 /// The most idle links to keep. Each request that is being forwarded has a link too.
 const MAX_IDLE: usize = 256;
-/// How long to keep an idle link. The leader closes it much later. A request that is sent while the
-/// leader closes the connection would be lost.
+/// How long to keep an idle link.
 const MAX_IDLE_TIME: Duration = Duration::from_secs(10);
+/// How long even a crowded leader keeps an idle link. ⚠ The follower must close it first, because a
+/// request that is sent while the leader closes the connection is lost. The margin covers a round
+/// trip and the coarse clock of the leader's sweeps.
+pub(in crate::http) const MIN_LINK_TIMEOUT: Duration =
+    MAX_IDLE_TIME.saturating_add(Duration::from_secs(2));
 /// How long a replacement waits for descriptors. The link that it replaces frees its own earlier.
 const MAX_REPLACEMENT_WAIT: Duration = Duration::from_secs(10);
 
@@ -31,9 +37,8 @@ pub(super) struct LinkPool {
 
 #[derive(Debug, Default)]
 struct Idle {
-    /// The leader's address, according to the newest request.
-    address: String,
-    /// The links to that address. The most recently used one is at the back.
+    leaders: Leaders,
+    /// The links to the current leader. The most recently used one is at the back.
     links: VecDeque<(Instant, Link)>,
 }
 
@@ -57,6 +62,8 @@ pub(super) enum Checkout {
 pub(super) enum ConnectError {
     #[error("it does not accept connections in time")]
     Timeout,
+    #[error("another replica leads now")]
+    Evicted,
     #[error(transparent)]
     Io(#[from] std::io::Error),
     #[error(transparent)]
@@ -78,32 +85,60 @@ impl LinkPool {
         })
     }
 
+    /// Returns the destination of a request to the leader at `address`. Closes the idle links if the
+    /// leader has changed.
+    pub(super) fn follow(&self, address: &str) -> Destination {
+        let mut idle = self.lock();
+        if !idle.leaders.is_current(address) {
+            idle.links.clear();
+        }
+        idle.leaders.follow(address)
+    }
+
+    /// Makes the requests that wait for a former leader give up their links.
+    pub(super) fn evict_former_leaders(&self) {
+        self.lock().leaders.evict_former();
+    }
+
     /// Waits for an idle link, or for the descriptors of a new one. The caller limits the time.
     pub(super) async fn check_out(&self, address: &str) -> Checkout {
-        self.follow(address);
+        let evict = async {
+            self.evict_former_leaders();
+            pending().await
+        };
         tokio::select! {
             biased;
             link = self.next_idle(address) => Checkout::Idle(link),
-            permit = self.next_permit() => Checkout::MayConnect(permit),
+            permit = self.descriptors.admit_link() => Checkout::MayConnect(permit),
+            // This branch is only polled if the request has to wait.
+            never = evict => never,
         }
     }
 
     pub(super) async fn connect(
         &self,
-        address: &str,
+        leader: &Destination,
         permit: DescriptorPermit,
     ) -> Result<Link, ConnectError> {
-        let connecting = self.transport.connect_counted(address.to_owned(), permit);
-        let stream = timeout(self.connect_timeout, connecting)
+        let connecting = self
+            .transport
+            .connect_counted(leader.address().to_owned(), permit);
+        let stream = leader
+            .unless_evicted(timeout(self.connect_timeout, connecting))
             .await
+            .ok_or(ConnectError::Evicted)?
             .map_err(|_| ConnectError::Timeout)??;
         Ok(Link::over(stream).await?)
     }
 
-    /// Keeps a link for later requests, unless it is closed or leads to a former leader.
+    /// Keeps a link for later requests, unless it is closed, leads to a former leader, or new clients
+    /// need its descriptors.
     pub(super) fn check_in(&self, address: &str, link: Link) {
+        if !link.is_reusable() || self.descriptors.yield_link() {
+            return;
+        }
         let mut idle = self.lock();
-        if idle.address != address || !link.is_reusable() {
+        if !idle.leaders.is_current(address) {
             return;
         }
         if idle.links.len() == MAX_IDLE {
@@ -116,18 +151,19 @@ impl LinkPool {
 
     /// Replaces a half-closed link in the background. Otherwise the next request would pay for a
     /// handshake, which may make its client give up too, and so on forever.
-    pub(super) fn replace(self: &Arc<Self>, address: &str) {
+    pub(super) fn replace(self: &Arc<Self>, leader: &Destination) {
         let pool = Arc::clone(self);
-        let address = address.to_owned();
+        let leader = leader.clone();
         tokio::spawn(async move {
-            let Ok(permit) = timeout(MAX_REPLACEMENT_WAIT, pool.next_permit()).await else {
+            let Ok(permit) = timeout(MAX_REPLACEMENT_WAIT, pool.descriptors.admit_link()).await
+            else {
                 return;
             };
-            if !pool.has_room_for(&address) {
+            if !pool.has_room_for(leader.address()) {
                 return;
             }
-            match pool.connect(&address, permit).await {
-                Ok(link) => pool.check_in(&address, link),
+            match pool.connect(&leader, permit).await {
+                Ok(link) => pool.check_in(leader.address(), link),
                 Err(error) => tracing::debug!(%error, "a link to the leader was not replaced"),
             }
         });
@@ -139,23 +175,9 @@ impl LinkPool {
             .close_older_than(idle_timeout.min(MAX_IDLE_TIME));
     }
 
-    /// Closes the idle links if the leader has changed.
-    fn follow(&self, address: &str) {
-        let mut idle = self.lock();
-        if idle.address != address {
-            address.clone_into(&mut idle.address);
-            idle.links.clear();
-        }
-    }
-
     fn has_room_for(&self, address: &str) -> bool {
         let idle = self.lock();
-        idle.address == address && idle.links.len() < MAX_IDLE
-    }
-
-    async fn next_permit(&self) -> DescriptorPermit {
-        let count = self.transport.descriptors_per_connection();
-        self.descriptors.admit_link(count).await
+        idle.leaders.is_current(address) && idle.links.len() < MAX_IDLE
     }
 
     async fn next_idle(&self, address: &str) -> Link {
@@ -172,7 +194,7 @@ impl LinkPool {
 
     fn pop_idle(&self, address: &str) -> Option<Link> {
         let mut idle = self.lock();
-        if idle.address != address {
+        if !idle.leaders.is_current(address) {
             return None;
         }
         idle.close_older_than(MAX_IDLE_TIME);

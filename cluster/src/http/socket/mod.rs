@@ -56,7 +56,7 @@ const MAX_LONG_PAGES: usize = 256;
 /// The most bytes that all sockets may take for long frames. A further socket with such a frame is closed.
 const MAX_LONG_FRAME_BYTES: usize = 256 << 20;
 /// The most sends of all sockets that a follower forwards at once. Each takes a connection to the leader.
-const MAX_FORWARDS: usize = 256;
+pub const MAX_SOCKET_FORWARDS: usize = 256;
 
 /// Shrinks an empty queue, because no budget counts its spare capacity.
 fn trim<T>(queue: &mut VecDeque<T>) {
@@ -95,7 +95,7 @@ impl Sockets {
             pages: Pool::new(MAX_PAGE_BYTES, MAX_PAGE_BYTES_PER_SOCKET),
             long_pages: Semaphore::new((max_connections / 4).clamp(1, MAX_LONG_PAGES)),
             long_frames: Memory::new(MAX_LONG_FRAME_BYTES, "too many sockets send long frames"),
-            forwards: Semaphore::new(MAX_FORWARDS),
+            forwards: Semaphore::new(MAX_SOCKET_FORWARDS),
             subscriptions: Arc::new(Semaphore::new(MAX_SUBSCRIPTIONS)),
         }
     }

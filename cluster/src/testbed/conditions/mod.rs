@@ -27,6 +27,10 @@ pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 /// requests wait.
 pub const MIN_BYTES_PER_S: u64 = 1_000_000;
 
+/// An emulated network takes a timer for each direction of a connection. Each is a file descriptor.
+#[doc(hidden)]
+pub const TIMERS_PER_CONNECTION: u32 = 2;
+
 /// The network and the disk that a replica pretends to have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Conditions {

@@ -10,16 +10,15 @@ use bytes::{Bytes, BytesMut};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex, split};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use super::Network;
-use crate::env::{BoxFuture, DescriptorPermit, Stream, Transport};
+use super::{Network, TIMERS_PER_CONNECTION};
+use crate::env::{BoxFuture, DescriptorPermit, Stream, Transport, guarded};
 use crate::testbed::timer::Timer;
 
 /// The most bytes on the way in one direction. The sender waits if there are more, as it would for a TCP window.
 const MAX_BYTES_IN_FLIGHT: usize = 16 << 20;
-/// How long a response may follow a half-close. This is longer than the deadline of a request.
-const HALF_CLOSED_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest piece that is taken from the sender at once.
 const PIECE_BYTES: usize = 64 << 10;
 
@@ -86,8 +85,7 @@ impl Transport for SlowTransport {
     }
 
     fn descriptors_per_connection(&self) -> u32 {
-        // Each direction has a timer.
-        self.transport.descriptors_per_connection() + 2
+        self.transport.descriptors_per_connection() + TIMERS_PER_CONNECTION
     }
 }
 
@@ -98,11 +96,13 @@ fn slow_down(network: Network, seed: u64, far: Box<dyn Stream>) -> io::Result<Bo
     let (from_far, to_far) = split(far);
     let there = Direction::new(network, seed)?.carry(from_near, to_far);
     let back = Direction::new(network, seed.wrapping_add(1))?.carry(from_far, to_near);
+    let (near_is_open, near_dropped) = oneshot::channel::<()>();
     tokio::spawn(async move {
         // Once this task ends, both sides notice, because their ends are dropped.
         let there = async {
             there.await?;
-            sleep(HALF_CLOSED_TIMEOUT).await;
+            // A response may follow a half-close, as long as somebody can read it.
+            let _ = near_dropped.await;
             Ok(())
         };
         let ended = tokio::select! {
@@ -113,7 +113,7 @@ fn slow_down(network: Network, seed: u64, far: Box<dyn Stream>) -> io::Result<Bo
             tracing::debug!(%error, "a slow connection broke");
         }
     });
-    Ok(Box::new(near))
+    Ok(guarded(near, near_is_open))
 }
 
 /// One direction of a connection.
@@ -249,6 +249,15 @@ mod tests {
         far.read_to_end(&mut Vec::new()).await.expect("it ends");
         far.write_u32(7).await.expect("it is half open");
         assert_eq!(near.read_u32().await.expect("it arrives"), 7);
+    }
+
+    #[tokio::test]
+    async fn a_dropped_connection_closes_although_the_other_side_is_silent() {
+        let (socket, _far) = duplex(PIECE_BYTES);
+        let (is_open, closed) = oneshot::channel::<()>();
+        drop(slow_down(Network::default(), 1, guarded(socket, is_open)));
+        let closing = tokio::time::timeout(Duration::from_secs(5), closed);
+        assert!(closing.await.is_ok());
     }
 
     #[tokio::test]

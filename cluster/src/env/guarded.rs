@@ -1,43 +1,54 @@
-//! Ties a connection to its share of a budget of file descriptors.
+//! Ties a value to the lifetime of a connection, such as its share of a budget of file descriptors.
 
+use std::fmt::Debug;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::Stream;
 
 /// The right to open one connection. Dropping it returns the descriptors to their budget.
 #[derive(Debug)]
 pub struct DescriptorPermit {
-    _permits: Vec<OwnedSemaphorePermit>,
+    _share: Box<dyn Debug + Send + Sync>,
 }
 
 impl DescriptorPermit {
-    pub(crate) fn new(permits: Vec<OwnedSemaphorePermit>) -> Self {
-        DescriptorPermit { _permits: permits }
+    /// Wraps a `share` that returns the descriptors when it is dropped.
+    pub(crate) fn new(share: impl Debug + Send + Sync + 'static) -> Self {
+        DescriptorPermit {
+            _share: Box::new(share),
+        }
     }
 
     /// Keeps the permit until `socket` is closed. ⚠ Attach it to the innermost stream: a TLS
     /// handshake or an emulated delay keeps the socket open after its user has dropped it.
     pub(crate) fn attach(self, socket: impl Stream + 'static) -> Box<dyn Stream> {
-        Box::new(Counted {
-            socket,
-            _permit: self,
-        })
+        guarded(socket, self)
     }
 }
 
-/// A socket and its permit. The fields are dropped in this order.
-#[derive(Debug)]
-struct Counted<S> {
-    socket: S,
-    _permit: DescriptorPermit,
+/// Returns a stream that drops `guard` right after `socket`.
+pub(crate) fn guarded(
+    socket: impl Stream + 'static,
+    guard: impl Debug + Send + Unpin + 'static,
+) -> Box<dyn Stream> {
+    Box::new(Guarded {
+        socket,
+        _guard: guard,
+    })
 }
 
-impl<S: Stream> AsyncRead for Counted<S> {
+/// The fields are dropped in this order.
+#[derive(Debug)]
+struct Guarded<S, G> {
+    socket: S,
+    _guard: G,
+}
+
+impl<S: Stream, G: Unpin> AsyncRead for Guarded<S, G> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -47,7 +58,7 @@ impl<S: Stream> AsyncRead for Counted<S> {
     }
 }
 
-impl<S: Stream> AsyncWrite for Counted<S> {
+impl<S: Stream, G: Unpin> AsyncWrite for Guarded<S, G> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
