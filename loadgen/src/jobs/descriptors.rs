@@ -1,5 +1,7 @@
 //! Checks the limit of open files before a load.
 
+pub(super) mod forwarding;
+
 use telegraft_cluster::descriptors;
 pub(super) use telegraft_cluster::descriptors::SERVER_RESERVE;
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::TcpStream;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -14,7 +15,8 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 use super::replica::{Replica, SHORT_SEGMENTS};
 use super::site::Site;
 use crate::chat::{Chat, http, post};
-use crate::harness::{TIMEOUT, until};
+use crate::harness::{BINARY, TIMEOUT, until};
+use crate::runs::Running;
 
 const FILE_LIMIT: usize = 192;
 /// The log keeps up to this many segments open for reads, so clients must leave room for them.
@@ -109,6 +111,22 @@ async fn survives_a_flood(delay: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_leave_the_log_its_descriptors() {
     survives_a_flood("--sync-time=70ms").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bench_refuses_more_clients_than_the_followers_can_forward_for() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let out = directory.path().join("out");
+    let bench =
+        "bench send-only --replicas 3 --clients 480 --targets round-robin --rtt 300ms --out";
+    let mut command = Command::new("sh");
+    command.args(["-c", "ulimit -n 1024 && exec \"$@\"", "sh", BINARY]);
+    command.args(bench.split(' ')).arg(&out);
+    let output = Running::start(&mut command).ended().await.exits_with(1);
+    for part in ["limit of 1024 open files", "at most 219 clients"] {
+        assert!(output.stderr.contains(part), "{}", output.stderr);
+    }
+    assert!(!out.exists(), "no results");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,9 +6,10 @@ use telegraft_cluster::say;
 use telegraft_formats::places::Places;
 use telegraft_formats::suite::{RunSettings, SuiteError};
 use telegraft_formats::systems::Promise;
-use telegraft_formats::workload::{Arrival, Tls, Workload};
+use telegraft_formats::workload::{Tls, Workload};
 
 use super::Job;
+use crate::jobs::descriptors::forwarding::{self, may_write};
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobError, recordings};
@@ -62,16 +63,6 @@ pub(super) fn warn_of_shortened_faults(runs: &[PlannedRun]) {
     }
 }
 
-fn may_write(workload: &Workload) -> bool {
-    matches!(workload.arrival, Arrival::Trace { .. })
-        || workload.kinds().iter().any(|kind| kind.is_write())
-        || workload
-            .operations
-            .sequence
-            .iter()
-            .any(|kind| kind.is_write())
-}
-
 /// Checks the recording, the hosts and the limit of open files for all `runs`.
 pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     let workloads = runs.iter().map(|run| &run.settings.workload);
@@ -84,6 +75,9 @@ pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobErr
         let file_limit_check =
             descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
         file_limit_check.map_err(JobError::in_run(id))?;
+        if job.hosts.is_none() {
+            forwarding::check(settings).map_err(JobError::in_run(id))?;
+        }
     }
     if job.record.is_some() && runs.len() != 1 {
         return Err(JobError::Record { runs: runs.len() });

@@ -336,6 +336,10 @@ impl SearchConfiguration {
         };
         suite.replicas = vec![replicas.max(1)];
         let probe = PlannedRun::single(&suite.name, &suite, job.system, replicas);
+        if cluster.is_none() && job.hosts.is_none() {
+            descriptors::forwarding::check(&probe.settings)
+                .map_err(JobError::in_run(&suite.name))?;
+        }
         let links = PeerLinks::proxied_if(probe.needs_proxies(), Links::Direct);
         let checking =
             system_files::check(job.system, replicas, links, &job.binary, stop, job.quiet);

@@ -61,7 +61,7 @@ impl Cluster {
         }
     }
 
-    fn is_fresh(&self) -> bool {
+    pub(super) fn is_fresh(&self) -> bool {
         matches!(self.origin, Origin::Fresh { .. })
     }
 }

@@ -127,6 +127,10 @@ impl Run {
                     !round_trip.is_zero(),
                 ));
             }
+            if self.cluster.is_fresh() {
+                max_connections =
+                    descriptors::forwarding::max_clients(self.settings(), max_connections);
+            }
             let client_numbers =
                 (workload.connections()..).filter(|number| shard.has(*number as u64));
             let client_numbers = client_numbers

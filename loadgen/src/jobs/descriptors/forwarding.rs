@@ -1,0 +1,187 @@
+//! Checks that the replicas have the file descriptors to forward a load's writes.
+//!
+//! A follower that lacks them refuses writes, and its clients move to other replicas. The run would
+//! then measure another load than it names.
+
+use telegraft_cluster::descriptors::{self, Budget};
+use telegraft_cluster::http::MAX_SOCKET_FORWARDS;
+use telegraft_cluster::testbed::conditions::{Network, TIMERS_PER_CONNECTION};
+use telegraft_formats::suite::RunSettings;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::{Arrival, Targets, Workload};
+
+/// The connections to a replica for scrapes and status requests.
+const MONITOR_CONNECTIONS: usize = 4;
+
+/// Refuses a fixed number of clients whose writes the replicas on this machine cannot all forward.
+///
+/// # Errors
+/// The limit of open files, and what to change.
+pub(in crate::jobs) fn check(settings: &RunSettings) -> Result<(), String> {
+    let Some(clients) = settings.workload.fixed_connections() else {
+        return Ok(());
+    };
+    let limit = descriptors::raise();
+    let advice = match max_clients(settings, clients) {
+        fitting if fitting == clients => return Ok(()),
+        0 => String::new(),
+        fitting => format!(", or use at most {fitting} clients (--clients)"),
+    };
+    Err(format!(
+        "with a limit of {limit} open files, the followers cannot forward the writes of {clients} clients at once. Raise the hard limit (ulimit -Hn){advice}"
+    ))
+}
+
+/// Returns for how many of the `wanted` clients the replicas on this machine can forward writes.
+pub(in crate::jobs) fn max_clients(settings: &RunSettings, wanted: usize) -> usize {
+    match Load::of(settings) {
+        Some(load) => load.max_clients(descriptors::raise(), wanted),
+        None => wanted,
+    }
+}
+
+pub(in crate::jobs) fn may_write(workload: &Workload) -> bool {
+    matches!(workload.arrival, Arrival::Trace { .. })
+        || workload.kinds().iter().any(|kind| kind.is_write())
+        || workload
+            .operations
+            .sequence
+            .iter()
+            .any(|kind| kind.is_write())
+}
+
+/// How the clients reach the followers.
+#[derive(Clone, Copy, Debug)]
+enum Spread {
+    /// All clients use one follower.
+    OneFollower,
+    /// Each replica has the same number of clients.
+    Even,
+    /// Each client uses all replicas in turn. So all clients may meet at any one of them.
+    RoundRobin,
+}
+
+/// A load that followers forward. Each of its clients may have a write in flight.
+#[derive(Clone, Copy, Debug)]
+struct Load {
+    replicas: usize,
+    spread: Spread,
+    listeners: usize,
+    shares_sockets: bool,
+    has_emulated_network: bool,
+}
+
+impl Load {
+    /// Returns none if no follower of Telegraft gets a write.
+    fn of(settings: &RunSettings) -> Option<Load> {
+        let workload = &settings.workload;
+        let has_socket = settings.system.promises().has(Promise::Socket);
+        if !has_socket || settings.replicas < 2 || !may_write(workload) {
+            return None;
+        }
+        let places = settings.places();
+        let enters_at_leader = places.as_ref().and_then(|places| {
+            let (entry, _client_rtt) = places.entry(workload.targets)?;
+            Some(entry == places.leader())
+        });
+        let spread = match (workload.targets, enters_at_leader) {
+            (Targets::Leader, _) | (_, Some(true)) => return None,
+            (_, Some(false)) => Spread::OneFollower,
+            (Targets::Any, None) => Spread::Even,
+            (Targets::RoundRobin, None) => Spread::RoundRobin,
+        };
+        let has_distant_sites = places.is_some_and(|places| !places.longest_round_trip().is_zero());
+        Some(Load {
+            replicas: settings.replicas,
+            spread,
+            listeners: workload.listeners(),
+            shares_sockets: workload.open_files(has_socket) == workload.listeners(),
+            has_emulated_network: has_distant_sites
+                || settings.conditions.cluster.network != Network::default(),
+        })
+    }
+
+    fn max_clients(&self, file_limit: u64, wanted: usize) -> usize {
+        let timers = if self.has_emulated_network {
+            TIMERS_PER_CONNECTION
+        } else {
+            0
+        };
+        // No limit of open files raises the bound on connections, so it is no subject of this check.
+        let budget = Budget::new(file_limit, usize::MAX, 1 + timers).with_peers(self.replicas - 1);
+        let fitting = (1..=wanted)
+            .rev()
+            .find(|clients| self.fits(&budget, *clients));
+        fitting.unwrap_or(0)
+    }
+
+    fn fits(&self, budget: &Budget, clients: usize) -> bool {
+        let followers = self.replicas - 1;
+        let even_share = clients.div_ceil(self.replicas);
+        let (at_leader, at_follower, busy_followers) = match self.spread {
+            Spread::OneFollower => (0, clients, 1),
+            Spread::Even => (even_share, even_share, followers),
+            Spread::RoundRobin => (clients, clients, followers),
+        };
+        let links = if self.shares_sockets {
+            at_follower.min(MAX_SOCKET_FORWARDS)
+        } else {
+            at_follower
+        };
+        links <= budget.max_links(self.connections(at_follower))
+            && links * busy_followers <= budget.max_accepted_links(self.connections(at_leader))
+    }
+
+    /// Returns the connections of a replica with this many clients. Shared sockets count as none.
+    fn connections(&self, clients: usize) -> usize {
+        let own = if self.shares_sockets { 0 } else { clients };
+        own + self.listeners + MONITOR_CONNECTIONS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DISTANT: Load = Load {
+        replicas: 3,
+        spread: Spread::Even,
+        listeners: 0,
+        shares_sockets: false,
+        has_emulated_network: true,
+    };
+
+    #[test]
+    fn each_client_of_a_distant_follower_takes_four_descriptors() {
+        // The budget is 896. Without the last places and the monitors, 876 are left.
+        for (spread, shares) in [
+            (Spread::OneFollower, 1),
+            (Spread::RoundRobin, 1),
+            (Spread::Even, 3),
+        ] {
+            let load = Load { spread, ..DISTANT };
+            assert_eq!(load.max_clients(1024, 10_000), 876 / 4 * shares);
+            assert_eq!(load.max_clients(65_536, 10_000), 10_000);
+        }
+    }
+
+    #[test]
+    fn the_leader_must_accept_the_links_of_all_followers() {
+        let load = Load {
+            has_emulated_network: false,
+            ..DISTANT
+        };
+        // It accepts 832 connections, and 812 are left for three equal shares.
+        assert_eq!(load.max_clients(1024, 10_000), 812 / 3 * 3);
+    }
+
+    #[test]
+    fn shared_sockets_need_a_bounded_number_of_links() {
+        let load = Load {
+            shares_sockets: true,
+            ..DISTANT
+        };
+        assert_eq!(load.max_clients(1024, 10_000), 10_000);
+        assert!(load.max_clients(768, 10_000) < 3 * MAX_SOCKET_FORWARDS);
+    }
+}
