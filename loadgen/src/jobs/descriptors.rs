@@ -1,6 +1,7 @@
 //! Checks the limit of open files before a load.
 
 pub(super) mod forwarding;
+mod writes_in_flight;
 
 use telegraft_cluster::descriptors;
 pub(super) use telegraft_cluster::descriptors::SERVER_RESERVE;

@@ -15,7 +15,7 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 use super::replica::{Replica, SHORT_SEGMENTS};
 use super::site::Site;
 use crate::chat::{Chat, http, post};
-use crate::harness::{BINARY, TIMEOUT, until};
+use crate::harness::{BINARY, TIMEOUT, slot, until};
 use crate::runs::Running;
 
 const FILE_LIMIT: usize = 192;
@@ -127,6 +127,24 @@ async fn bench_refuses_more_clients_than_the_followers_can_forward_for() {
         assert!(output.stderr.contains(part), "{}", output.stderr);
     }
     assert!(!out.exists(), "no results");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bench_accepts_many_clients_that_seldom_wait_for_a_write() {
+    for load in ["read-heavy --reads 99%", "send-only --rate 300"] {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let bench = format!(
+            "bench {load} --replicas 3 --clients 300 --targets round-robin --rtt 10ms \
+             --warmup 100ms --duration 300ms --out out"
+        );
+        let _slot = slot().await;
+        let mut command = Command::new("sh");
+        command.args(["-c", "ulimit -n 1024 && exec \"$@\"", "sh", BINARY]);
+        command.args(bench.split(' ')).current_dir(&directory);
+        let output = Running::start(&mut command).ended().await;
+        let has_run = directory.path().join("out/runs.csv").exists();
+        assert!(has_run, "{load}: {}", output.stderr);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,6 +10,8 @@ use telegraft_formats::suite::RunSettings;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Arrival, Targets, Workload};
 
+use super::writes_in_flight::WritesInFlight;
+
 /// The connections to a replica for scrapes and status requests.
 const MONITOR_CONNECTIONS: usize = 4;
 
@@ -61,11 +63,12 @@ enum Spread {
     RoundRobin,
 }
 
-/// A load that followers forward. Each of its clients may have a write in flight.
+/// A load that followers forward.
 #[derive(Clone, Copy, Debug)]
 struct Load {
     replicas: usize,
     spread: Spread,
+    writes: WritesInFlight,
     listeners: usize,
     shares_sockets: bool,
     has_emulated_network: bool,
@@ -94,6 +97,7 @@ impl Load {
         Some(Load {
             replicas: settings.replicas,
             spread,
+            writes: WritesInFlight::of(settings),
             listeners: workload.listeners(),
             shares_sockets: workload.open_files(has_socket) == workload.listeners(),
             has_emulated_network: has_distant_sites
@@ -123,10 +127,11 @@ impl Load {
             Spread::Even => (even_share, even_share, followers),
             Spread::RoundRobin => (clients, clients, followers),
         };
+        let writes = self.writes.among(at_follower);
         let links = if self.shares_sockets {
-            at_follower.min(MAX_SOCKET_FORWARDS)
+            writes.min(MAX_SOCKET_FORWARDS)
         } else {
-            at_follower
+            writes
         };
         links <= budget.max_links(self.connections(at_follower))
             && links * busy_followers <= budget.max_accepted_links(self.connections(at_leader))
@@ -146,6 +151,7 @@ mod tests {
     const DISTANT: Load = Load {
         replicas: 3,
         spread: Spread::Even,
+        writes: WritesInFlight::ALL,
         listeners: 0,
         shares_sockets: false,
         has_emulated_network: true,

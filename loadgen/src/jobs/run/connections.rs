@@ -127,7 +127,7 @@ impl Run {
                     !round_trip.is_zero(),
                 ));
             }
-            if self.cluster.is_fresh() {
+            if self.cluster.is_fresh() && self.cluster.hosts().is_empty() {
                 max_connections =
                     descriptors::forwarding::max_clients(self.settings(), max_connections);
             }
