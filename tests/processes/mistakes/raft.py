@@ -34,7 +34,7 @@ class Replica:
         # An entry has its term, and a message unless it stands for a read or an election.
         self.log: list[Json] = [{"term": 0}]
         self.applied, self.asked = 0, 0.0
-        self.leader, self.announced = "", 0
+        self.followed, self.announced = "", 0
         self.rooms: dict[int, list[Json]] = {}
         self.waiting: dict[int, asyncio.Future[Answer]] = {}
         self.links: dict[str, asyncio.StreamWriter] = {}
@@ -111,7 +111,7 @@ class Replica:
     def receive(self, message: Json) -> None:
         peer, kind = message["from"], message["kind"]
         if kind == "alive":
-            if peer == self.leader:
+            if peer == self.followed:
                 self.reset_timer()
             return
         if message["term"] > self.term:
@@ -161,7 +161,7 @@ class Replica:
 
     def append(self, leader: str, message: Json) -> None:
         self.follow()
-        self.leader = leader
+        self.followed = leader
         self.reset_timer()
         (before, term), entries = message["before"], message["entries"]
         if before >= len(self.log) or (self.log[before]["term"] != term and "skips-the-log-check" not in MISTAKES):
