@@ -7,7 +7,9 @@ use std::process::Command;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
-use telegraft_formats::results::{ElectionRow, LatencyUs, ResultDir, RunRow, SCHEMA_VERSION};
+use telegraft_formats::results::{
+    ElectionRow, EventRow, LatencyUs, ResultDir, RunRow, SCHEMA_VERSION,
+};
 use tempfile::TempDir;
 
 use crate::harness::BINARY;
@@ -96,6 +98,17 @@ fn run(kind: Kind, curve: &Curve, nth: usize, trial: u32, scale: f64) -> RunRow 
     }
 }
 
+fn leader_kill(run: &RunRow) -> EventRow {
+    EventRow {
+        schema_version: SCHEMA_VERSION,
+        run_id: run.run_id.clone(),
+        at_s: 0.1,
+        event: "kill".into(),
+        replica: 1,
+        detail: "leader".to_owned(),
+    }
+}
+
 fn election(run: &RunRow, ms: f64) -> ElectionRow {
     ElectionRow {
         schema_version: SCHEMA_VERSION,
@@ -148,6 +161,11 @@ fn draw(kind: Kind, seed: u64, path: &Path) -> [Curve; 2] {
                         response_p50_us: LatencyUs::Known((200_000.0 * scale) as u64),
                         ..send.clone()
                     });
+                }
+                if kind == Kind::Faults {
+                    results
+                        .append_events(&[leader_kill(&send)])
+                        .expect("the event can be written");
                 }
                 rows.insert(0, send);
                 results.append_run(&rows).expect("the run can be written");
