@@ -1,6 +1,6 @@
 //! A message is acknowledged to a client only once it is on a majority of the disks.
 //!
-//! Source: README, guarantees to clients; faults.md, rows 4 and 10.
+//! Source: faults.md, introduction and rows 4 and 10.
 
 use telegraft_cluster::chat::Outcome;
 use telegraft_cluster::raft::NodeId;

@@ -1,7 +1,7 @@
 //! The answer to a write agrees with the log: an acknowledged message has the room, seq, index and
 //! term in its answer, and a write with a key has an outcome that the log has for this key.
 //!
-//! Source: README, guarantees to clients; faults.md, row 2.
+//! Source: http.md, Writes; faults.md, row 2.
 
 use telegraft_cluster::chat::Outcome;
 use telegraft_cluster::raft::NodeId;

@@ -1,6 +1,6 @@
 //! A message is in its room at most once, and exactly once if it was acknowledged.
 //!
-//! Source: README, guarantees to clients; faults.md, rows 2 to 4.
+//! Source: http.md, Retries and idempotency; faults.md, rows 2 to 4.
 
 use std::collections::HashMap;
 

@@ -1,7 +1,7 @@
 //! A write that was refused as not proposed is in no log. A write with several tries is in the log
 //! at most as often as tries may have been proposed.
 //!
-//! Source: README, guarantees to clients (503); faults.md, row 3.
+//! Source: http.md, Errors (503); faults.md, row 3.
 
 use std::collections::HashMap;
 

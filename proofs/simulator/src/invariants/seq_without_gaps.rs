@@ -1,7 +1,7 @@
 //! The messages of a page have consecutive seqs, beginning after the requested one, and there are
 //! at most as many as requested.
 //!
-//! Source: README, rooms' pages.
+//! Source: http.md, sending and reading a room's messages.
 
 use telegraft_cluster::raft::NodeId;
 
