@@ -4,9 +4,11 @@
 //! each trial, and drift does not. So with enough trials, a t-test across them replaces the load
 //! generator's verdicts on single runs. With fewer, a change must exceed the drift of `null`.
 
+use telegraft_formats::results::Steadiness;
+
 use super::group::Group;
-use crate::input::ends::Ends;
-use crate::input::run::{Run, Steadiness, known_us};
+use crate::input::quarters::RunQuarters;
+use crate::input::run::{Run, known_us};
 use crate::stats::{ALPHA, MIN_TRIALS, Sample};
 
 /// The longest period in which a replica with a CPU limit uses up its quota.
@@ -56,19 +58,19 @@ pub(crate) fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     runs
 }
 
-/// Whether the ends of one trial differ by more than the machine's drift. Without the ends, and
+/// Whether the quarters of one trial differ by more than the machine's drift. Without them, and
 /// in a long trial, whose last seconds a quarter would hide, the load generator's verdict stands.
 fn exceeds_drift(group: &Group<'_>, run: &Run) -> bool {
-    let Some(ends) = run.ends.filter(|_| !run.is_long()) else {
+    let Some(quarters) = run.quarters.filter(|_| !run.is_long()) else {
         return true;
     };
     let drift = machine_drift(run.config().duration_s.round());
     quantities(group)
-        .any(|quantity| factor(quantity.ratio(ends)) > quantity.min_factor().max(drift))
+        .any(|quantity| factor(quantity.ratio(quarters)) > quantity.min_factor().max(drift))
 }
 
-/// Returns the factor between a trial's ends that a shared machine's drift alone seldom reaches.
-/// Longer ends even out more of it. `docs/measuring.md` has the measurements on `null`.
+/// Returns the factor between a trial's quarters that a shared machine's drift alone seldom reaches.
+/// Longer quarters even out more of it. `docs/measuring.md` has the measurements on `null`.
 fn machine_drift(duration_s: f64) -> f64 {
     if duration_s < 10.0 { 1.8 } else { 1.5 }
 }
@@ -89,7 +91,8 @@ fn factor(ratio: f64) -> f64 {
 /// Whether a steady state is expected, and enough trials have the data for a test.
 fn is_tested_across_trials(group: &Group<'_>) -> bool {
     let is_judged = |run: &&Run| run.steadiness() != Steadiness::NotJudged;
-    group.valid_runs.iter().any(is_judged) && group.per_trial(|run| run.ends).len() >= MIN_TRIALS
+    group.valid_runs.iter().any(is_judged)
+        && group.per_trial(|run| run.quarters).len() >= MIN_TRIALS
 }
 
 impl Quantity {
@@ -101,8 +104,8 @@ impl Quantity {
         }
     }
 
-    fn ratio(self, ends: Ends) -> f64 {
-        let [first, last] = [ends.first, ends.last].map(|quarter| match self {
+    fn ratio(self, quarters: RunQuarters) -> f64 {
+        let [first, last] = [quarters.first, quarters.last].map(|quarter| match self {
             Quantity::Throughput => quarter.ok,
             Quantity::ResponseTime => quarter.mean_p50_us(),
         });
@@ -113,7 +116,7 @@ impl Quantity {
 
 impl<'c, 'a> Ramp<'c, 'a> {
     fn measure(group: &'c Group<'a>, quantity: Quantity) -> Option<Self> {
-        let ratios = group.per_trial(|run| Some(quantity.ratio(run.ends?)));
+        let ratios = group.per_trial(|run| Some(quantity.ratio(run.quarters?)));
         let sample = Sample::geometric_mean(&ratios)?;
         Some(Ramp {
             group,
@@ -139,8 +142,10 @@ fn exceeds_one_wave(group: &Group<'_>) -> bool {
     let mut difference = 0.0_f64;
     let mut waves = 0.0;
     for run in &group.valid_runs {
-        let Some(ends) = run.ends else { continue };
-        difference += ends.last.ok - ends.first.ok;
+        let Some(quarters) = run.quarters else {
+            continue;
+        };
+        difference += quarters.last.ok - quarters.first.ok;
         let in_flight = if group.is_open() {
             // Little's law.
             let service_s = known_us(run.line().service_p50_us).unwrap_or(0) as f64 / 1e6;

@@ -4,10 +4,10 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `op.rs`, `counter.rs`, `cluster.rs`, `timeline.rs`, `ends.rs` | what is kept of the large files |
+//! | `op.rs`, `counter.rs`, `cluster.rs`, `timeline.rs`, `quarters.rs` | what is kept of the large files |
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
-//! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
+//! | `run.rs`, `run/`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
 //! | `load_shape.rs` | a run's rates of bytes and of deliveries |
 //! | `faults.rs`, `old_faults.rs`, `phases.rs` | a run's faults and their outages, also in old results, and the phases between them |
@@ -19,7 +19,7 @@
 //! | `failures.rs` | the attempts that left no results |
 //! | `read.rs` | reading one directory |
 //! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
-//! | `shards.rs`, `goals.rs` | merging shards, and checking SLOs |
+//! | `shards.rs`, `slo.rs` | merging shards, and checking SLOs |
 //! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
 //! | `subject.rs` | which system the findings are about, and its results alone |
 //! | `gather.rs` | reading all directories |
@@ -30,7 +30,6 @@ pub(crate) mod counter;
 pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
-pub(crate) mod ends;
 pub(crate) mod faults;
 pub(crate) mod hosts;
 mod leaders;
@@ -40,6 +39,7 @@ pub(crate) mod machine_and_build;
 pub(crate) mod op;
 pub(crate) mod phases;
 pub(crate) mod positions;
+pub(crate) mod quarters;
 pub(crate) mod resources;
 pub(crate) mod run;
 pub(crate) mod shards;
@@ -53,7 +53,7 @@ mod drawn_runs;
 mod failures;
 mod fault_schedule;
 mod gather;
-pub(crate) mod goals;
 mod old_faults;
 mod read;
+pub(crate) mod slo;
 mod subject;

@@ -17,9 +17,9 @@
 use telegraft_formats::results::{EventKind, EventRow, FaultRow, LAST_WRITE, Measurement};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 
-use super::ends::Ends;
 use super::faults::{FaultPlan, RunFault};
 use super::positions::{RETURNS, is_among, time_ms};
+use super::quarters::RunQuarters;
 use super::run::{Run, hits_leader, missed};
 
 const IN_FLIGHT_MS: f64 = FaultRow::IN_FLIGHT_MS as f64;
@@ -162,7 +162,7 @@ fn is_lifted_during_outage(run: &Run, event: &EventRow, outage_ms: f64) -> bool 
 /// Whether clients waited, and only sends that were in flight succeeded after a fault. At a low
 /// rate, the outage begins only with the next send, so its length does not show this.
 fn has_no_send_after(run: &Run, fault_s: f64, outage_ms: f64) -> bool {
-    let Some(last_send_s) = run.ends.and_then(Ends::last_send_s) else {
+    let Some(last_send_s) = run.quarters.and_then(RunQuarters::last_send_s) else {
         return false;
     };
     let silence_ms = (run.config().duration_s - last_send_s) * 1e3;

@@ -8,16 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
-    RunVerdict, SERVICE_SUFFIX, SloResult, Word,
+    RunVerdict, SERVICE_SUFFIX, SloResult, Steadiness, Word,
 };
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::input::counter::Successes;
 use crate::input::data::Data;
-use crate::input::ends::Ends;
-use crate::input::goals::pooled_slo_misses;
 use crate::input::op::{ALL, Op};
+use crate::input::quarters::RunQuarters;
 use crate::input::run::{self, Run, Shards, StartSkew, missed, non_default_values};
+use crate::input::slo::pooled_slo_misses;
 use crate::input::timeline::Timeline;
 use crate::lists::{distinct, grouped_by};
 
@@ -261,7 +261,10 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         // The seconds of different generators do not begin together.
         successes: Successes::default(),
         timeline: timelines.map(Timeline::sum),
-        ends: runs.iter().filter_map(|run| run.ends).reduce(Ends::merged),
+        quarters: runs
+            .iter()
+            .filter_map(|run| run.quarters)
+            .reduce(RunQuarters::merged),
         stages: first_non_empty(runs, |run| &run.stages),
         refusals: first_non_empty(runs, |run| &run.refusals),
         events: first_non_empty(runs, |run| &run.events),
@@ -280,6 +283,11 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
             *line = merged_row(&rows, &run, window_s)?;
             for other in &runs[1..] {
                 line.measures.add_shard(&other.config().measures);
+            }
+            // A shard of an earlier version has its steadiness only as a text.
+            if Steadiness::from_measures(&line.measures).is_some() {
+                let worst = runs.iter().map(Run::steadiness).max()?;
+                worst.record_in(&mut line.measures);
             }
             Some(line)
         })

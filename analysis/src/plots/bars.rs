@@ -114,10 +114,10 @@ fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {
         canvas.draw_rect(top_left, bottom_right, line(paint, 1.3));
     }
     if let Some((low, high)) = estimate.interval {
-        let ink = line(Role::Ink.into(), 1.3);
-        canvas.path(&[(x(low), y), (x(high), y)], ink);
+        let style = line(Role::Ink.into(), 1.3);
+        canvas.path(&[(x(low), y), (x(high), y)], style);
         for end in [low, high].into_iter().filter(|end| panel.x.contains(*end)) {
-            canvas.path(&[(x(end), y - 4.0), (x(end), y + 4.0)], ink);
+            canvas.path(&[(x(end), y - 4.0), (x(end), y + 4.0)], style);
         }
     }
     canvas.text((WIDTH - 2.0, y), &three_digits(estimate.value), Anchor::End);

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use super::drawing::{self, Anchor, Drawing, Element, Ink, Label, Position, TENTHS};
+use super::drawing::{self, Anchor, Drawing, Element, Label, Position, ShapeStyle, TENTHS};
 use super::style::{Marker, Paint, Role};
 use super::text::{FONT_SIZE, FontStyle, LINE_HEIGHT, float};
 
@@ -30,8 +30,8 @@ fn length_in_tenths(pixels: f64) -> u32 {
 }
 
 /// Returns the style of a line with a width of `width` pixels.
-pub(super) fn line(paint: Paint, width: f64) -> Ink {
-    Ink::Stroke(paint, length_in_tenths(width))
+pub(super) fn line(paint: Paint, width: f64) -> ShapeStyle {
+    ShapeStyle::Stroke(paint, length_in_tenths(width))
 }
 
 impl Canvas {
@@ -64,8 +64,10 @@ impl Canvas {
         path
     }
 
-    fn draw(&self, shape: drawing::Shape, ink: Ink) {
-        self.elements.borrow_mut().push(Element::Shape(shape, ink));
+    fn draw(&self, shape: drawing::Shape, style: ShapeStyle) {
+        self.elements
+            .borrow_mut()
+            .push(Element::Shape(shape, style));
     }
 
     /// Draws text that is vertically centred at `at`.
@@ -111,22 +113,22 @@ impl Canvas {
         }));
     }
 
-    pub(super) fn path(&self, points: &[(f64, f64)], ink: Ink) {
+    pub(super) fn path(&self, points: &[(f64, f64)], style: ShapeStyle) {
         if points.len() > 1 {
-            self.draw(drawing::Shape::Path(self.positions(points)), ink);
+            self.draw(drawing::Shape::Path(self.positions(points)), style);
         }
     }
 
     /// Fills the rectangle between two corners.
     pub(super) fn rect(&self, one: (f64, f64), other: (f64, f64), paint: Paint) {
-        self.draw_rect(one, other, Ink::Fill(paint));
+        self.draw_rect(one, other, ShapeStyle::Fill(paint));
     }
 
     /// Draws the rectangle between two corners, usually as an outline.
-    pub(super) fn draw_rect(&self, (x1, y1): (f64, f64), (x2, y2): (f64, f64), ink: Ink) {
+    pub(super) fn draw_rect(&self, (x1, y1): (f64, f64), (x2, y2): (f64, f64), style: ShapeStyle) {
         let top_left = self.position((x1.min(x2), y1.min(y2)));
         let bottom_right = self.position((x1.max(x2), y1.max(y2)));
-        self.draw(drawing::Shape::Rect(top_left, bottom_right), ink);
+        self.draw(drawing::Shape::Rect(top_left, bottom_right), style);
     }
 
     /// Draws a filled marker with a radius of about `size` pixels.
@@ -151,7 +153,7 @@ impl Canvas {
     ) {
         let (x, y) = at;
         let paint = paint.solid();
-        let fill = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
+        let fill = ShapeStyle::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
             Marker::Circle => {
                 let circle = drawing::Shape::Circle(self.position(at), length_in_tenths(size));

@@ -40,7 +40,7 @@ pub(super) enum Anchor {
 /// A drawn element.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Element {
-    Shape(Shape, Ink),
+    Shape(Shape, ShapeStyle),
     Text(Label),
     /// An invisible rectangle between two corners, and the text of its tooltip.
     Tooltip(Position, Position, String),
@@ -57,7 +57,7 @@ pub(super) enum Shape {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Ink {
+pub(super) enum ShapeStyle {
     Fill(Paint),
     /// A line with its width.
     Stroke(Paint, u32),

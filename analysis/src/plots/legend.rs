@@ -181,12 +181,12 @@ impl Legend {
                     canvas.draw_rect(top_left, bottom_right, line(outline, 1.3));
                 }
                 Symbol::Whisker => {
-                    let ink = line(Role::Axis.into(), 1.6);
+                    let style = line(Role::Axis.into(), 1.6);
                     let top = y - 7.0;
                     let bottom = y + 7.0;
-                    canvas.path(&[(middle_x, top), (middle_x, bottom)], ink);
+                    canvas.path(&[(middle_x, top), (middle_x, bottom)], style);
                     for end in [top, bottom] {
-                        canvas.path(&[(left, end), (right, end)], ink);
+                        canvas.path(&[(left, end), (right, end)], style);
                     }
                 }
                 Symbol::None => {}

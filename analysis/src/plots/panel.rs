@@ -1,7 +1,7 @@
 //! A panel with two axes, grid lines and curves.
 
 use super::canvas::{Canvas, WIDTH, line, tenths};
-use super::drawing::{Anchor, Ink, TENTHS};
+use super::drawing::{Anchor, ShapeStyle, TENTHS};
 use super::scale::{Scale, Tick};
 use super::style::{Marker, Paint, Role, SeriesStyle};
 use super::text::{FONT_SIZE, FontStyle, fit, float, labelled, three_digits, width};
@@ -56,7 +56,7 @@ fn max_label_width<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
 }
 
 /// Returns the style of a tick's grid line.
-fn grid_style(tick: &Tick) -> Ink {
+fn grid_style(tick: &Tick) -> ShapeStyle {
     match tick.label {
         Some(_) => line(Role::Grid.into(), 1.0),
         None => line(Paint::from(Role::Grid).faint(0.55), 0.8),

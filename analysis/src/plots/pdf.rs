@@ -12,7 +12,9 @@ use font::{Font, TextLayout};
 use pdf_writer::types::LineJoinStyle;
 use pdf_writer::{Content, Finish as _, Pdf, Rect, Ref, Str, TextStr};
 
-use super::drawing::{Drawing, Element, Ink, Label, POINTS_PER_PIXEL, Position, Shape, TENTHS};
+use super::drawing::{
+    Drawing, Element, Label, POINTS_PER_PIXEL, Position, Shape, ShapeStyle, TENTHS,
+};
 use super::style::{Paint, Role};
 use super::text;
 
@@ -73,7 +75,7 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
         .set_line_join(LineJoinStyle::RoundJoin);
     for element in &drawing.elements {
         match element {
-            Element::Shape(shape, ink) => page.shape(shape, *ink),
+            Element::Shape(shape, style) => page.shape(shape, *style),
             Element::Text(text) => page.text(text),
             Element::Tooltip(..) => {}
         }
@@ -125,12 +127,12 @@ impl Page {
         )
     }
 
-    fn shape(&mut self, shape: &Shape, ink: Ink) {
-        let (Ink::Fill(paint) | Ink::Stroke(paint, _)) = ink;
+    fn shape(&mut self, shape: &Shape, style: ShapeStyle) {
+        let (ShapeStyle::Fill(paint) | ShapeStyle::Stroke(paint, _)) = style;
         let [red, green, blue] = rgb(paint);
-        match ink {
-            Ink::Fill(_) => self.content.set_fill_rgb(red, green, blue),
-            Ink::Stroke(_, width) => {
+        match style {
+            ShapeStyle::Fill(_) => self.content.set_fill_rgb(red, green, blue),
+            ShapeStyle::Stroke(_, width) => {
                 let dashes = paint.dashes().iter().map(|length| f32::from(*length));
                 self.content
                     .set_stroke_rgb(red, green, blue)
@@ -151,9 +153,9 @@ impl Page {
             }
             Shape::Circle(centre, radius) => self.circle(*centre, *radius),
         }
-        match ink {
-            Ink::Fill(_) => self.content.fill_nonzero(),
-            Ink::Stroke(..) => self.content.stroke(),
+        match style {
+            ShapeStyle::Fill(_) => self.content.fill_nonzero(),
+            ShapeStyle::Stroke(..) => self.content.stroke(),
         };
     }
 

@@ -8,7 +8,7 @@ use tiny_skia::{
     Color, FillRule, LineJoin, Path, PathBuilder, Pixmap, Rect, Stroke, StrokeDash, Transform,
 };
 
-use super::drawing::{Drawing, Element, Ink, Label, PIXELS_PER_CM, Position, Shape, TENTHS};
+use super::drawing::{Drawing, Element, Label, PIXELS_PER_CM, Position, Shape, ShapeStyle, TENTHS};
 use super::pdf::font::TextLayout;
 use super::pdf::rgb;
 use super::style::{Paint, Role};
@@ -28,7 +28,7 @@ impl Drawing {
         raster.pixmap.fill(Color::WHITE);
         for element in &self.elements {
             match element {
-                Element::Shape(shape, ink) => raster.draw(outline(shape), *ink),
+                Element::Shape(shape, style) => raster.draw(outline(shape), *style),
                 Element::Text(label) => raster.text(label),
                 Element::Tooltip(..) => {}
             }
@@ -45,14 +45,14 @@ struct Raster {
 
 impl Raster {
     /// The path is `None` if it is empty, such as that of a space.
-    fn draw(&mut self, path: Option<Path>, ink: Ink) {
+    fn draw(&mut self, path: Option<Path>, style: ShapeStyle) {
         let Some(path) = path else { return };
         let Raster { pixmap, transform } = self;
-        match ink {
-            Ink::Fill(paint) => {
+        match style {
+            ShapeStyle::Fill(paint) => {
                 pixmap.fill_path(&path, &brush(paint), FillRule::Winding, *transform, None);
             }
-            Ink::Stroke(paint, width) => {
+            ShapeStyle::Stroke(paint, width) => {
                 let dashes = paint.dashes().iter().copied().map(f32::from);
                 let stroke = Stroke {
                     width: pixels(width),
@@ -89,7 +89,7 @@ impl Raster {
                 super::canvas::line(Role::Paper.into(), 4.0),
             );
         }
-        self.draw(outlines, Ink::Fill(label.paint));
+        self.draw(outlines, ShapeStyle::Fill(label.paint));
     }
 }
 

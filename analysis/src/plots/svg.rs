@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::canvas::WIDTH;
-use super::drawing::{Anchor, Drawing, Element, Ink, Label, Position, Shape, TENTHS};
+use super::drawing::{Anchor, Drawing, Element, Label, Position, Shape, ShapeStyle, TENTHS};
 use super::style::{Paint, sheet};
 use super::text::{FONT_SIZE, escape};
 use super::{REPORT_PRODUCER, SVG_CLASS};
@@ -33,7 +33,7 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
     let mut tooltips = String::new();
     for element in &drawing.elements {
         let _ = match element {
-            Element::Shape(shape, ink) => writeln!(svg, "{}", shape_element(shape, *ink)),
+            Element::Shape(shape, style) => writeln!(svg, "{}", shape_element(shape, *style)),
             Element::Text(text) => writeln!(svg, "{}", text_element(text)),
             Element::Tooltip(one, other, text) => {
                 let area = rect_attributes(*one, *other);
@@ -81,15 +81,15 @@ fn opacity_attribute(attribute: &str, paint: Paint) -> String {
 }
 
 /// Returns the attributes of a filled or an outlined shape.
-fn ink_attributes(ink: Ink) -> String {
-    match ink {
-        Ink::Fill(paint) => format!(
+fn style_attributes(style: ShapeStyle) -> String {
+    match style {
+        ShapeStyle::Fill(paint) => format!(
             r#"class="f-{}" fill="{}"{}"#,
             paint.role.class(),
             paint.role.light(),
             opacity_attribute("fill-opacity", paint)
         ),
-        Ink::Stroke(paint, width) => {
+        ShapeStyle::Stroke(paint, width) => {
             let lengths: Vec<String> = paint.dashes().iter().map(u8::to_string).collect();
             let pattern = format!(r#" stroke-dasharray="{}""#, lengths.join(" "));
             let dash = text_if(!lengths.is_empty(), pattern);
@@ -104,22 +104,25 @@ fn ink_attributes(ink: Ink) -> String {
     }
 }
 
-fn shape_element(shape: &Shape, ink: Ink) -> String {
-    let style = ink_attributes(ink);
-    let no_fill = text_if(matches!(ink, Ink::Stroke(..)), r#" fill="none""#);
+fn shape_element(shape: &Shape, style: ShapeStyle) -> String {
+    let attributes = style_attributes(style);
+    let no_fill = text_if(matches!(style, ShapeStyle::Stroke(..)), r#" fill="none""#);
     match shape {
         Shape::Rect(one, other) => {
-            format!("<rect {} {style}{no_fill}/>", rect_attributes(*one, *other))
+            format!(
+                "<rect {} {attributes}{no_fill}/>",
+                rect_attributes(*one, *other)
+            )
         }
         Shape::Path(path) => format!(
-            r#"<polyline points="{}" {style}{no_fill} stroke-linejoin="round"/>"#,
+            r#"<polyline points="{}" {attributes}{no_fill} stroke-linejoin="round"/>"#,
             points(path)
         ),
         Shape::Polygon(corners) => {
-            format!(r#"<polygon points="{}" {style}/>"#, points(corners))
+            format!(r#"<polygon points="{}" {attributes}/>"#, points(corners))
         }
         Shape::Circle((x, y), radius) => format!(
-            r#"<circle cx="{}" cy="{}" r="{}" {style}{no_fill}/>"#,
+            r#"<circle cx="{}" cy="{}" r="{}" {attributes}{no_fill}/>"#,
             px(*x),
             px(*y),
             format_decimal(f64::from(*radius) / TENTHS)

@@ -659,16 +659,16 @@ impl SeriesLayout<'_> {
         }
         // A CI that leaves the axis is faint: it would be the longest line, but is the least
         // informative.
-        let ink = if point.ci_bounds().all(|end| y_scale.contains(end)) {
+        let style = if point.ci_bounds().all(|end| y_scale.contains(end)) {
             line(solid, 1.8)
         } else {
             line(solid.faint(0.35), 1.0)
         };
         let whisker: Vec<(f64, f64)> = point.ci_bounds().map(|end| self.at(point, end)).collect();
-        canvas.path(&whisker, ink);
+        canvas.path(&whisker, style);
         for end in point.ci_bounds().filter(|end| y_scale.contains(*end)) {
             let end = self.panel.pixel_y(end);
-            canvas.path(&[(x - 5.0, end), (x + 5.0, end)], ink);
+            canvas.path(&[(x - 5.0, end), (x + 5.0, end)], style);
         }
         if point.has_errors() {
             canvas.hollow_marker((x, top), Marker::Circle, solid, 5.0);

@@ -17,7 +17,7 @@ use super::io::{ProposeRefusal, ReadMode};
 use super::message::{AppendResult, Body};
 use super::progress::Progress;
 use super::reads::{Asker, LeaderReads, Rounds};
-use super::spare::Allowance;
+use super::spare::TokenBucket;
 use super::types::{Entry, LogIndex, NodeId, Payload, Term};
 use crate::time::Time;
 
@@ -120,7 +120,7 @@ impl Leader {
         }
         self.open_bytes += bytes;
         for peer in self.peers.values_mut() {
-            peer.allowance.proposed(bytes);
+            peer.token_bucket.proposed(bytes);
         }
         let index = common.append(Payload::Command(command));
         Ok((common.term(), index))
@@ -351,9 +351,9 @@ impl Leader {
             let is_spare = spare.contains(id);
             peer.update_is_returning(common, now);
             if is_spare && peer.is_returning {
-                peer.allowance.refill(common, now);
+                peer.token_bucket.refill(common, now);
             } else {
-                peer.allowance = Allowance::unlimited(now);
+                peer.token_bucket = TokenBucket::unlimited(now);
             }
             // A round of heartbeats ends the delay, so that this follower's reads need not wait for the entries.
             let delay = if is_spare && !beat && !peer.has_full_message(common) {
@@ -419,7 +419,7 @@ impl Leader {
     }
 }
 
-/// Sends a follower the next entries, as far as its window and its allowance permit.
+/// Sends a follower the next entries, as far as its window and its token bucket permit.
 fn send_missing(common: &mut Common, now: Time, id: NodeId, peer: &mut Progress, round: u64) {
     while peer.next_index <= common.log.last()
         && peer.may_send(common)

@@ -7,7 +7,7 @@ use super::common::Common;
 use super::explore::Fingerprint;
 use super::leader::lost_entries::History;
 use super::log::RaftLog;
-use super::spare::{Allowance, StoreTime};
+use super::spare::{StoreTime, TokenBucket};
 use super::types::{LogIndex, Term};
 use super::window::{Window, min_message_bytes};
 use crate::time::Time;
@@ -45,7 +45,7 @@ pub(super) struct Progress {
     /// Whether the follower has joined or come back, and is still behind.
     pub(super) is_returning: bool,
     /// Limits the bytes that a returning follower gets while no majority needs it.
-    pub(super) allowance: Allowance,
+    pub(super) token_bucket: TokenBucket,
     pub(super) store_time: StoreTime,
     /// The newest round that the follower answered.
     pub(super) round: u64,
@@ -77,7 +77,7 @@ impl Progress {
             send_by: None,
             announced: Announced::default(),
             is_returning: true,
-            allowance: Allowance::unlimited(now),
+            token_bucket: TokenBucket::unlimited(now),
             store_time: StoreTime::default(),
             round: 0,
             round_sent_at: None,
@@ -105,9 +105,9 @@ impl Progress {
             && max_bytes.is_none_or(|most| window.has_room(most))
     }
 
-    /// The most bytes for the next message; none if the follower must wait for its allowance.
+    /// The most bytes for the next message; none if the follower must wait for its token bucket to refill.
     pub(super) fn next_message_bytes(&self, common: &Common) -> Option<usize> {
-        let allowed = self.allowance.next_message(common)?;
+        let allowed = self.token_bucket.next_message(common)?;
         Some(match (&self.pace, common.options.max_window_bytes) {
             (Pace::Replicate(window), Some(_)) => allowed.min(window.next_message_bytes()),
             // A long probe may be in vain, and would delay the message that measures the round trip.
@@ -144,7 +144,7 @@ impl Progress {
 
     /// Records that entries from `next_index` to `last` were sent.
     pub(super) fn sent(&mut self, now: Time, last: LogIndex, bytes: usize) {
-        self.allowance.sent(bytes);
+        self.token_bucket.sent(bytes);
         match &mut self.pace {
             Pace::Probe { waiting } => *waiting = true,
             Pace::Replicate(window) => {
@@ -260,7 +260,7 @@ impl Progress {
             send_by: _,
             announced: _,
             is_returning: _,
-            allowance: _,
+            token_bucket: _,
             store_time: _,
             round,
             round_sent_at: _,

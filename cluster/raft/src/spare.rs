@@ -23,24 +23,24 @@ pub struct SparePace {
     pub bytes_per_second: Option<NonZeroU32>,
 }
 
-/// ⚠ Each proposed byte adds this many bytes to a follower's allowance. Below 1, a follower could never catch up with a busy
+/// ⚠ Each proposed byte adds this many bytes to a follower's token bucket. Below 1, a follower could never catch up with a busy
 /// leader.
 const PER_PROPOSED_BYTE: i64 = 2;
-/// A limited follower waits until its allowance reaches 1/200 of `bytes_per_second`, because each message costs it a sync.
+/// A limited follower waits until its balance reaches 1/200 of `bytes_per_second`, because each message costs it a sync.
 const MIN_SEND_DIVISOR: u32 = 200;
 
 /// A token bucket for the bytes of entries that a follower may get now. One message may use the whole balance.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Allowance {
+pub(super) struct TokenBucket {
     /// The balance; none if the follower is not limited. It is negative after an entry that was larger than the balance.
     bytes: Option<i64>,
     /// When the bucket was last refilled.
     at: Time,
 }
 
-impl Allowance {
+impl TokenBucket {
     pub(super) fn unlimited(now: Time) -> Self {
-        Allowance {
+        TokenBucket {
             bytes: None,
             at: now,
         }
@@ -150,7 +150,7 @@ impl Progress {
     /// larger.
     pub(super) fn has_full_message(&self, common: &Common) -> bool {
         self.next_index < common.log.tail_first()
-            && self.allowance.next_message(common) == Some(common.config.max_append_bytes)
+            && self.token_bucket.next_message(common) == Some(common.config.max_append_bytes)
     }
 }
 

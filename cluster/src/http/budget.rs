@@ -67,25 +67,25 @@ impl Budget {
         }
     }
 
-    /// Counts `bytes` until the charge is dropped.
-    pub(super) fn charge(&self, bytes: usize) -> Charge {
+    /// Counts `bytes` until the permit is dropped.
+    pub(super) fn charge(&self, bytes: usize) -> MemoryPermit {
         self.0.used_bytes.fetch_add(bytes, Ordering::Relaxed);
         self.0.pool.used_bytes.fetch_add(bytes, Ordering::Relaxed);
         let account = Arc::clone(&self.0);
-        Charge { account, bytes }
+        MemoryPermit { account, bytes }
     }
 }
 
 /// Bytes that a socket holds.
 #[derive(Debug)]
-pub(super) struct Charge {
+pub(super) struct MemoryPermit {
     account: Arc<Account>,
     bytes: usize,
 }
 
-impl Drop for Charge {
+impl Drop for MemoryPermit {
     fn drop(&mut self) {
-        let Charge { account, bytes } = self;
+        let MemoryPermit { account, bytes } = self;
         account.pool.used_bytes.fetch_sub(*bytes, Ordering::Relaxed);
         account.used_bytes.fetch_sub(*bytes, Ordering::Relaxed);
         account.waiting.wake();
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     /// Takes KiB after KiB, as long as there is room.
-    fn fill(budget: &Budget) -> Vec<Charge> {
+    fn fill(budget: &Budget) -> Vec<MemoryPermit> {
         std::iter::from_fn(|| budget.has_capacity().then(|| budget.charge(1 << 10))).collect()
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::budget::{Budget, Charge, Pool};
+use super::budget::{Budget, MemoryPermit, Pool};
 use super::read_answer::ReadAnswer;
 use super::refusal::Refusal;
 use crate::chat::{BeyondEnd, Query, QueryError};
@@ -87,7 +87,7 @@ impl Delivery {
 pub(super) struct ChargedPage {
     pub(super) answer: ReadAnswer,
     pub(super) applied_index: LogIndex,
-    pub(super) charge: Charge,
+    pub(super) permit: MemoryPermit,
 }
 
 impl ChargedPage {
@@ -101,7 +101,7 @@ impl ChargedPage {
             ReadAnswer::Page(_) => STREAM_BYTES,
         };
         ChargedPage {
-            charge: budget.charge(overhead + answer.held_bytes()),
+            permit: budget.charge(overhead + answer.held_bytes()),
             answer,
             applied_index,
         }

@@ -1,8 +1,8 @@
 //! Appending to the log.
 
-mod beginning;
 mod next_segment;
 mod open;
+mod truncate_prefix;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;

@@ -8,7 +8,7 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
-use super::mailboxes::applier::{Ask, Listener, ReadyRead};
+use super::mailboxes::applier::{ApplierRequest, Listener, ReadyRead};
 use super::mailboxes::consensus::{ClientInput, FULL, Input, Writes};
 use super::mailboxes::write_reply;
 use super::shared::context::Context;
@@ -32,7 +32,7 @@ pub(super) struct Inner {
     pub(super) context: Context,
     pub(super) cluster_id: String,
     /// The channel for requests to the applier.
-    pub(super) asks: mpsc::Sender<Ask>,
+    pub(super) applier_requests: mpsc::Sender<ApplierRequest>,
     pub(super) listeners: mpsc::Sender<Listener>,
     pub(super) view: watch::Receiver<View>,
     pub(super) applied: watch::Receiver<Applied>,
@@ -40,7 +40,7 @@ pub(super) struct Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        self.context.life.advance_to(Phase::Stopped);
+        self.context.lifecycle.advance_to(Phase::Stopped);
     }
 }
 
@@ -61,7 +61,7 @@ impl Node {
 
     /// Begins to stop the node. It still answers open requests. If it leads, it transfers its leadership.
     pub fn drain(&self) {
-        self.0.context.life.advance_to(Phase::Draining);
+        self.0.context.lifecycle.advance_to(Phase::Draining);
     }
 
     /// Waits until this replica does not lead.
@@ -77,7 +77,7 @@ impl Node {
 
     /// Ends all actors. Open requests get no answer.
     pub fn stop(&self) {
-        self.0.context.life.advance_to(Phase::Stopped);
+        self.0.context.lifecycle.advance_to(Phase::Stopped);
     }
 
     /// Returns the last applied entry and the digest there.
@@ -142,14 +142,17 @@ impl Node {
         results
     }
 
-    fn ask_applier(&self, ask: Ask) -> Result<(), Refusal> {
-        self.0.asks.try_send(ask).map_err(|refused| match refused {
-            TrySendError::Full(_) => {
-                self.0.context.metrics.overload("reads");
-                Refusal::Overloaded("too many reads wait")
-            }
-            TrySendError::Closed(_) => Refusal::Stopping,
-        })
+    fn ask_applier(&self, request: ApplierRequest) -> Result<(), Refusal> {
+        self.0
+            .applier_requests
+            .try_send(request)
+            .map_err(|refused| match refused {
+                TrySendError::Full(_) => {
+                    self.0.context.metrics.overload("reads");
+                    Refusal::Overloaded("too many reads wait")
+                }
+                TrySendError::Closed(_) => Refusal::Stopping,
+            })
     }
 }
 
@@ -210,7 +213,7 @@ impl Backend for Node {
             Consistency::Linearizable => Some(ReadMode::Linearizable),
         };
         match mode {
-            None => self.ask_applier(Ask::Local(ReadyRead {
+            None => self.ask_applier(ApplierRequest::Local(ReadyRead {
                 query,
                 // ⚠ After a restart the replica learns only from a leader which entries of its log are
                 // committed. It then replays them all before it answers reads. At index 0 it would answer
@@ -288,7 +291,7 @@ impl Backend for Node {
 
     async fn digest(&self, index: Option<LogIndex>) -> Result<(LogIndex, DigestAt), Refusal> {
         let (reply, answer) = oneshot::channel();
-        self.ask_applier(Ask::Digest { index, reply })?;
+        self.ask_applier(ApplierRequest::Digest { index, reply })?;
         timeout(STATUS_DEADLINE, answer)
             .await
             .map_err(|_| Refusal::DeadlineExceeded)?

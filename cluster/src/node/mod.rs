@@ -5,7 +5,7 @@
 //! ```text
 //!                              HTTP server, through a Node
 //!                               │                       │
-//!               writes, reads   │ Input             Ask │  local reads,
+//!               writes, reads   │ Input  ApplierRequest │  local reads,
 //!                               │              Listener │  subscriptions
 //!                               ▼                       ▼
 //! ┌───────────┐  Input  ┌───────────────┐  Work  ┌─────────────┐

@@ -14,12 +14,15 @@ use super::applier::{self, Applier};
 use super::consensus::{self, Admission, Consensus, LeaseNotes};
 use super::error::NodeError;
 use super::handle::{Inner, Node};
-use super::mailboxes::applier::{LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY};
-use super::mailboxes::consensus::mailbox;
-use super::mailboxes::writer::APPENDS_CAPACITY;
-use super::mailboxes::{COMPARED_CAPACITY, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
+use super::mailboxes::applier::{
+    ApplierRequest, LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY, Work,
+};
+use super::mailboxes::consensus::{Mailbox, mailbox};
+use super::mailboxes::writer::{APPENDS_CAPACITY, Queued};
+use super::mailboxes::{self, COMPARED_CAPACITY, Compared, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
 use super::peers::local::Local;
 use super::peers::transfers::Transfers;
+use super::peers::wire::Transfer;
 use super::peers::{Peers, addresses, links};
 use super::settings::bounds::MAX_BATCH;
 use super::settings::bounds::MAX_WINDOW_BYTES;
@@ -33,9 +36,11 @@ use super::storage::checkpoints::Checkpoints;
 use super::storage::directory::{Opened, open};
 use super::storage::drops::Drops;
 use super::storage::writer::LogWriter;
+use crate::chat::{Chat, Image};
 use crate::env::{Env, Listener, blocking};
-use crate::log::Durability;
-use crate::raft::{Config, Options, Raft, Role, SparePace};
+use crate::log::{Ballast, Check, DirectoryLock, Durability, Log, LogReader};
+use crate::raft::{Config, LogIndex, NodeId, Options, Raft, Restored, Role, SparePace, Term};
+use crate::time::Time;
 
 /// The time between the pre-votes of a replica that its launcher has chosen as the first leader. Its peers are still
 /// starting, and miss the first ones.
@@ -117,65 +122,33 @@ pub(super) async fn start_as(
     name: ClusterName,
     lasting: LastingCounters,
 ) -> Result<Running, NodeError> {
-    let id = settings.id;
     let mut seeds = StdRng::seed_from_u64(env.seed);
-    let opening = {
-        let env = env.clone();
-        let settings = settings.clone();
-        let seed = seeds.random();
-        move || open(&env, &settings, seed)
-    };
     let Opened {
         identity,
         known_peers,
-        mut log,
+        log,
         restored,
         chat,
         ballast,
         stale_copy,
         earlier_promise,
         lock,
-    } = blocking(env.spawner.as_ref(), opening)
-        .await
-        .ok_or(NodeError::StoppedEarly)??;
+    } = open_directory(&env, &settings, seeds.random()).await?;
     if name == ClusterName::FromDirectory {
         addresses::check_related(&settings, &restored)?;
     }
-    let in_force = restored.in_force();
-    let members = in_force.all();
-    if !members.contains_key(&id) {
-        tracing::info!(id, "this replica is not a member of its cluster yet");
-    }
-    let given_addresses = addresses::given(&settings, &members);
-    let own_address = given_addresses.get(&id).map(String::as_str);
-    let url = settings.url.url(
-        env.transport.scheme(),
-        own_address.or(members.get(&id).copied()),
-    )?;
-    let (loaded, _) = chat.applied();
-    let needs = (loaded > 0).then(|| (loaded, chat.term_at(loaded)));
-    let needs = needs.filter(|last| !restored.holds(*last));
+    let (given_addresses, url) = resolve_addresses(&env, &settings, &restored)?;
+    let needs = entry_missing_from_log(&chat, &restored);
     let cluster_id = identity.cluster_id.clone();
 
     let (lanes, mailbox) = mailbox(settings.mailbox, options.bounds);
-    let batch = options.bounds.batch_of_other_actors();
-    let context = Context::new(id, env, lanes, lasting);
-    context.shared.set_url(id, url.clone());
+    let context = Context::new(settings.id, env, lanes, lasting);
+    context.shared.set_url(settings.id, url.clone());
     let known_ids = known_peers.directories().keys();
-    context.shared.note_ids(known_ids.chain([&id]));
-    let (work_tx, work) = mpsc::channel(WORK_CAPACITY);
-    let (asks_tx, asks) = mpsc::channel(READS_CAPACITY);
-    let (listeners_tx, listeners) = mpsc::channel(LISTENERS_CAPACITY);
+    context.shared.note_ids(known_ids.chain([&settings.id]));
     let (transfers_tx, transfers) = mpsc::channel(TRANSFERS_CAPACITY);
     let (writer_tx, writer_queue) = mpsc::channel(APPENDS_CAPACITY);
-    let (applied_tx, applied) = watch::channel(Applied::default());
-    let (compared_tx, compared) = mpsc::channel(COMPARED_CAPACITY);
-    let (view_tx, view) = watch::channel(View {
-        role: Role::Follower,
-        term: restored.hard_state.term,
-        leader: None,
-        serving: false,
-    });
+    let channels = Channels::new(restored.hard_state.term, writer_tx, transfers);
 
     let now = context.now();
     // ⚠ Mix in the time: a node that restarts with the same seed must not repeat the numbers of its ReadIndex requests.
@@ -189,11 +162,7 @@ pub(super) async fn start_as(
     let core_options = raft_options(options).keep_earlier_promise(earlier_promise);
     let mut core = Raft::with_options(config, core_options, restored, seed, now);
     if let Some(to) = stale_copy {
-        tracing::warn!(
-            "this replica's data directory is an older copy: until it has entry {}, it votes only for candidates that have it",
-            to.index
-        );
-        core.await_refill(now, (to.term, to.index));
+        await_refill(&mut core, now, (to.term, to.index));
     }
 
     let local = Arc::new(Local {
@@ -209,105 +178,275 @@ pub(super) async fn start_as(
         more_peers: Notify::new(),
         stale_copy: Mutex::new(stale_copy),
         refusals: Mutex::default(),
-        asks: asks_tx.clone(),
+        applier_requests: channels.requests_tx.clone(),
         transfers: transfers_tx,
     });
     let peers = Peers::new(Arc::clone(&local), Roster::of(&core));
-    let mut actors = Vec::new();
 
     let reader = log.reader();
     let check = log.check();
-    let spawner = Arc::clone(&context.env.spawner);
+    spawn_log_writer(&context, options, log, &ballast, writer_queue, lock)?;
+    let parts = Parts {
+        context,
+        cluster_id,
+        chat,
+        needs,
+        ballast,
+        reader,
+        check,
+        core,
+        mailbox,
+        channels,
+        local,
+        peers,
+        listener,
+    };
+    Ok(parts.spawn_actors(&settings, options))
+}
+
+/// Opens the data directory on a thread that may block.
+async fn open_directory(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, NodeError> {
+    let opening = {
+        let env = env.clone();
+        let settings = settings.clone();
+        move || open(&env, &settings, seed)
+    };
+    blocking(env.spawner.as_ref(), opening)
+        .await
+        .ok_or(NodeError::StoppedEarly)?
+}
+
+/// Returns the replicas' addresses from the options, and this replica's HTTP address.
+fn resolve_addresses(
+    env: &Env,
+    settings: &Settings,
+    restored: &Restored,
+) -> Result<(BTreeMap<NodeId, String>, String), NodeError> {
+    let id = settings.id;
+    let in_force = restored.in_force();
+    let members = in_force.all();
+    if !members.contains_key(&id) {
+        tracing::info!(id, "this replica is not a member of its cluster yet");
+    }
+    let given_addresses = addresses::given(settings, &members);
+    let own_address = given_addresses.get(&id).map(String::as_str);
+    let url = settings.url.url(
+        env.transport.scheme(),
+        own_address.or(members.get(&id).copied()),
+    )?;
+    Ok((given_addresses, url))
+}
+
+/// Returns the last entry of the loaded checkpoint, if the log does not have it.
+fn entry_missing_from_log(chat: &Chat, restored: &Restored) -> Option<(LogIndex, Term)> {
+    let (loaded, _) = chat.applied();
+    let last = (loaded > 0).then(|| (loaded, chat.term_at(loaded)));
+    last.filter(|last| !restored.holds(*last))
+}
+
+/// Restricts the votes of a replica whose data directory is an older copy, until it has the given entry.
+fn await_refill(core: &mut Raft, now: Time, (term, index): (Term, LogIndex)) {
+    tracing::warn!(
+        "this replica's data directory is an older copy: until it has entry {index}, it votes only for candidates that have it"
+    );
+    core.await_refill(now, (term, index));
+}
+
+/// Starts the log writer on its own thread.
+fn spawn_log_writer(
+    context: &Context,
+    options: &StartOptions,
+    mut log: Log,
+    ballast: &Ballast,
+    queue: mpsc::Receiver<Queued>,
+    lock: DirectoryLock,
+) -> Result<(), NodeError> {
+    let batch = options.bounds.batch_of_other_actors();
     log.limit_batches(batch);
     let writer = LogWriter {
         log,
         ballast: ballast.clone(),
         measured_in: None,
         batch,
-        queue: writer_queue,
+        queue,
         context: context.clone(),
         _lock: lock,
     };
+    let spawner = &context.env.spawner;
     spawner
         .spawn_blocking_actor("log-writer", Box::new(writer))
         .map_err(NodeError::LogWriter)?;
-    let (images_tx, images) = mpsc::channel(IMAGES_CAPACITY);
-    let checkpoints = Checkpoints {
-        images,
-        drops: Drops {
-            asks: asks_tx.clone(),
-            reader: reader.clone(),
-            retention: settings.limits.retention,
-            context: context.clone(),
-        },
-        reader: reader.clone(),
-        ballast: ballast.clone(),
-        written: loaded,
-        directory: settings.data_dir.clone(),
-        durability: settings.durability,
-        context: context.clone(),
-    };
-    let transfers = Transfers {
-        inbox: transfers,
-        outboxes: peers.outboxes(),
-        directory: settings.data_dir,
-        durability: settings.durability,
-        sessions: settings.limits.sessions,
-        applied: applied.clone(),
-        reader: reader.clone(),
-        ballast,
-        context: context.clone(),
-        longest_wait: options.timing.longest_wait(),
-        sending: BTreeMap::new(),
-        arriving: None,
-    };
-    let applier = Applier::new(
-        context.clone(),
-        chat,
-        needs,
-        reader.clone(),
-        &settings.limits,
-        applier::Channels {
-            work,
-            asks,
-            batch: batch.min(READS_CAPACITY),
-            listeners,
-            applied: applied_tx,
-            compared: compared_tx,
-            images: images_tx,
-        },
-    );
-    let consensus = Consensus::new(
-        context.clone(),
-        core,
-        mailbox,
-        reader,
-        Admission::new(&settings.limits, options.bounds),
-        LeaseNotes::new(local.data_dir.clone(), options.timing.promise_for_lease()),
-        consensus::Channels {
-            peers,
-            writer: writer_tx,
-            applier: work_tx,
-            applied: applied.clone(),
-            view: view_tx,
+    Ok(())
+}
+
+/// The ends of the channels that the async actors and the [`Node`] get.
+struct Channels {
+    view: watch::Receiver<View>,
+    view_tx: watch::Sender<View>,
+    compared: mpsc::Receiver<(NodeId, Compared)>,
+    compared_tx: mpsc::Sender<(NodeId, Compared)>,
+    applied: watch::Receiver<Applied>,
+    applied_tx: watch::Sender<Applied>,
+    writer_tx: mpsc::Sender<Queued>,
+    transfers: mpsc::Receiver<(NodeId, Transfer)>,
+    listeners: mpsc::Receiver<mailboxes::applier::Listener>,
+    listeners_tx: mpsc::Sender<mailboxes::applier::Listener>,
+    requests: mpsc::Receiver<ApplierRequest>,
+    requests_tx: mpsc::Sender<ApplierRequest>,
+    work: mpsc::Receiver<Work>,
+    work_tx: mpsc::Sender<Work>,
+}
+
+impl Channels {
+    fn new(
+        term: Term,
+        writer_tx: mpsc::Sender<Queued>,
+        transfers: mpsc::Receiver<(NodeId, Transfer)>,
+    ) -> Channels {
+        let (work_tx, work) = mpsc::channel(WORK_CAPACITY);
+        let (requests_tx, requests) = mpsc::channel(READS_CAPACITY);
+        let (listeners_tx, listeners) = mpsc::channel(LISTENERS_CAPACITY);
+        let (applied_tx, applied) = watch::channel(Applied::default());
+        let (compared_tx, compared) = mpsc::channel(COMPARED_CAPACITY);
+        let (view_tx, view) = watch::channel(View {
+            role: Role::Follower,
+            term,
+            leader: None,
+            serving: false,
+        });
+        Channels {
+            view,
+            view_tx,
             compared,
-        },
-    );
-    actors.push(spawner.spawn(Box::pin(consensus.run())));
-    actors.push(spawner.spawn(Box::pin(applier.run())));
-    actors.push(spawner.spawn(Box::pin(links::accept(local, listener))));
-    actors.push(spawner.spawn(Box::pin(checkpoints.run())));
-    actors.push(spawner.spawn(Box::pin(transfers.run())));
-    actors.push(spawner.spawn(Box::pin(checker::run(context.clone(), check))));
-    let node = Node::new(Inner {
-        context,
-        cluster_id,
-        asks: asks_tx,
-        listeners: listeners_tx,
-        view,
-        applied,
-    });
-    Ok(Running { node, actors })
+            compared_tx,
+            applied,
+            applied_tx,
+            writer_tx,
+            transfers,
+            listeners,
+            listeners_tx,
+            requests,
+            requests_tx,
+            work,
+            work_tx,
+        }
+    }
+}
+
+/// What the async actors are made of. The log writer runs already, and no later step can fail.
+struct Parts {
+    context: Context,
+    cluster_id: String,
+    chat: Chat,
+    /// See [`entry_missing_from_log`].
+    needs: Option<(LogIndex, Term)>,
+    ballast: Ballast,
+    reader: LogReader,
+    check: Check,
+    core: Raft,
+    mailbox: Mailbox,
+    channels: Channels,
+    local: Arc<Local>,
+    peers: Peers,
+    listener: Box<dyn Listener>,
+}
+
+impl Parts {
+    fn checkpoints(&self, settings: &Settings, images: mpsc::Receiver<Image>) -> Checkpoints {
+        let (loaded, _) = self.chat.applied();
+        Checkpoints {
+            images,
+            drops: Drops {
+                applier_requests: self.channels.requests_tx.clone(),
+                reader: self.reader.clone(),
+                retention: settings.limits.retention,
+                context: self.context.clone(),
+            },
+            reader: self.reader.clone(),
+            ballast: self.ballast.clone(),
+            written: loaded,
+            directory: settings.data_dir.clone(),
+            durability: settings.durability,
+            context: self.context.clone(),
+        }
+    }
+
+    /// Connects the actors by their channels, and spawns them.
+    fn spawn_actors(self, settings: &Settings, options: &StartOptions) -> Running {
+        let (images_tx, images) = mpsc::channel(IMAGES_CAPACITY);
+        let checkpoints = self.checkpoints(settings, images);
+        let Parts {
+            context,
+            channels,
+            reader,
+            local,
+            ..
+        } = self;
+        let transfers = Transfers {
+            inbox: channels.transfers,
+            outboxes: self.peers.outboxes(),
+            directory: settings.data_dir.clone(),
+            durability: settings.durability,
+            sessions: settings.limits.sessions,
+            applied: channels.applied.clone(),
+            reader: reader.clone(),
+            ballast: self.ballast,
+            context: context.clone(),
+            longest_wait: options.timing.longest_wait(),
+            sending: BTreeMap::new(),
+            arriving: None,
+        };
+        let applier = Applier::new(
+            context.clone(),
+            self.chat,
+            self.needs,
+            reader.clone(),
+            &settings.limits,
+            applier::Channels {
+                work: channels.work,
+                requests: channels.requests,
+                batch: options.bounds.batch_of_other_actors().min(READS_CAPACITY),
+                listeners: channels.listeners,
+                applied: channels.applied_tx,
+                compared: channels.compared_tx,
+                images: images_tx,
+            },
+        );
+        let consensus = Consensus::new(
+            context.clone(),
+            self.core,
+            self.mailbox,
+            reader,
+            Admission::new(&settings.limits, options.bounds),
+            LeaseNotes::new(local.data_dir.clone(), options.timing.promise_for_lease()),
+            consensus::Channels {
+                peers: self.peers,
+                writer: channels.writer_tx,
+                applier: channels.work_tx,
+                applied: channels.applied.clone(),
+                view: channels.view_tx,
+                compared: channels.compared,
+            },
+        );
+        let spawner = &context.env.spawner;
+        let actors = vec![
+            spawner.spawn(Box::pin(consensus.run())),
+            spawner.spawn(Box::pin(applier.run())),
+            spawner.spawn(Box::pin(links::accept(local, self.listener))),
+            spawner.spawn(Box::pin(checkpoints.run())),
+            spawner.spawn(Box::pin(transfers.run())),
+            spawner.spawn(Box::pin(checker::run(context.clone(), self.check))),
+        ];
+        let node = Node::new(Inner {
+            context,
+            cluster_id: self.cluster_id,
+            applier_requests: channels.requests_tx,
+            listeners: channels.listeners_tx,
+            view: channels.view,
+            applied: channels.applied,
+        });
+        Running { node, actors }
+    }
 }
 
 fn raft_config(settings: &Settings, options: &StartOptions) -> Config {

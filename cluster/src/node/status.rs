@@ -142,7 +142,7 @@ impl Node {
     pub(super) fn check_ready(&self) -> Result<(), NotReady> {
         let context = &self.0.context;
         self.check_state_and_membership()?;
-        if context.life.phase() != Phase::Running {
+        if context.lifecycle.phase() != Phase::Running {
             return Err(NotReady::Stopping);
         }
         let view = *self.0.view.borrow();
@@ -158,7 +158,7 @@ impl Node {
     fn check_reads(&self) -> Result<(), NotReady> {
         let applied = self.0.applied.borrow().index;
         self.0.context.shared.health.check_fresh(applied)?;
-        if !self.0.context.shared.has_texts.load(Ordering::Relaxed) {
+        if !self.0.context.shared.has_bodies.load(Ordering::Relaxed) {
             return Err(NotReady::NoTexts);
         }
         Ok(())

@@ -226,7 +226,7 @@ pub(crate) struct Used {
 
 impl Used {
     /// Encodes all fields in one number.
-    pub(crate) fn print(&self) -> u64 {
+    pub(crate) fn fingerprint(&self) -> u64 {
         let Used {
             commands,
             crashes,

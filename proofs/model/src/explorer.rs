@@ -4,11 +4,11 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::bounds::{Bounds, BoundsError};
 use crate::checkpoint::Checkpoint;
+use crate::coverage::CoverageGoal;
 use crate::input::Input;
-use crate::letter::Letter;
 use crate::names::Namings;
+use crate::packet::Packet;
 use crate::replica::{Outcome, Replica};
-use crate::sights::Sight;
 use crate::table::Table;
 use crate::view::View;
 use crate::world::World;
@@ -19,18 +19,18 @@ pub struct Explorer {
     pub(crate) bounds: Bounds,
     pub(crate) namings: Namings,
     pub(crate) replicas: Table<Replica>,
-    pub(crate) letters: Table<Letter>,
+    pub(crate) packets: Table<Packet>,
     pub(crate) checkpoints: Table<Checkpoint>,
     outcomes: Table<Outcome>,
     /// Whether the search must stop.
     pub(crate) stopped: AtomicBool,
     /// Whether the search left out states with more than [`MAX_WRITES`](crate::bounds::MAX_WRITES) open writes.
     pub(crate) cut: AtomicBool,
-    /// Whether to keep spent letters, to compare both searches.
+    /// Whether to keep spent packets, to compare both searches.
     #[cfg(test)]
     pub(crate) keeps_spent: bool,
-    /// A bit for each [`Sight`].
-    sights: AtomicU32,
+    /// A bit for each [`CoverageGoal`].
+    goals: AtomicU32,
 }
 
 impl Explorer {
@@ -45,27 +45,27 @@ impl Explorer {
             // Replicas that join or leave are not alike.
             namings: Namings::new(if bounds.changes > 0 { 1 } else { bounds.nodes }),
             replicas: Table::default(),
-            letters: Table::default(),
+            packets: Table::default(),
             checkpoints: Table::default(),
             outcomes: Table::default(),
             stopped: AtomicBool::new(false),
             cut: AtomicBool::new(false),
             #[cfg(test)]
             keeps_spent: false,
-            sights: AtomicU32::new(0),
+            goals: AtomicU32::new(0),
         })
     }
 
-    pub(crate) fn sights(&self) -> Vec<Sight> {
-        let seen = self.sights.load(Ordering::Relaxed);
-        let sights = Sight::ALL.iter().copied();
-        sights.filter(|sight| seen & sight.bit() != 0).collect()
+    pub(crate) fn goals(&self) -> Vec<CoverageGoal> {
+        let seen = self.goals.load(Ordering::Relaxed);
+        let goals = CoverageGoal::ALL.iter().copied();
+        goals.filter(|goal| seen & goal.bit() != 0).collect()
     }
 
-    pub(crate) fn see(&self, sight: Sight) {
-        // Most sights are known already, and reading first does not slow down other threads.
-        if self.sights.load(Ordering::Relaxed) & sight.bit() == 0 {
-            self.sights.fetch_or(sight.bit(), Ordering::Relaxed);
+    pub(crate) fn see(&self, goal: CoverageGoal) {
+        // Most goals are known already, and reading first does not slow down other threads.
+        if self.goals.load(Ordering::Relaxed) & goal.bit() == 0 {
+            self.goals.fetch_or(goal.bit(), Ordering::Relaxed);
         }
     }
 
@@ -101,13 +101,13 @@ impl Explorer {
                     .into_iter()
                     .map(|envelope| {
                         let (to, message) = (envelope.to, envelope.message);
-                        let (identity, prints) =
-                            Letter::hashes(from, to, &message, &self.bounds, &self.namings);
-                        self.letters.number_of(identity, || Letter {
+                        let (identity, fingerprints) =
+                            Packet::hashes(from, to, &message, &self.bounds, &self.namings);
+                        self.packets.number_of(identity, || Packet {
                             from,
                             to,
                             message,
-                            prints,
+                            fingerprints,
                         })
                     })
                     .collect();
@@ -120,7 +120,7 @@ impl Explorer {
                         .number_of(replica.identity(&self.bounds), || replica),
                     sent: sent.into(),
                     answered: step.answered.into(),
-                    sights: step.sights.into(),
+                    goals: step.goals.into(),
                 }
             }
             Err((rule, text)) => Outcome::Broken { rule, text },

@@ -1,9 +1,9 @@
 //! The part of the past that the rules need, and the rules that compare all replicas.
 
 use crate::bounds::{MAX_COMMANDS, MAX_READS, MAX_TERMS};
+use crate::coverage::CoverageGoal;
 use crate::names::mix;
 use crate::rules::Rule;
-use crate::sights::Sight;
 use crate::view::{Brief, View};
 
 /// One no-op per term, the commands, and a change of members, which each leader may have to end.
@@ -62,17 +62,17 @@ impl History {
     }
 
     /// A hash of everything except the leaders.
-    pub(crate) fn print(&self) -> u64 {
-        let mut print = 0;
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let mut fingerprint = 0;
         for committed in self.committed() {
             let Committed { entry, in_term } = committed;
             let bytes = [1, entry.term, entry.command, *in_term];
-            print = mix(print ^ u64::from(u32::from_le_bytes(bytes)));
+            fingerprint = mix(fingerprint ^ u64::from(u32::from_le_bytes(bytes)));
         }
         for open in self.reads {
-            print = mix(print ^ u64::from(open));
+            fingerprint = mix(fingerprint ^ u64::from(open));
         }
-        print
+        fingerprint
     }
 
     /// The terms that had a leader, with its id.
@@ -112,7 +112,7 @@ impl History {
         before: &View,
         at: usize,
         views: &[&View],
-        mut see: impl FnMut(Sight),
+        mut see: impl FnMut(CoverageGoal),
     ) -> Result<(), Broken> {
         let after = views[at];
         if before.log != after.log || before.disk != after.disk {
@@ -125,7 +125,7 @@ impl History {
             self.elected(at, after)?;
             let others = views.iter().enumerate().filter(|(other, _)| *other != at);
             if others.into_iter().any(|(_, view)| view.leads()) {
-                see(Sight::TwoLeaders);
+                see(CoverageGoal::TwoLeaders);
             }
         }
         let grew = self.committed_len;
@@ -135,13 +135,13 @@ impl History {
         if self.committed_len > grew {
             let mut new = self.committed()[usize::from(grew)..].iter();
             if new.any(|committed| committed.entry.ends_change()) {
-                see(Sight::MembersChanged);
+                see(CoverageGoal::MembersChanged);
             }
             if after.term > 1 {
-                see(Sight::LaterCommit);
+                see(CoverageGoal::LaterCommit);
             }
             if self.committed[usize::from(grew)].entry.term < after.term {
-                see(Sight::EarlierTermsCarried);
+                see(CoverageGoal::EarlierTermsCarried);
             }
         }
         if self.committed_len > grew || before.disk != after.disk {

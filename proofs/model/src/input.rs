@@ -53,7 +53,7 @@ impl Input {
     /// Encodes the input in a number.
     pub(crate) fn code(self) -> u32 {
         let (kind, number) = match self {
-            Input::Deliver(letter) => (0, letter),
+            Input::Deliver(packet) => (0, packet),
             Input::Complete => (1, 0),
             Input::ElectionTimeout => (2, 0),
             Input::QuorumTimeout => (3, 0),

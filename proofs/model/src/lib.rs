@@ -13,7 +13,7 @@
 //! - [`Bounds`] says what may happen, and [`Explorer::new`] accepts or refuses them.
 //! - [`search`] runs until the end or until one of the [`Limits`], of which [`default_memory_limit`] computes one.
 //! - [`Report`] says why the search ended ([`End`]), which rule was broken and how, and which events were met
-//!   ([`Sight`]).
+//!   ([`CoverageGoal`]).
 //!
 //! [`World`], [`Action`] and [`Input`] are public because stateright's `Model` names them.
 //!
@@ -36,7 +36,7 @@
 //! - **Ids**: states that differ only in the ids of their replicas count as one (`names`).
 //! - **Clocks and batch numbers** decide nothing, nor do rounds in a search without reads
 //!   (`telegraft_raft::Fingerprint`).
-//! - **Spent letters**, which can have no effect any more, are removed (`spent`).
+//! - **Spent packets**, which can have no effect any more, are removed (`spent`).
 //! - **Pre-votes and refusals** are not delivered one by one, unless [`Bounds::every_message`] is set. Instead, a
 //!   replica whose election timeout expires gets all pre-votes at once, and any replica may learn of any later
 //!   durable term at any time. That allows more than the messages could do, with one exception. A candidate that a
@@ -63,18 +63,18 @@
 
 mod bounds;
 mod checkpoint;
+mod coverage;
 mod disk;
 mod explorer;
 mod history;
 mod input;
-mod letter;
 mod memory;
 mod names;
+mod packet;
 mod replica;
 mod rules;
 mod search;
 mod show;
-mod sights;
 #[cfg(test)]
 mod soundness;
 mod spent;
@@ -87,10 +87,10 @@ pub use bounds::{
     Bounds, BoundsError, MAX_CHANGES, MAX_CHECKPOINTS, MAX_COMMANDS, MAX_NODES, MAX_READS,
     MAX_TERMS,
 };
+pub use coverage::CoverageGoal;
 pub use explorer::Explorer;
 pub use input::Input;
 pub use memory::default_memory_limit;
 pub use rules::Rule;
 pub use search::{End, Limits, Order, Progress, Report, search};
-pub use sights::Sight;
 pub use world::{Action, World};

@@ -14,7 +14,7 @@ use clap::{Parser, ValueEnum};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 use telegraft_model::{
-    Bounds, End, Explorer, Limits, Order, Report, Rule, Sight, default_memory_limit, search,
+    Bounds, CoverageGoal, End, Explorer, Limits, Order, Report, Rule, default_memory_limit, search,
 };
 
 /// How often to print the progress.
@@ -248,7 +248,7 @@ fn print(report: &Report, limits: &Limits) {
         progress.replicas,
         progress.messages
     );
-    println!("came by: {}", names(&report.sights));
+    println!("came by: {}", names(&report.goals));
     if let Some((rule, way)) = &report.broken {
         println!("BROKEN: {rule}, by this way:");
         for line in way {
@@ -280,7 +280,7 @@ fn print(report: &Report, limits: &Limits) {
     }
 }
 
-fn names(sights: &[Sight]) -> String {
-    let names: Vec<&str> = sights.iter().map(|sight| sight.name()).collect();
+fn names(goals: &[CoverageGoal]) -> String {
+    let names: Vec<&str> = goals.iter().map(|goal| goal.name()).collect();
     names.join("; ")
 }

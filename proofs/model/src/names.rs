@@ -11,7 +11,7 @@ use crate::bounds::MAX_NODES;
 pub(crate) const MAX_NAMINGS: usize = 6;
 
 /// A hash under each naming. Elements beyond the number of namings are 0.
-pub(crate) type Prints = [u64; MAX_NAMINGS];
+pub(crate) type Fingerprints = [u64; MAX_NAMINGS];
 
 /// All permutations of the replicas' ids. The first one keeps them as they are.
 #[derive(Clone, Debug)]
@@ -45,17 +45,17 @@ impl Namings {
     }
 
     /// Hashes `content` under each naming.
-    pub(crate) fn prints(
+    pub(crate) fn fingerprints(
         &self,
         mut content: impl FnMut(&mut dyn Hasher, &dyn Fn(NodeId) -> NodeId),
-    ) -> Prints {
-        let mut prints = [0; MAX_NAMINGS];
-        for (naming, print) in prints.iter_mut().enumerate().take(self.len()) {
+    ) -> Fingerprints {
+        let mut fingerprints = [0; MAX_NAMINGS];
+        for (naming, fingerprint) in fingerprints.iter_mut().enumerate().take(self.len()) {
             let mut hasher = Xxh3::new();
             content(&mut hasher, &|id| self.name(naming, id));
-            *print = hasher.digest();
+            *fingerprint = hasher.digest();
         }
-        prints
+        fingerprints
     }
 }
 

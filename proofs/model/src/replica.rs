@@ -15,13 +15,13 @@ use telegraft_raft::{
 };
 
 use crate::bounds::Bounds;
+use crate::coverage::CoverageGoal;
 use crate::disk::Disk;
 use crate::explorer::Explorer;
 use crate::input::{CodeHasher, Input};
-use crate::letter::{forget_round, is_explored};
-use crate::names::{Namings, Prints, identity};
+use crate::names::{Fingerprints, Namings, identity};
+use crate::packet::{forget_round, is_explored};
 use crate::rules::Rule;
-use crate::sights::Sight;
 use crate::verdict;
 use crate::view::{View, small};
 
@@ -44,11 +44,11 @@ pub(crate) enum Outcome {
     Step {
         /// The number of its new state.
         next: u32,
-        /// The numbers of the letters that it sent.
+        /// The numbers of the packets that it sent.
         sent: Box<[u32]>,
         /// Reads that were answered with an index, or refused.
         answered: Box<[(u8, Option<u8>)]>,
-        sights: Box<[Sight]>,
+        goals: Box<[CoverageGoal]>,
     },
     /// The step broke a rule. The text says how.
     Broken { rule: Rule, text: String },
@@ -60,7 +60,7 @@ pub(crate) struct Step {
     pub(crate) replica: Replica,
     pub(crate) sent: Vec<Envelope>,
     pub(crate) answered: Vec<(u8, Option<u8>)>,
-    pub(crate) sights: Vec<Sight>,
+    pub(crate) goals: Vec<CoverageGoal>,
 }
 
 /// One state of a replica.
@@ -71,7 +71,7 @@ pub(crate) struct Replica {
     clock: Time,
     disk: Disk,
     pub(crate) view: View,
-    pub(crate) prints: Prints,
+    pub(crate) fingerprints: Fingerprints,
     /// The numbers of known outcomes, by the code of the input.
     outcomes: RwLock<HashMap<u32, u32, BuildHasherDefault<CodeHasher>>>,
 }
@@ -91,10 +91,11 @@ impl Replica {
             clock,
             disk,
             view,
-            prints: [0; _],
+            fingerprints: [0; _],
             outcomes: RwLock::default(),
         };
-        replica.prints = namings.prints(|hasher, name| replica.fingerprint(bounds, hasher, name));
+        replica.fingerprints =
+            namings.fingerprints(|hasher, name| replica.fingerprint(bounds, hasher, name));
         replica
     }
 
@@ -129,8 +130,12 @@ impl Replica {
 
     /// The hashes of the replica without the messages that wait for its disk.
     #[cfg(test)]
-    pub(crate) fn prints_without_held(&self, bounds: &Bounds, namings: &Namings) -> Prints {
-        namings.prints(|hasher, name| self.fingerprint_with(bounds, hasher, name, &|_| false))
+    pub(crate) fn fingerprints_without_held(
+        &self,
+        bounds: &Bounds,
+        namings: &Namings,
+    ) -> Fingerprints {
+        namings.fingerprints(|hasher, name| self.fingerprint_with(bounds, hasher, name, &|_| false))
     }
 
     /// A hash that identifies this state of this replica.
@@ -170,17 +175,17 @@ impl Replica {
         let mut core = self.core.fork(0);
         let mut disk = self.disk.clone();
         let mut clock = self.clock;
-        let mut sights = Vec::new();
+        let mut goals = Vec::new();
         match input {
-            Input::Deliver(letter) => {
-                let letter = explorer.letters.get(letter);
+            Input::Deliver(packet) => {
+                let packet = explorer.packets.get(packet);
                 // A refusal because of a promise has the same effect as a lost request. So let time pass
                 // until no promise is left. The refusal of a leader does not depend on time.
-                let asks = matches!(letter.message.body, Body::RequestVote { .. });
+                let asks = matches!(packet.message.body, Body::RequestVote { .. });
                 if asks && !self.view.leads() {
                     clock = clock + LONG;
                 }
-                core.dispatch(clock, letter.from, letter.message.clone(), Duration::ZERO)
+                core.dispatch(clock, packet.from, packet.message.clone(), Duration::ZERO)
                     .expect("correct replicas do not contradict each other");
             }
             Input::Complete => {
@@ -224,7 +229,7 @@ impl Replica {
                 let _ = core.propose(clock, Bytes::copy_from_slice(&[command]));
             }
             Input::Crash { survive, crash } => {
-                stop(&mut disk, survive, &mut sights)?;
+                stop(&mut disk, survive, &mut goals)?;
                 core = start(self.id(), &disk, crash, clock, bounds);
             }
             Input::Drop(index) => {
@@ -236,11 +241,11 @@ impl Replica {
                 survive,
                 restart,
             } => {
-                stop(&mut disk, survive, &mut sights)?;
-                sights.push(if disk.install(explorer.checkpoints.get(checkpoint)) {
-                    Sight::LogBegunAnew
+                stop(&mut disk, survive, &mut goals)?;
+                goals.push(if disk.install(explorer.checkpoints.get(checkpoint)) {
+                    CoverageGoal::LogBegunAnew
                 } else {
-                    Sight::LateCheckpoint
+                    CoverageGoal::LateCheckpoint
                 });
                 core = start(self.id(), &disk, restart, clock, bounds);
             }
@@ -260,13 +265,13 @@ impl Replica {
         disk.writes.extend(effects.append);
         verdict::check_members(&core, &disk, first_members(bounds))?;
         if core.status().peers.iter().any(|peer| peer.needs_checkpoint) {
-            sights.push(Sight::CheckpointNeeded);
+            goals.push(CoverageGoal::CheckpointNeeded);
         }
         let replica = Replica::new(core, clock, disk, bounds, namings);
         let mut sent = effects.messages;
         sent.retain(|envelope| is_explored(&envelope.message, bounds));
         if bounds.reads == 0 {
-            // Without reads, letters that differ only in their round count as one. Round 0 has always begun.
+            // Without reads, packets that differ only in their round count as one. Round 0 has always begun.
             sent.iter_mut()
                 .for_each(|envelope| forget_round(&mut envelope.message));
         }
@@ -278,7 +283,7 @@ impl Replica {
                 .iter()
                 .map(|(read, index)| (small(read.0), index.ok().map(small)))
                 .collect(),
-            sights,
+            goals,
         };
         let restarted = matches!(input, Input::Crash { .. } | Input::Install { .. });
         verdict::check_step(self, step, effects.committed.as_ref(), restarted)
@@ -327,9 +332,9 @@ fn config(id: NodeId, bounds: &Bounds) -> Config {
 }
 
 /// Ends a process: `survive` of its open writes become durable, and the others are lost.
-fn stop(disk: &mut Disk, survive: u8, sights: &mut Vec<Sight>) -> Result<(), (Rule, String)> {
+fn stop(disk: &mut Disk, survive: u8, goals: &mut Vec<CoverageGoal>) -> Result<(), (Rule, String)> {
     if survive > 0 {
-        sights.push(Sight::WritesSurvived);
+        goals.push(CoverageGoal::WritesSurvived);
     }
     for _ in 0..survive {
         if disk.complete().is_some_and(|done| !done.vote_kept) {
@@ -338,7 +343,7 @@ fn stop(disk: &mut Disk, survive: u8, sights: &mut Vec<Sight>) -> Result<(), (Ru
         }
     }
     if !disk.writes.is_empty() {
-        sights.push(Sight::WritesLost);
+        goals.push(CoverageGoal::WritesLost);
         disk.writes.clear();
     }
     Ok(())

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use stateright::{Checker, HasDiscoveries, Model};
 
 use crate::bounds::MAX_WRITES;
+use crate::coverage::CoverageGoal;
 use crate::explorer::Explorer;
 use crate::memory;
 use crate::rules::Rule;
 use crate::show;
-use crate::sights::Sight;
 use crate::world::SAFETY;
 
 /// How often to check the limits.
@@ -112,10 +112,10 @@ pub struct Report {
     /// The broken rule and the path to it, with a description of each step.
     pub broken: Option<(Rule, Vec<String>)>,
     /// The events that the search has met.
-    pub sights: Vec<Sight>,
+    pub goals: Vec<CoverageGoal>,
     /// The events that an exhaustive search must meet, and this one did not. After an exhaustive search, this
     /// means that the bounds allow less than they seem to.
-    pub missed: Vec<Sight>,
+    pub missed: Vec<CoverageGoal>,
 }
 
 /// Searches all states within the bounds of `explorer`. Calls `on_progress` five times a second, which may
@@ -180,14 +180,14 @@ fn watch(
         None if model.cut.load(Ordering::Relaxed) => End::TooManyWrites,
         None => End::Exhausted,
     };
-    let sights = model.sights();
-    let mut missed = Sight::expected(&model.bounds);
-    missed.retain(|sight| !sights.contains(sight));
+    let goals = model.goals();
+    let mut missed = CoverageGoal::expected(&model.bounds);
+    missed.retain(|goal| !goals.contains(goal));
     Report {
         progress,
         end,
         broken,
-        sights,
+        goals,
         missed,
     }
 }
@@ -211,7 +211,7 @@ fn progress(checker: &impl Checker<Explorer>, start: Instant) -> Progress {
         depth: checker.max_depth(),
         elapsed: start.elapsed(),
         replicas: checker.model().replicas.len(),
-        messages: checker.model().letters.len(),
+        messages: checker.model().packets.len(),
         peak_memory: memory::peak(),
     }
 }

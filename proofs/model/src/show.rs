@@ -5,7 +5,7 @@ use telegraft_raft::{AppendResult, Body, Entry, Message, Payload};
 use crate::bounds::MAX_NODES;
 use crate::explorer::Explorer;
 use crate::input::Input;
-use crate::letter::Letter;
+use crate::packet::Packet;
 use crate::rules::Rule;
 use crate::view::Brief;
 use crate::world::{Action, World};
@@ -43,18 +43,18 @@ pub(crate) fn counterexample(
 fn actor(explorer: &Explorer, action: Action) -> usize {
     let id = match action {
         Action::Happen(at, _) => return at.into(),
-        Action::Deliver(letter) | Action::Duplicate(letter) => explorer.letters.get(letter).to,
-        Action::Lose(letter) => explorer.letters.get(letter).from,
+        Action::Deliver(packet) | Action::Duplicate(packet) => explorer.packets.get(packet).to,
+        Action::Lose(packet) => explorer.packets.get(packet).from,
     };
     usize::try_from(id - 1).expect("ids are small")
 }
 
 fn show_action(explorer: &Explorer, action: Action) -> String {
-    let letter = |number| show_letter(explorer.letters.get(number));
+    let packet = |number| show_packet(explorer.packets.get(number));
     match action {
-        Action::Deliver(number) => format!("arrives: {}", letter(number)),
-        Action::Duplicate(number) => format!("arrives, and will again: {}", letter(number)),
-        Action::Lose(number) => format!("is lost: {}", letter(number)),
+        Action::Deliver(number) => format!("arrives: {}", packet(number)),
+        Action::Duplicate(number) => format!("arrives, and will again: {}", packet(number)),
+        Action::Lose(number) => format!("is lost: {}", packet(number)),
         Action::Happen(at, input) => {
             let id = at + 1;
             match input {
@@ -123,8 +123,8 @@ fn show_log(log: &[Brief]) -> String {
     entries.join(", ")
 }
 
-fn show_letter(letter: &Letter) -> String {
-    let Message { term, body } = &letter.message;
+fn show_packet(packet: &Packet) -> String {
+    let Message { term, body } = &packet.message;
     let body = match body {
         Body::RequestVote {
             pre_vote,
@@ -175,7 +175,7 @@ fn show_letter(letter: &Letter) -> String {
         }
         Body::TimeoutNow => "TimeoutNow".to_owned(),
     };
-    format!("{} -> {}, term {term}: {body}", letter.from, letter.to)
+    format!("{} -> {}, term {term}: {body}", packet.from, packet.to)
 }
 
 fn show_entry(entry: &Entry) -> String {

@@ -1,5 +1,5 @@
 //! Tests that the search merges only states that behave alike: replicas with the same fingerprint, worlds with
-//! the same hash (which differ in the replicas' ids), and worlds that differ only in spent letters.
+//! the same hash (which differ in the replicas' ids), and worlds that differ only in spent packets.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -9,8 +9,8 @@ use telegraft_raft::NodeId;
 use crate::bounds::Bounds;
 use crate::explorer::Explorer;
 use crate::input::Input;
-use crate::letter::Letter;
 use crate::names::{MAX_NAMINGS, mix};
+use crate::packet::Packet;
 use crate::replica::{Outcome, Replica};
 use crate::view::place;
 use crate::world::{Action, World};
@@ -97,14 +97,14 @@ impl Iterator for Walk<'_> {
 fn input_of(explorer: &Explorer, action: Action) -> (usize, Input) {
     match action {
         Action::Happen(at, input) => (at.into(), input),
-        Action::Deliver(letter) | Action::Duplicate(letter) => {
-            let to = explorer.letters.get(letter).to;
-            (place(to), Input::Deliver(letter))
+        Action::Deliver(packet) | Action::Duplicate(packet) => {
+            let to = explorer.packets.get(packet).to;
+            (place(to), Input::Deliver(packet))
         }
-        Action::Lose(letter) => {
-            let letter = explorer.letters.get(letter);
-            let to = u8::try_from(letter.to).expect("ids are small");
-            (place(letter.from), Input::MessageLost(to))
+        Action::Lose(packet) => {
+            let packet = explorer.packets.get(packet);
+            let to = u8::try_from(packet.to).expect("ids are small");
+            (place(packet.from), Input::MessageLost(to))
         }
     }
 }
@@ -141,20 +141,20 @@ fn replicas_with_the_same_fingerprint_behave_alike() {
                     identity,
                     "{bounds}, seed {seed}, {action:?}"
                 );
-                let letters: BTreeSet<u32> = step
+                let packets: BTreeSet<u32> = step
                     .sent
                     .iter()
                     .map(|envelope| {
                         let (from, to) = (own[at].id(), envelope.to);
                         let message = &envelope.message;
                         let (hash, _) =
-                            Letter::hashes(from, to, message, &bounds, &explorer.namings);
+                            Packet::hashes(from, to, message, &bounds, &explorer.namings);
                         let unknown = || panic!("{bounds}, seed {seed}: {message:?} is new");
-                        explorer.letters.number_of(hash, unknown)
+                        explorer.packets.number_of(hash, unknown)
                     })
                     .collect();
                 let remembered: BTreeSet<u32> = sent.iter().copied().collect();
-                assert_eq!(letters, remembered, "{bounds}, seed {seed}, {action:?}");
+                assert_eq!(packets, remembered, "{bounds}, seed {seed}, {action:?}");
                 assert_eq!(step.answered[..], answered[..], "{bounds}, seed {seed}");
                 own[at] = step.replica;
                 steps += 1;
@@ -175,7 +175,7 @@ fn successors(explorer: &Explorer, world: &World) -> BTreeSet<u64> {
     explorer.actions(world, &mut actions);
     let next = actions.into_iter();
     next.filter_map(|action| explorer.next_state(world, action))
-        .map(|next| next.print)
+        .map(|next| next.fingerprint)
         .collect()
 }
 
@@ -188,9 +188,9 @@ fn worlds_with_the_same_hash_have_the_same_successors() {
         let mut compared = 0;
         for seed in 0..300 {
             for (_, action, world) in Walk::new(&explorer, seed) {
-                let Some((other, lead_to)) = known.get(&world.print) else {
+                let Some((other, lead_to)) = known.get(&world.fingerprint) else {
                     let lead_to = successors(&explorer, &world);
-                    known.insert(world.print, (world, lead_to));
+                    known.insert(world.fingerprint, (world, lead_to));
                     continue;
                 };
                 if (other.replicas, &other.network) != (world.replicas, &world.network) {
@@ -205,30 +205,30 @@ fn worlds_with_the_same_hash_have_the_same_successors() {
 }
 
 /// Searches all states, and returns their number and the hashes of the combined states of the replicas, without
-/// letters.
+/// packets.
 ///
 /// It also leaves out the messages that wait for a disk. Only one of each kind waits for each peer, so the answer
-/// to a spent letter may replace a waiting message. That message then counts as lost, as any letter may be.
-fn states_without_letters(bounds: Bounds, keeps_spent: bool) -> (usize, HashSet<u64>) {
+/// to a spent packet may replace a waiting message. That message then counts as lost, as any packet may be.
+fn states_without_packets(bounds: Bounds, keeps_spent: bool) -> (usize, HashSet<u64>) {
     let mut explorer = Explorer::new(bounds).expect("the bounds are fine");
     explorer.keeps_spent = keeps_spent;
-    let print = |world: &World| {
+    let fingerprint = |world: &World| {
         let replicas = world.replicas.map(|replica| {
             let replica = explorer.replicas.get(replica);
-            replica.prints_without_held(&bounds, &explorer.namings)
+            replica.fingerprints_without_held(&bounds, &explorer.namings)
         });
-        explorer.print(world, replicas.each_ref(), &[0; MAX_NAMINGS])
+        explorer.fingerprint(world, replicas.each_ref(), &[0; MAX_NAMINGS])
     };
     let mut open = explorer.init_states();
-    let mut seen: HashSet<u64> = open.iter().map(|world| world.print).collect();
+    let mut seen: HashSet<u64> = open.iter().map(|world| world.fingerprint).collect();
     let mut found = HashSet::new();
     while let Some(world) = open.pop() {
-        found.insert(print(&world));
+        found.insert(fingerprint(&world));
         let mut actions = Vec::new();
         explorer.actions(&world, &mut actions);
         for action in actions {
             if let Some(next) = explorer.next_state(&world, action)
-                && seen.insert(next.print)
+                && seen.insert(next.fingerprint)
             {
                 open.push(next);
             }
@@ -237,13 +237,13 @@ fn states_without_letters(bounds: Bounds, keeps_spent: bool) -> (usize, HashSet<
     (seen.len(), found)
 }
 
-/// Checks that the replicas reach the same states with and without spent letters.
-fn spent_letters_change_nothing(bounds: Bounds) {
-    let (all, with_spent) = states_without_letters(bounds, true);
-    let (fewer, found) = states_without_letters(bounds, false);
-    println!("{bounds}: {all} worlds, {fewer} without spent letters");
+/// Checks that the replicas reach the same states with and without spent packets.
+fn spent_packets_change_nothing(bounds: Bounds) {
+    let (all, with_spent) = states_without_packets(bounds, true);
+    let (fewer, found) = states_without_packets(bounds, false);
+    println!("{bounds}: {all} worlds, {fewer} without spent packets");
     // With crashes there may even be more worlds, because a replica sends again what it has forgotten.
-    assert_ne!(fewer, all, "{bounds}: no letter was spent");
+    assert_ne!(fewer, all, "{bounds}: no packet was spent");
     let missed = with_spent.difference(&found).count();
     let more = found.difference(&with_spent).count();
     assert_eq!((missed, more), (0, 0), "{bounds}: of {}", with_spent.len());
@@ -251,7 +251,7 @@ fn spent_letters_change_nothing(bounds: Bounds) {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn removing_spent_letters_loses_no_state() {
+fn removing_spent_packets_loses_no_state() {
     let one_term = Bounds::new(2, 1);
     let two_terms = Bounds::new(2, 2);
     for bounds in [
@@ -289,14 +289,14 @@ fn removing_spent_letters_loses_no_state() {
             ..Bounds::new(3, 1)
         },
     ] {
-        spent_letters_change_nothing(bounds);
+        spent_packets_change_nothing(bounds);
     }
 }
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn removing_spent_letters_loses_no_state_with_every_message() {
-    spent_letters_change_nothing(Bounds {
+fn removing_spent_packets_loses_no_state_with_every_message() {
+    spent_packets_change_nothing(Bounds {
         every_message: true,
         ..Bounds::new(2, 2)
     });

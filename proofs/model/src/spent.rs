@@ -1,37 +1,37 @@
-//! Spent letters: those that can have no effect any more. The search removes them, so worlds that differ only in
+//! Spent packets: those that can have no effect any more. The search removes them, so worlds that differ only in
 //! them count as one.
 //!
-//! This saves the search most of its work, but removing a letter too early would hide its effects. So a letter is
+//! This saves the search most of its work, but removing a packet too early would hide its effects. So a packet is
 //! spent only if the real core ignores it now, and if there is a reason, given below for each kind, why the core
-//! will always ignore it. If the core does not behave as the reason assumes, the letter stays, and the search finds
+//! will always ignore it. If the core does not behave as the reason assumes, the packet stays, and the search finds
 //! the consequences.
 //!
-//! A spent letter could still have one effect: its answer could replace another message that waits until a term is
-//! durable. That message then counts as lost, as any letter may be. Otherwise the replicas reach the same states
-//! as if all letters stayed. The tests in `soundness` compare both searches in small spaces.
+//! A spent packet could still have one effect: its answer could replace another message that waits until a term is
+//! durable. That message then counts as lost, as any packet may be. Otherwise the replicas reach the same states
+//! as if all packets stayed. The tests in `soundness` compare both searches in small spaces.
 
 use telegraft_raft::{AppendResult, Body, Role};
 
 use crate::explorer::Explorer;
 use crate::input::Input;
-use crate::letter::Letter;
+use crate::packet::Packet;
 use crate::replica::Outcome;
 use crate::view::{View, place};
 use crate::world::World;
 
-/// Whether a letter can have no effect any more.
-pub(crate) fn is_spent(explorer: &Explorer, world: &World, letter: u32) -> bool {
+/// Whether a packet can have no effect any more.
+pub(crate) fn is_spent(explorer: &Explorer, world: &World, packet: u32) -> bool {
     #[cfg(test)]
     if explorer.keeps_spent {
         return false;
     }
-    stays_useless(explorer, world, letter) && is_useless(explorer, world, letter)
+    stays_useless(explorer, world, packet) && is_useless(explorer, world, packet)
 }
 
-/// Whether the letter would not change its receiver now, nor cause it to send anything new.
-fn is_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
-    let to = place(explorer.letters.get(letter).to);
-    match explorer.outcome(world.replicas[to], Input::Deliver(letter)) {
+/// Whether the packet would not change its receiver now, nor cause it to send anything new.
+fn is_useless(explorer: &Explorer, world: &World, packet: u32) -> bool {
+    let to = place(explorer.packets.get(packet).to);
+    match explorer.outcome(world.replicas[to], Input::Deliver(packet)) {
         Outcome::Step {
             next,
             sent,
@@ -47,11 +47,11 @@ fn is_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
     }
 }
 
-/// Whether a letter that has no effect now will never have one.
-fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
-    let letter = explorer.letters.get(letter);
+/// Whether a packet that has no effect now will never have one.
+fn stays_useless(explorer: &Explorer, world: &World, packet: u32) -> bool {
+    let packet = explorer.packets.get(packet);
     let view = |id| &explorer.replica(world, place(id)).view;
-    let (sender, receiver) = (view(letter.from), view(letter.to));
+    let (sender, receiver) = (view(packet.from), view(packet.to));
     let bounds = &explorer.bounds;
     // A replica never goes back behind its durable term and vote. If no restart can follow, it never goes back
     // behind those in memory either.
@@ -62,13 +62,13 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
     } else {
         (receiver.durable_term, receiver.durable_vote)
     };
-    let term = u8::try_from(letter.message.term).expect("bounds are small");
+    let term = u8::try_from(packet.message.term).expect("bounds are small");
     let past = term < term_now;
     // A replica that has given up a role never has it again in the same term.
     let was_once = |role| term <= term_now && !(receiver.term == term && receiver.role == role);
     // Only reads need rounds.
     let no_reads = bounds.reads == 0;
-    match &letter.message.body {
+    match &packet.message.body {
         // A pre-candidate counts a pre-vote in the term before the one that the pre-vote is for.
         Body::Vote {
             pre_vote: true,
@@ -85,11 +85,11 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
             no_reads
                 && receiver.leads()
                 && receiver.term == term
-                && is_outdated(explorer, letter, receiver, *result)
+                && is_outdated(explorer, packet, receiver, *result)
         }
         // The answer is a refusal, and the input `Learn` covers all effects of a refusal.
         Body::RequestVote { .. } if !bounds.every_message => {
-            let free = vote_now == 0 || u64::from(vote_now) == letter.from;
+            let free = vote_now == 0 || u64::from(vote_now) == packet.from;
             past || (term == term_now && !free)
         }
         Body::AppendEntries { .. } if past && no_reads => {
@@ -107,7 +107,7 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
             // any time. (While pre-votes are not explored, a follower leaves its leader only for another term.)
             let end = prev_index + entries.len() as u64;
             let is_known = |(leader, matched, acknowledged)| {
-                leader == letter.from
+                leader == packet.from
                     && matched >= end
                     && acknowledged == receiver.durable_index.min(matched)
                     && receiver.commit as u64 >= *commit
@@ -126,8 +126,8 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
 /// Whether an answer tells the leader nothing new. A conflict is old if the leader knows that the logs match
 /// there. A match is old if the leader knows of a longer one: the answer that reported it has all effects of this
 /// one, and can arrive again.
-fn is_outdated(explorer: &Explorer, letter: &Letter, leader: &View, result: AppendResult) -> bool {
-    let known = leader.matches[place(letter.from)];
+fn is_outdated(explorer: &Explorer, packet: &Packet, leader: &View, result: AppendResult) -> bool {
+    let known = leader.matches[place(packet.from)];
     match result {
         AppendResult::Matched { durable } => {
             durable < known && explorer.bounds.duplicates.is_none()

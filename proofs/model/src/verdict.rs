@@ -2,10 +2,10 @@
 
 use telegraft_raft::{AppendResult, Body, Committed, Configuration, Envelope, Raft};
 
+use crate::coverage::CoverageGoal;
 use crate::disk::Disk;
 use crate::replica::{Replica, Step};
 use crate::rules::Rule;
-use crate::sights::Sight;
 use crate::view::{Brief, whole_log};
 
 /// Returns the step if it breaks no rule.
@@ -49,13 +49,13 @@ pub(crate) fn check_step(
         check_message(&step.replica, envelope)?;
     }
     if !restarted && !new.log.starts_with(&old.log) {
-        step.sights.push(Sight::Superseded);
+        step.goals.push(CoverageGoal::Superseded);
     }
     let answered = step.answered.iter().any(|(_, index)| index.is_some());
     if answered {
-        step.sights.push(Sight::ReadAnswered);
+        step.goals.push(CoverageGoal::ReadAnswered);
         if !new.leads() {
-            step.sights.push(Sight::FollowerRead);
+            step.goals.push(CoverageGoal::FollowerRead);
         }
     }
     Ok(step)

@@ -1,4 +1,4 @@
-//! A state of the search (all replicas, the letters between them and the relevant past), and the steps from it.
+//! A state of the search (all replicas, the packets between them and the relevant past), and the steps from it.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -8,13 +8,13 @@ use stateright::{Model, Property};
 use telegraft_raft::{AppendResult, Body, NodeId, Role};
 
 use crate::bounds::{MAX_CHECKPOINTS, MAX_NODES, MAX_WRITES, Used};
+use crate::coverage::CoverageGoal;
 use crate::explorer::Explorer;
 use crate::history::{Broken, History};
 use crate::input::Input;
-use crate::names::{MAX_NAMINGS, Prints, mix};
+use crate::names::{Fingerprints, MAX_NAMINGS, mix};
 use crate::replica::{Outcome, Replica};
 use crate::rules::Rule;
-use crate::sights::Sight;
 use crate::spent;
 use crate::view::place;
 
@@ -26,41 +26,41 @@ pub(crate) const SAFETY: &str = "safety";
 pub struct World {
     /// The number of each replica's state, in the order of the ids.
     pub(crate) replicas: [u32; MAX_NODES],
-    /// The numbers of the letters that may arrive, sorted.
+    /// The numbers of the packets that may arrive, sorted.
     pub(crate) network: Arc<[u32]>,
     /// The sum of their hashes, for each naming.
-    pub(crate) network_prints: Prints,
+    pub(crate) network_fingerprints: Fingerprints,
     /// The numbers of the checkpoints so far.
     checkpoints: [Option<u32>; MAX_CHECKPOINTS],
     pub(crate) history: History,
     pub(crate) used: Used,
     pub(crate) broken: Option<Rule>,
     /// A hash that is equal for worlds that differ only in the ids of their replicas.
-    pub(crate) print: u64,
+    pub(crate) fingerprint: u64,
 }
 
 impl PartialEq for World {
     fn eq(&self, other: &Self) -> bool {
-        self.print == other.print
+        self.fingerprint == other.fingerprint
     }
 }
 
 impl Hash for World {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_u64(self.print);
+        state.write_u64(self.fingerprint);
     }
 }
 
 /// A step of the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// A replica, given by its place, gets an input that is not a letter.
+    /// A replica, given by its place, gets an input that is not a packet.
     Happen(u8, Input),
-    /// A letter arrives. Without a bound on duplicates it may arrive again.
+    /// A packet arrives. Without a bound on duplicates it may arrive again.
     Deliver(u32),
-    /// A letter arrives, and a duplicate of it may arrive later.
+    /// A packet arrives, and a duplicate of it may arrive later.
     Duplicate(u32),
-    /// A letter is lost, and its sender gets a notice.
+    /// A packet is lost, and its sender gets a notice.
     Lose(u32),
 }
 
@@ -72,20 +72,20 @@ impl Explorer {
         let mut removed = None;
         let (at, input) = match action {
             Action::Happen(at, input) => (usize::from(at), input),
-            Action::Deliver(letter) => {
-                removed = self.bounds.duplicates.map(|_| letter);
-                (place(self.letters.get(letter).to), Input::Deliver(letter))
+            Action::Deliver(packet) => {
+                removed = self.bounds.duplicates.map(|_| packet);
+                (place(self.packets.get(packet).to), Input::Deliver(packet))
             }
-            Action::Duplicate(letter) => {
+            Action::Duplicate(packet) => {
                 used.duplicates += 1;
-                (place(self.letters.get(letter).to), Input::Deliver(letter))
+                (place(self.packets.get(packet).to), Input::Deliver(packet))
             }
-            Action::Lose(letter) => {
+            Action::Lose(packet) => {
                 used.losses += 1;
-                removed = self.bounds.duplicates.map(|_| letter);
-                let letter = self.letters.get(letter);
-                let to = u8::try_from(letter.to).expect("ids are small");
-                (place(letter.from), Input::MessageLost(to))
+                removed = self.bounds.duplicates.map(|_| packet);
+                let packet = self.packets.get(packet);
+                let to = u8::try_from(packet.to).expect("ids are small");
+                (place(packet.from), Input::MessageLost(to))
             }
         };
         match input {
@@ -100,13 +100,13 @@ impl Explorer {
             _ => {}
         }
         let before = world.replicas[at];
-        let (next, sent, answered, sights) = match self.outcome(before, input) {
+        let (next, sent, answered, goals) = match self.outcome(before, input) {
             Outcome::Step {
                 next,
                 sent,
                 answered,
-                sights,
-            } => (*next, sent, answered, sights),
+                goals,
+            } => (*next, sent, answered, goals),
             Outcome::Broken { rule, text } => return Some(self.end(world, *rule, text.clone())),
         };
         let view = self.view(next);
@@ -131,7 +131,7 @@ impl Explorer {
         if next == before && !network_grew && !answers && removed.is_none() {
             return None;
         }
-        sights.iter().for_each(|sight| self.see(*sight));
+        goals.iter().for_each(|goal| self.see(*goal));
         self.see_step(world, &after, action);
         match self.judge(&mut after, at, before, input, answered) {
             Ok(()) => {
@@ -144,46 +144,46 @@ impl Explorer {
 
     /// Records the kind of a step.
     fn see_step(&self, before: &World, after: &World, action: Action) {
-        let sight = match action {
-            Action::Deliver(letter) | Action::Duplicate(letter) => {
-                if after.network.binary_search(&letter).is_ok() {
-                    self.see(Sight::StaysOnItsWay);
+        let goal = match action {
+            Action::Deliver(packet) | Action::Duplicate(packet) => {
+                if after.network.binary_search(&packet).is_ok() {
+                    self.see(CoverageGoal::StaysOnItsWay);
                 }
-                self.see_arrival(before, letter);
-                Sight::Arrived
+                self.see_arrival(before, packet);
+                CoverageGoal::Arrived
             }
-            Action::Lose(_) => Sight::LossTold,
+            Action::Lose(_) => CoverageGoal::LossTold,
             Action::Happen(at, input) => match input {
-                Input::Complete => Sight::Durable,
-                Input::ElectionTimeout => Sight::Campaigned,
-                Input::QuorumTimeout => Sight::Deserted,
-                Input::Heartbeat => Sight::Beat,
-                Input::Propose(_) => Sight::Proposed,
+                Input::Complete => CoverageGoal::Durable,
+                Input::ElectionTimeout => CoverageGoal::Campaigned,
+                Input::QuorumTimeout => CoverageGoal::Deserted,
+                Input::Heartbeat => CoverageGoal::Beat,
+                Input::Propose(_) => CoverageGoal::Proposed,
                 Input::Crash { .. } => {
                     if self.view(before.replicas[usize::from(at)]).leads() {
-                        self.see(Sight::LeaderCrashed);
+                        self.see(CoverageGoal::LeaderCrashed);
                     }
-                    Sight::Crashed
+                    CoverageGoal::Crashed
                 }
-                Input::Learn(_) => Sight::Learned,
-                Input::Read(_) => Sight::ReadAsked,
-                Input::Transfer(_) => Sight::HandOverAsked,
-                Input::Change(_) => Sight::ChangeAsked,
-                Input::Drop(_) => Sight::Dropped,
-                Input::Install { .. } => Sight::Installed,
+                Input::Learn(_) => CoverageGoal::Learned,
+                Input::Read(_) => CoverageGoal::ReadAsked,
+                Input::Transfer(_) => CoverageGoal::HandOverAsked,
+                Input::Change(_) => CoverageGoal::ChangeAsked,
+                Input::Drop(_) => CoverageGoal::Dropped,
+                Input::Install { .. } => CoverageGoal::Installed,
                 Input::Deliver(_) | Input::MessageLost(_) => {
-                    unreachable!("letters have actions of their own")
+                    unreachable!("packets have actions of their own")
                 }
             },
         };
-        self.see(sight);
+        self.see(goal);
     }
 
-    fn see_arrival(&self, before: &World, letter: u32) {
-        let letter = self.letters.get(letter);
-        let receiver = &self.replica(before, place(letter.to)).view;
-        let same_term = u64::from(receiver.term) == letter.message.term;
-        match &letter.message.body {
+    fn see_arrival(&self, before: &World, packet: u32) {
+        let packet = self.packets.get(packet);
+        let receiver = &self.replica(before, place(packet.to)).view;
+        let same_term = u64::from(receiver.term) == packet.message.term;
+        match &packet.message.body {
             // The follower has matched a later entry, so a message that the leader sent later has overtaken
             // this one.
             Body::AppendEntries {
@@ -192,17 +192,17 @@ impl Explorer {
                 ..
             } => {
                 let end = prev_index + entries.len() as u64;
-                let is_older = |(leader, matched, _)| leader == letter.from && matched > end;
+                let is_older = |(leader, matched, _)| leader == packet.from && matched > end;
                 if same_term && receiver.followed.is_some_and(is_older) {
-                    self.see(Sight::Overtaken);
+                    self.see(CoverageGoal::Overtaken);
                 }
             }
             Body::AppendReply {
                 result: AppendResult::Conflict { prev_index, .. },
                 ..
-            } if same_term && *prev_index > 0 => self.see(Sight::Refused),
+            } if same_term && *prev_index > 0 => self.see(CoverageGoal::Refused),
             Body::TimeoutNow if same_term && receiver.role == Role::Follower => {
-                self.see(Sight::HandedOver);
+                self.see(CoverageGoal::HandedOver);
             }
             _ => {}
         }
@@ -221,7 +221,7 @@ impl Explorer {
         }
         let views = after.replicas.map(|replica| self.view(replica));
         let views = &views[..self.bounds.nodes];
-        let see = |sight| self.see(sight);
+        let see = |goal| self.see(goal);
         after.history.judge(self.view(before), at, views, see)?;
         let mut answered = answered.iter();
         answered.try_for_each(|(read, index)| after.history.answer(*read, *index))
@@ -231,43 +231,43 @@ impl Explorer {
     fn end(&self, world: &World, rule: Rule, text: String) -> (World, Option<String>) {
         let mut world = world.clone();
         world.broken = Some(rule);
-        world.print = mix(world.print ^ (1 + rule as u64));
+        world.fingerprint = mix(world.fingerprint ^ (1 + rule as u64));
         (world, Some(text))
     }
 
-    /// Adds the sent letters to the network, and removes the delivered one. If it removes one, or with `prune`, it
-    /// also removes the letters that are spent now. Returns whether it has added any.
+    /// Adds the sent packets to the network, and removes the delivered one. If it removes one, or with `prune`, it
+    /// also removes the packets that are spent now. Returns whether it has added any.
     fn carry(&self, world: &mut World, sent: &[u32], removed: Option<u32>, prune: bool) -> bool {
         let mut network = None;
         let mut grew = false;
-        for letter in sent {
+        for packet in sent {
             let now: &[u32] = network.as_deref().unwrap_or(&world.network);
-            let Err(_) = now.binary_search(letter) else {
+            let Err(_) = now.binary_search(packet) else {
                 continue;
             };
-            if spent::is_spent(self, world, *letter) {
+            if spent::is_spent(self, world, *packet) {
                 continue;
             }
             let network = network.get_or_insert_with(|| world.network.to_vec());
-            let at = network.partition_point(|other| other < letter);
-            network.insert(at, *letter);
+            let at = network.partition_point(|other| other < packet);
+            network.insert(at, *packet);
             grew = true;
         }
         if prune || removed.is_some() {
             let mut kept = network.take().unwrap_or_else(|| world.network.to_vec());
-            // If the step has sent the same letter again, keep it.
-            let removed = removed.filter(|letter| !sent.contains(letter));
-            kept.retain(|letter| {
-                Some(*letter) != removed && !spent::is_spent(self, world, *letter)
+            // If the step has sent the same packet again, keep it.
+            let removed = removed.filter(|packet| !sent.contains(packet));
+            kept.retain(|packet| {
+                Some(*packet) != removed && !spent::is_spent(self, world, *packet)
             });
             network = Some(kept);
         }
         if let Some(network) = network {
-            world.network_prints = [0; MAX_NAMINGS];
-            for letter in &network {
-                let prints = &self.letters.get(*letter).prints;
-                for (sum, print) in world.network_prints.iter_mut().zip(prints) {
-                    *sum = sum.wrapping_add(*print);
+            world.network_fingerprints = [0; MAX_NAMINGS];
+            for packet in &network {
+                let fingerprints = &self.packets.get(*packet).fingerprints;
+                for (sum, fingerprint) in world.network_fingerprints.iter_mut().zip(fingerprints) {
+                    *sum = sum.wrapping_add(*fingerprint);
                 }
             }
             world.network = network.into();
@@ -279,17 +279,17 @@ impl Explorer {
     fn seal(&self, world: &mut World) {
         let replicas = world
             .replicas
-            .map(|replica| &self.replicas.get(replica).prints);
-        world.print = self.print(world, replicas, &world.network_prints);
+            .map(|replica| &self.replicas.get(replica).fingerprints);
+        world.fingerprint = self.fingerprint(world, replicas, &world.network_fingerprints);
     }
 
-    /// Hashes a world with the given hashes of its replicas and letters. It takes the least hash over all namings,
+    /// Hashes a world with the given hashes of its replicas and packets. It takes the least hash over all namings,
     /// so that the ids make no difference.
-    pub(crate) fn print(
+    pub(crate) fn fingerprint(
         &self,
         world: &World,
-        replicas: [&Prints; MAX_NODES],
-        network: &Prints,
+        replicas: [&Fingerprints; MAX_NODES],
+        network: &Fingerprints,
     ) -> u64 {
         let nodes = self.bounds.nodes;
         let least = (0..self.namings.len())
@@ -310,7 +310,7 @@ impl Explorer {
         for checkpoint in world.checkpoints.into_iter().flatten() {
             least = least.wrapping_add(mix(self.checkpoints.get(checkpoint).len() as u64));
         }
-        mix(least ^ mix(world.history.print() ^ mix(world.used.print())))
+        mix(least ^ mix(world.history.fingerprint() ^ mix(world.used.fingerprint())))
     }
 }
 
@@ -328,12 +328,12 @@ impl Model for Explorer {
         let mut world = World {
             replicas,
             network: Arc::from([]),
-            network_prints: [0; MAX_NAMINGS],
+            network_fingerprints: [0; MAX_NAMINGS],
             checkpoints: [None; _],
             history: History::new(self.bounds.first_voters()),
             used: Used::default(),
             broken: None,
-            print: 0,
+            fingerprint: 0,
         };
         self.seal(&mut world);
         vec![world]
@@ -411,14 +411,14 @@ impl Model for Explorer {
             }
         }
         let may_duplicate = bounds.duplicates.is_some_and(|most| used.duplicates < most);
-        for letter in world.network.iter().copied() {
+        for packet in world.network.iter().copied() {
             if used.losses < bounds.losses {
-                actions.push(Action::Lose(letter));
+                actions.push(Action::Lose(packet));
             }
             if may_duplicate {
-                actions.push(Action::Duplicate(letter));
+                actions.push(Action::Duplicate(packet));
             }
-            actions.push(Action::Deliver(letter));
+            actions.push(Action::Deliver(packet));
         }
     }
 

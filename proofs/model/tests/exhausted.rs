@@ -5,7 +5,7 @@
 
 use std::ops::ControlFlow;
 
-use telegraft_model::{Bounds, End, Explorer, Limits, Order, Report, Sight, search};
+use telegraft_model::{Bounds, CoverageGoal, End, Explorer, Limits, Order, Report, search};
 
 /// Searches to the end, and finds no broken rule.
 fn exhaust(bounds: Bounds) -> Report {
@@ -35,12 +35,12 @@ fn two_replicas_with_a_command_and_a_crash() {
     });
     // A search that came by little shows little.
     assert!(report.progress.unique > 10_000, "{:?}", report.progress);
-    for sight in [
-        Sight::LaterCommit,
-        Sight::EarlierTermsCarried,
-        Sight::WritesLost,
+    for goal in [
+        CoverageGoal::LaterCommit,
+        CoverageGoal::EarlierTermsCarried,
+        CoverageGoal::WritesLost,
     ] {
-        assert!(report.sights.contains(&sight), "{sight:?} was not seen");
+        assert!(report.goals.contains(&goal), "{goal:?} was not seen");
     }
 }
 
@@ -66,13 +66,13 @@ fn three_replicas_in_a_term_with_a_command() {
 fn three_replicas_in_two_terms() {
     let report = exhaust(Bounds::new(3, 2));
     assert!(report.progress.unique > 100_000, "{:?}", report.progress);
-    for sight in [
-        Sight::TwoLeaders,
-        Sight::LaterCommit,
-        Sight::EarlierTermsCarried,
-        Sight::Superseded,
+    for goal in [
+        CoverageGoal::TwoLeaders,
+        CoverageGoal::LaterCommit,
+        CoverageGoal::EarlierTermsCarried,
+        CoverageGoal::Superseded,
     ] {
-        assert!(report.sights.contains(&sight), "{sight:?} was not seen");
+        assert!(report.goals.contains(&goal), "{goal:?} was not seen");
     }
 }
 
@@ -93,12 +93,12 @@ fn three_replicas_that_drop_entries_and_install_checkpoints() {
         checkpoints: 1,
         ..Bounds::new(3, 2)
     });
-    for sight in [
-        Sight::CheckpointNeeded,
-        Sight::LogBegunAnew,
-        Sight::LateCheckpoint,
+    for goal in [
+        CoverageGoal::CheckpointNeeded,
+        CoverageGoal::LogBegunAnew,
+        CoverageGoal::LateCheckpoint,
     ] {
-        assert!(report.sights.contains(&sight), "{sight:?} was not seen");
+        assert!(report.goals.contains(&goal), "{goal:?} was not seen");
     }
 }
 

@@ -7,9 +7,9 @@ use telegraft_cluster::raft::{
     Append, Completion, Effects, HardState, LogIndex, Members, NodeId, Restored, Role, Status, Term,
 };
 
+use crate::reference_model::ReferenceModel;
 use crate::rule::{Broken, Rule};
 use crate::timeouts::Timeouts;
-use crate::truth::Truth;
 
 /// What a replica of an earlier version promises. No lease may rely on more.
 const LONGEST_PROMISE: Duration = Duration::from_millis(600);
@@ -419,7 +419,7 @@ pub struct Facts {
     /// The nodes.
     pub nodes: BTreeMap<NodeId, ObservedNode>,
     /// The state that the chat must have.
-    pub truth: Truth,
+    pub model: ReferenceModel,
     /// The term of each entry that any node considers committed.
     pub committed: Vec<Term>,
     /// The members from each committed entry on that changes them.

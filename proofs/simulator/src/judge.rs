@@ -23,10 +23,10 @@ use crate::facts::{Facts, ObservedNode};
 use crate::invariants::{self, Event, Invariant};
 use crate::operation::{Operation, Reply};
 use crate::plan::Plan;
+use crate::reference_model::ReferenceModel;
 use crate::rule::{Broken, Rule};
 use crate::sometimes::{Situation, Sometimes};
 use crate::story::Story;
-use crate::truth::Truth;
 
 /// The violation that ended a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,7 +137,7 @@ impl Judge {
                 nodes: (1..=plan.nodes)
                     .map(|id| (id, ObservedNode::default()))
                     .collect(),
-                truth: Truth::new(plan.limits().sessions),
+                model: ReferenceModel::new(plan.limits().sessions),
                 committed: Vec::new(),
                 committed_in: Vec::new(),
                 changes: Vec::new(),
@@ -637,8 +637,8 @@ impl Observer for NodeObserver {
         };
         state.observed(self.node).applied = entry.index;
         let digest = (!state.observed(self.node).diverged).then_some(digest);
-        let truth = &mut state.facts.truth;
-        let expected = (entry.index == truth.applied() + 1).then(|| truth.apply(entry));
+        let model = &mut state.facts.model;
+        let expected = (entry.index == model.applied() + 1).then(|| model.apply(entry));
         if expected.is_some() {
             state.applied.push(AppliedEntry {
                 entry: entry.clone(),

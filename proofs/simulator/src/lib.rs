@@ -10,7 +10,7 @@
 //! 1. `plan::Plan::draw` returns the plan of a seed: the cluster, the clients and the faults.
 //! 2. `run::run` carries a plan out. Its `run::Report` has the broken rule, if any, and the story.
 //! 3. `shrink::shrink` makes a failing plan smaller, as long as it breaks the same rule.
-//! 4. `fleet::run_all` runs many seeds on several threads, and `report::Totals` sums up the reports.
+//! 4. `seed_runner::run_all` runs many seeds on several threads, and `report::Totals` sums up the reports.
 //!
 //! All of them need the feature `virtual-time`. `examples/story.rs` runs one seed and prints its story.
 //!
@@ -24,25 +24,23 @@
 //! - The load: `client` chooses the operations, `ask` calls a node, and `hop` passes a write on to the
 //!   leader. `subscriber` follows a room or an inbox. Some runs end with a `burst`,
 //!   an `overload`, or a `trickle` of the leader's links.
-//! - The checks: `judge` observes the run; `facts` and `truth` have what is known from outside; `rule`
-//!   and `invariants` have the rules; `busy` checks the recovery while clients write, and `calm` after
-//!   that; `sometimes` lists situations that must occur in some runs, or the runs prove little.
+//! - The checks: `judge` observes the run; `facts` and `reference_model` have what is known from outside;
+//!   `rule` and `invariants` have the rules; `liveness` checks the recovery while clients write, and
+//!   `quiescence` after that; `sometimes` lists situations that must occur in some runs, or the runs prove little.
 
 #![cfg(feature = "virtual-time")]
 
 mod ask;
 mod burst;
-mod busy;
-mod calm;
 mod client;
 mod data_dir;
 mod facts;
 pub mod fault;
-pub mod fleet;
 mod hop;
 mod inject;
 pub mod invariants;
 pub mod judge;
+mod liveness;
 mod lost_ends;
 mod mistakes;
 pub mod operation;
@@ -50,10 +48,13 @@ mod operator;
 pub mod overload;
 mod panics;
 pub mod plan;
+mod quiescence;
+mod reference_model;
 pub mod report;
 pub mod rule;
 pub mod run;
 mod scenario;
+pub mod seed_runner;
 pub mod shrink;
 mod siege;
 pub mod sometimes;
@@ -62,6 +63,5 @@ mod stranger;
 mod subscriber;
 pub mod timeouts;
 mod trickle;
-mod truth;
 mod wait;
 mod world;

@@ -13,10 +13,10 @@ use clap::{Parser, ValueEnum};
 use progress::Progress;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
-use telegraft_simulator::fleet::{self, Options};
 use telegraft_simulator::plan::Plan;
 use telegraft_simulator::report::Totals;
 use telegraft_simulator::run::run;
+use telegraft_simulator::seed_runner::{self, Options};
 use telegraft_simulator::shrink::shrink;
 
 /// The most failing seeds that are made smaller and printed.
@@ -139,7 +139,7 @@ fn main() -> ExitCode {
     let begun = Instant::now();
     let mut progress = Progress::new(selected, arguments.quiet);
     let mut totals = Totals::new();
-    fleet::run_selected(&options, selects, |report| {
+    seed_runner::run_selected(&options, selects, |report| {
         totals.add(&report);
         progress.ran(&report);
         let caught = arguments.until_caught && report.violation.is_some();

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::ask::ask;
 use crate::burst::{BURST_CLIENT, DEADLINE, long_send};
-use crate::busy::Writer;
+use crate::liveness::Writer;
 use crate::operation::Reply;
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;

@@ -12,12 +12,11 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::burst;
-use crate::busy::{self, Writer};
-use crate::calm;
 use crate::client::Client;
 use crate::data_dir::log_dir;
 use crate::inject;
 use crate::judge::{Judge, Violation};
+use crate::liveness::{self, Writer};
 use crate::lost_ends;
 use crate::mistakes::emptied;
 use crate::operation::{Call, MessageId, Reply, Write};
@@ -25,6 +24,7 @@ use crate::operator;
 use crate::overload;
 use crate::panics;
 use crate::plan::Plan;
+use crate::quiescence;
 use crate::rule::{Broken, Rule};
 use crate::siege;
 use crate::sometimes::Situation;
@@ -153,7 +153,7 @@ async fn live(plan: &Plan, with_story: bool) -> Report {
     over.store(true, Ordering::Relaxed);
     subscribers.shutdown().await;
     if judge.violation().is_none() {
-        calm::come_to_rest(&world, clients).await;
+        quiescence::come_to_rest(&world, clients).await;
         look_back(&world);
     }
     if plan.loses_log_ends && judge.violation().is_none() {
@@ -198,14 +198,14 @@ async fn heal(world: &World) -> Result<(), Broken> {
     let checks = async {
         let before = received();
         if !world.plan().siege.is_empty() {
-            busy::all_serve(world, &writer).await?;
+            liveness::all_serve(world, &writer).await?;
             siege::withstand(world, &writer).await?;
             world.heal();
             emptied::all_stop(world).await?;
         }
         judge.log(|| "all faults are over".to_owned());
         judge.calm();
-        busy::all_serve(world, &writer).await?;
+        liveness::all_serve(world, &writer).await?;
         if received() > before {
             judge.saw(Situation::CaughtUpUnderLoad);
         }
@@ -283,7 +283,7 @@ fn look_back(world: &World) {
     let (did, did_not) = judge.facts(|facts| {
         let open = unknown.iter().filter(|(_, open)| **open);
         let (did, did_not): (Vec<_>, Vec<_>) =
-            open.partition(|(id, _)| facts.truth.sends.contains_key(id));
+            open.partition(|(id, _)| facts.model.sends.contains_key(id));
         (did.len(), did_not.len())
     });
     if did > 0 {

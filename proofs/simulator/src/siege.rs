@@ -16,8 +16,8 @@ use telegraft_cluster::raft::NodeId;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::busy::Writer;
 use crate::inject;
+use crate::liveness::Writer;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;

@@ -337,7 +337,7 @@ impl Sometimes {
                     self.saw(Situation::FullStopRecovered);
                 }
                 // If a later try is in the log as well, the answer was that of an earlier try.
-                let again = facts.truth.sends.get(id).is_some_and(|all| all.len() > 1);
+                let again = facts.model.sends.get(id).is_some_and(|all| all.len() > 1);
                 if again {
                     self.saw(Situation::AnswerFromFirstTry);
                     let observed = &facts.nodes[&operation.node];

@@ -20,9 +20,9 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::client::ROOMS;
 use crate::invariants::ensure;
 use crate::operation::MessageId;
+use crate::reference_model::{Placed, ReferenceModel};
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
-use crate::truth::{Placed, Truth};
 use crate::world::{Up, World};
 
 const RULE: Rule = Rule::SubscribersMissNothing;
@@ -104,10 +104,10 @@ impl Subscriber {
                 Err(error) => return self.skip_dropped(&error),
             };
             let judge = self.world.judge();
-            judge.facts(|facts| check(&facts.truth, &self.query, first.is_some(), &heard))?;
+            judge.facts(|facts| check(&facts.model, &self.query, first.is_some(), &heard))?;
             if !heard.messages.is_empty() {
                 due_since = None;
-                if first.is_some() && judge.facts(|facts| position(&facts.truth, &self.query))? > 0
+                if first.is_some() && judge.facts(|facts| position(&facts.model, &self.query))? > 0
                 {
                     judge.saw(Situation::SubscriptionResumed);
                 }
@@ -152,8 +152,8 @@ impl Subscriber {
                 return Ok(None);
             }
             let due = world.judge().facts(|facts| {
-                let after = position(&facts.truth, &self.query)?;
-                Ok(owed(&facts.truth, &self.query, after)
+                let after = position(&facts.model, &self.query)?;
+                Ok(owed(&facts.model, &self.query, after)
                     .map(|it| it.index)
                     .min())
             })?;
@@ -194,9 +194,9 @@ impl Subscriber {
         let judge = self.world.judge();
         judge.saw(Situation::SubscriberBehindDrop);
         judge.facts(|facts| {
-            let kept_from = facts.truth.kept_from(facts.truth.applied());
+            let kept_from = facts.model.kept_from(facts.model.applied());
             ensure!(
-                position(&facts.truth, &self.query)? < kept_from,
+                position(&facts.model, &self.query)? < kept_from,
                 "it says \"{error}\", and the entries from {kept_from} on are kept"
             );
             Ok(())
@@ -233,16 +233,21 @@ async fn listen(
 }
 
 /// Checks that a page has the messages from its query up to the next one, in order.
-fn check(truth: &Truth, query: &Query, is_first: bool, heard: &Heard) -> Result<(), Broken> {
-    let mut after = position(truth, query)?;
+fn check(
+    model: &ReferenceModel,
+    query: &Query,
+    is_first: bool,
+    heard: &Heard,
+) -> Result<(), Broken> {
+    let mut after = position(model, query)?;
     if is_first && after == 0 {
         // A new subscription begins with the first message that is kept.
-        after = truth.kept_from(heard.applied).saturating_sub(1);
+        after = model.kept_from(heard.applied).saturating_sub(1);
     }
-    let through = position(truth, &heard.next)?;
+    let through = position(model, &heard.next)?;
     let mut indexes = vec![after];
     for message in &heard.messages {
-        let placed = placed(truth, message.room_id, message.seq)?;
+        let placed = placed(model, message.room_id, message.seq)?;
         ensure!(
             MessageId::from_body(&message.body) == Some(placed.id)
                 && indexes.last() < Some(&placed.index)
@@ -253,7 +258,7 @@ fn check(truth: &Truth, query: &Query, is_first: bool, heard: &Heard) -> Result<
         );
         indexes.push(placed.index);
     }
-    let mut due = owed(truth, query, after).filter(|it| it.index <= through);
+    let mut due = owed(model, query, after).filter(|it| it.index <= through);
     match due.find(|it| !indexes.contains(&it.index)) {
         Some(Placed { id, index, .. }) => Err(RULE.broken(format!("it skips {id}, entry {index}"))),
         None => Ok(()),
@@ -261,20 +266,20 @@ fn check(truth: &Truth, query: &Query, is_first: bool, heard: &Heard) -> Result<
 }
 
 /// Returns the log index after which a query begins.
-fn position(truth: &Truth, query: &Query) -> Result<LogIndex, Broken> {
+fn position(model: &ReferenceModel, query: &Query) -> Result<LogIndex, Broken> {
     match *query {
         Query::Messages {
             room_id,
             page: Page::After(seq @ 1..),
             ..
-        } => Ok(placed(truth, room_id, seq)?.index),
+        } => Ok(placed(model, room_id, seq)?.index),
         Query::Inbox { after, .. } => Ok(after),
         _ => Ok(0),
     }
 }
 
-fn placed(truth: &Truth, room: u64, seq: u64) -> Result<Placed, Broken> {
-    let found = truth.room(room).and_then(|room| {
+fn placed(model: &ReferenceModel, room: u64, seq: u64) -> Result<Placed, Broken> {
+    let found = model.room(room).and_then(|room| {
         let position = usize::try_from(seq.checked_sub(1)?).ok()?;
         room.messages.get(position).copied()
     });
@@ -284,11 +289,11 @@ fn placed(truth: &Truth, room: u64, seq: u64) -> Result<Placed, Broken> {
 /// Returns the messages after a log index that a subscriber must get, room by room. An inbox may also have messages from
 /// before its user joined a room.
 fn owed<'a>(
-    truth: &'a Truth,
+    model: &'a ReferenceModel,
     query: &'a Query,
     after: LogIndex,
 ) -> impl Iterator<Item = &'a Placed> {
-    truth.rooms.iter().zip(1..).flat_map(move |(room, id)| {
+    model.rooms.iter().zip(1..).flat_map(move |(room, id)| {
         let since = match query {
             Query::Messages { room_id, .. } => (*room_id == id).then_some(0),
             Query::Inbox { user_id, .. } => room.members.get(user_id).copied(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::ask::ask;
 use crate::burst::{BURST_CLIENT, DEADLINE, MESSAGE_BYTES, long_send};
-use crate::busy::{self, Writer};
+use crate::liveness::{self, Writer};
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
 use crate::wait::until;
@@ -57,5 +57,5 @@ pub(crate) async fn withstand(
     }
     judge.saw(Situation::TricklingLeaderReplaced);
     set_links(None);
-    busy::all_serve(world, writer).await
+    liveness::all_serve(world, writer).await
 }

@@ -5,12 +5,12 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use telegraft_simulator::fault::{Fault, Mistake};
-use telegraft_simulator::fleet::{Options, run_all, run_seed};
 use telegraft_simulator::judge::Violation;
 use telegraft_simulator::plan::Plan;
 use telegraft_simulator::report::Totals;
 use telegraft_simulator::rule::Rule;
 use telegraft_simulator::run::run;
+use telegraft_simulator::seed_runner::{Options, run_all, run_seed};
 use telegraft_simulator::shrink::shrink;
 
 fn totals(seeds: std::ops::Range<u64>, nodes: u64, twice: bool) -> Totals {

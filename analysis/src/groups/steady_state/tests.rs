@@ -45,7 +45,7 @@ fn closed_loop(counts: [u32; 10], duration_s: f64, steady: &str) -> Run {
     let mut run = run("", &[1_000], 0);
     run.rows[0].arrival = ArrivalModel::Closed.into();
     run.rows[0].steady = steady.into();
-    run.ends = Ends::from_row(&interval(0, counts, 1_000), duration_s);
+    run.quarters = RunQuarters::from_row(&interval(0, counts, 1_000), duration_s);
     run
 }
 
@@ -66,7 +66,7 @@ fn warned_configurations(drift: f64, rise: f64) -> Vec<Vec<usize>> {
                     speed = speed.powf(CORRELATION) * random.log_normal(step);
                     (2_000.0 * speed * (1.0 + rise * (bin as f64 + 0.5) / 10.0)) as u32
                 });
-                trials[trial].ends = Ends::from_row(&interval(0, counts, 1_000), 1.0);
+                trials[trial].quarters = RunQuarters::from_row(&interval(0, counts, 1_000), 1.0);
             }
         }
         let groups: Vec<_> = runs
@@ -137,7 +137,7 @@ fn waves_partial_bins_small_changes_and_faults_are_no_ramps() {
         ),
         closed_loop(ends_early, 0.4, "not judged: replicas were hit by faults"),
     ] {
-        assert_eq!(ramps_of(&run), [], "{:?}", run.ends);
+        assert_eq!(ramps_of(&run), [], "{:?}", run.quarters);
     }
     let halved = closed_loop(ends_early, 0.4, "steady");
     assert_eq!(ramps_of(&halved), [(Quantity::Throughput, 50.0)]);
@@ -151,10 +151,10 @@ fn an_open_loop_has_a_ramp_if_its_response_time_more_than_doubles() {
     ] {
         let mut run = run("", &[1_000], 0);
         let rows = [interval(0, [50; 10], 1_000), interval(3, [50; 10], last_us)];
-        run.ends = rows
+        run.quarters = rows
             .iter()
-            .filter_map(|row| Ends::from_row(row, 4.0))
-            .reduce(Ends::merged);
+            .filter_map(|row| RunQuarters::from_row(row, 4.0))
+            .reduce(RunQuarters::merged);
         assert_eq!(ramps_of(&run), expected);
     }
 }

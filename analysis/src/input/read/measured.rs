@@ -16,9 +16,9 @@ use telegraft_formats::results::{
 use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
 use crate::input::cluster::{Cluster, RunRows};
 use crate::input::counter::Successes;
-use crate::input::ends::Ends;
 use crate::input::op::{ALL, Op};
 use crate::input::phases::Completions;
+use crate::input::quarters::RunQuarters;
 use crate::input::run::Run;
 use crate::input::timeline::Timeline;
 
@@ -94,8 +94,8 @@ pub(super) fn read(
         for (index, successes) in content.successes {
             directory.runs[index].successes = successes;
         }
-        for (index, ends) in content.ends {
-            directory.runs[index].ends = Some(ends);
+        for (index, quarters) in content.quarters {
+            directory.runs[index].quarters = Some(quarters);
         }
         for (index, timeline) in content.timelines {
             let kept = directory.runs[index].timeline.get_or_insert_default();
@@ -160,7 +160,7 @@ struct FileContent {
     /// By the index of the run.
     timelines: BTreeMap<usize, Timeline>,
     /// By the index of the run.
-    ends: BTreeMap<usize, Ends>,
+    quarters: BTreeMap<usize, RunQuarters>,
     /// By the index of the run.
     successes: BTreeMap<usize, Successes>,
     /// By the index of the run.
@@ -241,9 +241,9 @@ impl<'a> SecondsReader<'a> {
             });
         }
         self.content.successes.entry(index).or_default().add(row);
-        if let Some(ends) = Ends::from_row(row, rows[op].duration_s) {
-            let sum = self.content.ends.entry(index).or_default();
-            *sum = sum.merged(ends);
+        if let Some(quarters) = RunQuarters::from_row(row, rows[op].duration_s) {
+            let sum = self.content.quarters.entry(index).or_default();
+            *sum = sum.merged(quarters);
         }
         if self.directory.runs[index].gap_after_faults_ms().is_some() {
             self.content.completions.entry(index).or_default().add(row);

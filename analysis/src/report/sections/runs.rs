@@ -1,12 +1,12 @@
 //! Tables with a row for each run or directory.
 
-use telegraft_formats::results::RunRow;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{RunRow, Steadiness};
 
 use crate::groups::cpu;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
-use crate::input::run::{Run, Steadiness, non_default_values};
+use crate::input::run::{Run, non_default_values};
 use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN, are_unknown};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;

@@ -6,7 +6,7 @@ use super::request::RequestId;
 use crate::chat::Outcome;
 use crate::http::answer;
 use crate::http::api::MessageSent;
-use crate::http::budget::Charge;
+use crate::http::budget::MemoryPermit;
 use crate::http::problem::Failure;
 use crate::http::reply::Reply;
 
@@ -14,7 +14,7 @@ use crate::http::reply::Reply;
 #[derive(Debug)]
 pub(super) struct Open {
     pub(super) id: RequestId,
-    pub(super) charge: Charge,
+    pub(super) permit: MemoryPermit,
 }
 
 impl Open {
@@ -22,7 +22,7 @@ impl Open {
         Answer {
             id: Some(self.id),
             content: content.into(),
-            _charge: self.charge,
+            _memory_permit: self.permit,
         }
     }
 }
@@ -31,7 +31,7 @@ pub(super) struct Answer {
     /// The id of the request; none if its frame had no valid id.
     pub(super) id: Option<RequestId>,
     pub(super) content: Content,
-    pub(super) _charge: Charge,
+    pub(super) _memory_permit: MemoryPermit,
 }
 
 /// What an answer says.

@@ -24,7 +24,7 @@ use super::tasks::Tasks;
 use super::trim;
 use crate::chat::Query;
 use crate::env::BoxFuture;
-use crate::http::budget::{Budget, Charge};
+use crate::http::budget::{Budget, MemoryPermit};
 use crate::http::handler::Handler;
 use crate::http::listen::ChargedPage;
 use crate::http::parameters::ReadRequest;
@@ -69,7 +69,7 @@ struct Encoded<'a> {
 
 /// The resources that a page reserves until it is written to the socket.
 pub(super) struct PageQuota<'a> {
-    _charge: Charge,
+    _memory_permit: MemoryPermit,
     permit: Option<SemaphorePermit<'a>>,
 }
 
@@ -160,7 +160,12 @@ impl<'a> Reads<'a> {
     }
 
     /// Asks the backend for a page. `reserved` holds budget for the page until its real size is charged.
-    fn ask_backend(&mut self, mut reader: Reader<'a>, is_retry: bool, reserved: Option<Charge>) {
+    fn ask_backend(
+        &mut self,
+        mut reader: Reader<'a>,
+        is_retry: bool,
+        reserved: Option<MemoryPermit>,
+    ) {
         let (handler, budget) = (self.handler, self.budget.clone());
         self.fetching.push(async move {
             let (page, next) = match &mut reader {
@@ -390,7 +395,7 @@ async fn encode(handler: &Handler, page: ChargedPage) -> Result<Encoded<'_>, Fai
     let encoding = handler.encode(page.answer, page.applied_index, handler.options.deadline);
     let reply = encoding.await?;
     let quota = PageQuota {
-        _charge: page.charge,
+        _memory_permit: page.permit,
         permit: permit.filter(|_| reply.body().is_long()),
     };
     Ok(Encoded { reply, quota })

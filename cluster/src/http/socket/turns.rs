@@ -21,7 +21,7 @@ use super::send::{Forwards, Sends};
 use super::wire::{Ending, Wire};
 use super::{Handshake, trim};
 use crate::env::Stream;
-use crate::http::budget::{Budget, Charge};
+use crate::http::budget::{Budget, MemoryPermit};
 use crate::http::connection_rounds::until_woken;
 use crate::http::guard::no_token;
 use crate::http::handler::Handler;
@@ -111,7 +111,7 @@ struct Socket<'a> {
     /// The bytes of the requests whose answer has not begun. The socket is not read while this budget is used up.
     requests: Budget,
     /// A long frame that another thread parses. The next frame waits for it, so that sends keep their order.
-    parsing: Option<(JoinHandle<Parsed>, Charge)>,
+    parsing: Option<(JoinHandle<Parsed>, MemoryPermit)>,
     sends: Sends<'a>,
     reads: Reads<'a>,
     answers: VecDeque<Answer>,
@@ -226,8 +226,8 @@ impl Socket<'_> {
         let ids = self.reads.subscriptions.cancel_all();
         if ending == Ending::Stopping {
             for id in ids {
-                let charge = self.requests.charge(REQUEST_OVERHEAD_BYTES);
-                self.answer(Some(id), charge, Failure::from(Refusal::Stopping));
+                let permit = self.requests.charge(REQUEST_OVERHEAD_BYTES);
+                self.answer(Some(id), permit, Failure::from(Refusal::Stopping));
             }
         }
     }
@@ -269,13 +269,13 @@ impl Socket<'_> {
     fn read(&mut self, context: &mut Context<'_>) -> Result<Frames, Ending> {
         let mut frames = Frames::default();
         loop {
-            if let Some((mut parsing, charge)) = self.parsing.take() {
+            if let Some((mut parsing, permit)) = self.parsing.take() {
                 let Poll::Ready(parsed) = parsing.poll_unpin(context) else {
-                    self.parsing = Some((parsing, charge));
+                    self.parsing = Some((parsing, permit));
                     return Ok(frames);
                 };
                 // Joining fails if the process is stopping.
-                self.start(parsed.map_err(|_| Ending::Stopping)?, charge);
+                self.start(parsed.map_err(|_| Ending::Stopping)?, permit);
             }
             if self.ending.is_some()
                 || frames.fill_turn()
@@ -298,33 +298,33 @@ impl Socket<'_> {
 
     fn take(&mut self, message: Message) {
         let length = message.len();
-        let charge = self.requests.charge(length + REQUEST_OVERHEAD_BYTES);
+        let permit = self.requests.charge(length + REQUEST_OVERHEAD_BYTES);
         match message {
             Message::Text(frame) if length <= UNCOUNTED_BYTES => {
-                self.start(request::parse(&frame), charge);
+                self.start(request::parse(&frame), permit);
             }
             // Parsing a long frame takes a millisecond, and this thread serves all clients.
             Message::Text(frame) => {
-                self.parsing = Some((spawn_blocking(move || request::parse(&frame)), charge));
+                self.parsing = Some((spawn_blocking(move || request::parse(&frame)), permit));
             }
-            Message::Binary(_) if self.needs_token => self.refuse(None, charge, no_token(NO_TOKEN)),
+            Message::Binary(_) if self.needs_token => self.refuse(None, permit, no_token(NO_TOKEN)),
             Message::Binary(_) => {
-                self.answer(None, charge, Failure::bad_request("a frame must be text"));
+                self.answer(None, permit, Failure::bad_request("a frame must be text"));
             }
             _ => {}
         }
     }
 
-    fn start(&mut self, parsed: Parsed, charge: Charge) {
+    fn start(&mut self, parsed: Parsed, permit: MemoryPermit) {
         let (id, operation) = match parsed {
             Ok((id, operation)) if self.needs_token && !matches!(operation, Operation::Auth(_)) => {
-                return self.refuse(Some(id), charge, no_token(NO_TOKEN));
+                return self.refuse(Some(id), permit, no_token(NO_TOKEN));
             }
             Ok(request) => request,
             Err(invalid) if self.needs_token => {
-                return self.refuse(invalid.id, charge, no_token(NO_TOKEN));
+                return self.refuse(invalid.id, permit, no_token(NO_TOKEN));
             }
-            Err(invalid) => return self.answer(invalid.id, charge, *invalid.failure),
+            Err(invalid) => return self.answer(invalid.id, permit, *invalid.failure),
         };
         match operation {
             // A token that was read from its file ends with a line break.
@@ -332,38 +332,38 @@ impl Socket<'_> {
                 match self.handler.guard.right_of(token.trim_ascii().as_bytes()) {
                     Ok(_) => {
                         self.needs_token = false;
-                        self.answer(Some(id), charge, reply::no_content());
+                        self.answer(Some(id), permit, reply::no_content());
                     }
-                    Err(failure) => self.refuse(Some(id), charge, failure),
+                    Err(failure) => self.refuse(Some(id), permit, failure),
                 }
             }
-            Operation::Send(send) => self.sends.gather(Open { id, charge }, send),
-            Operation::Read(read) => self.reads.read(Open { id, charge }, read),
+            Operation::Send(send) => self.sends.gather(Open { id, permit }, send),
+            Operation::Read(read) => self.reads.read(Open { id, permit }, read),
             Operation::Subscribe(_) if self.ending.is_some() => {
-                self.answer(Some(id), charge, Failure::from(Refusal::Stopping));
+                self.answer(Some(id), permit, Failure::from(Refusal::Stopping));
             }
             Operation::Subscribe(read) => match self.reads.subscribe(&id, read) {
                 Ok(()) => self.answers_before_pages = self.answers.len(),
-                Err(failure) => self.answer(Some(id), charge, failure),
+                Err(failure) => self.answer(Some(id), permit, failure),
             },
             Operation::Unsubscribe => {
                 self.reads.subscriptions.cancel(&id);
-                self.answer(Some(id), charge, reply::no_content());
+                self.answer(Some(id), permit, reply::no_content());
             }
         }
     }
 
-    fn answer(&mut self, id: Option<RequestId>, charge: Charge, content: impl Into<Content>) {
+    fn answer(&mut self, id: Option<RequestId>, permit: MemoryPermit, content: impl Into<Content>) {
         self.answers.push_back(Answer {
             id,
             content: content.into(),
-            _charge: charge,
+            _memory_permit: permit,
         });
     }
 
     /// Answers a client without the right token, and ends its socket.
-    fn refuse(&mut self, id: Option<RequestId>, charge: Charge, failure: Failure) {
-        self.answer(id, charge, failure);
+    fn refuse(&mut self, id: Option<RequestId>, permit: MemoryPermit, failure: Failure) {
+        self.answer(id, permit, failure);
         self.end(Ending::NoToken);
     }
 

@@ -30,7 +30,7 @@ impl Applier {
             || self.bytes_since_checkpoint >= self.checkpoint_bytes;
         // ⚠ A newer checkpoint lets the log drop entries, perhaps the one that `check_log_caught_up` waits for.
         if due
-            && self.has_texts()
+            && self.has_bodies()
             && let Ok(place) = self.channels.images.try_reserve()
         {
             place.send(self.chat.image());
@@ -39,8 +39,8 @@ impl Applier {
         }
     }
 
-    /// Whether the log has the texts of all messages.
-    pub(super) fn has_texts(&self) -> bool {
+    /// Whether the log has the bodies of all messages.
+    pub(super) fn has_bodies(&self) -> bool {
         self.needs.is_none()
     }
 
@@ -55,7 +55,10 @@ impl Applier {
         match self.context.read_disk(ReadFor::Applier, read).await {
             Some(Ok(true)) => {
                 self.needs = None;
-                self.context.shared.has_texts.store(true, Ordering::Relaxed);
+                self.context
+                    .shared
+                    .has_bodies
+                    .store(true, Ordering::Relaxed);
                 self.answer_waiting().await;
             }
             Some(Err(error)) => self.context.fatal.raise(error.to_string()),
@@ -65,7 +68,7 @@ impl Applier {
 
     /// The entry up to which reads can be answered.
     pub(super) fn readable(&self) -> LogIndex {
-        if self.up_to_date && self.has_texts() {
+        if self.up_to_date && self.has_bodies() {
             self.chat.applied().0
         } else {
             0

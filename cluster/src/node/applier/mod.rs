@@ -14,7 +14,7 @@ use tokio::task::consume_budget;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::mailboxes::Compared;
-use super::mailboxes::applier::{Ask, CommittedWrite, Listener, ReadyRead, Work};
+use super::mailboxes::applier::{ApplierRequest, CommittedWrite, Listener, ReadyRead, Work};
 use super::settings::Limits;
 use super::shared::context::Context;
 use super::shared::health::ReadFor;
@@ -81,8 +81,8 @@ pub(crate) struct Applier {
 #[derive(Debug)]
 pub(crate) struct Channels {
     pub(crate) work: mpsc::Receiver<Work>,
-    pub(crate) asks: mpsc::Receiver<Ask>,
-    /// The most requests to take from `asks` at one wake-up.
+    pub(crate) requests: mpsc::Receiver<ApplierRequest>,
+    /// The most `requests` to take at one wake-up.
     pub(crate) batch: usize,
     /// The reads of subscriptions. Thousands may come at once, and must not fill the channel of other reads.
     pub(crate) listeners: mpsc::Receiver<Listener>,
@@ -132,8 +132,8 @@ impl Applier {
             channels,
             context,
         };
-        let has_texts = &applier.context.shared.has_texts;
-        has_texts.store(needs.is_none(), Ordering::Relaxed);
+        let has_bodies = &applier.context.shared.has_bodies;
+        has_bodies.store(needs.is_none(), Ordering::Relaxed);
         applier.publish_applied();
         let (applied, _) = applier.chat.applied();
         let metrics = &applier.context.metrics;
@@ -143,8 +143,8 @@ impl Applier {
 
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let mut asks = Vec::new();
-        let life = self.context.life.clone();
+        let mut requests = Vec::new();
+        let lifecycle = self.context.lifecycle.clone();
         // ⚠ The timers outlive each turn of the loop, and come before the channels. Otherwise load would starve them.
         let mut log_check = interval(LOG_CHECK_INTERVAL);
         log_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -153,8 +153,8 @@ impl Applier {
         loop {
             tokio::select! {
                 biased;
-                () = life.reaches(Phase::Stopped) => return,
-                _ = log_check.tick(), if !self.has_texts() => self.check_log_caught_up().await,
+                () = lifecycle.reaches(Phase::Stopped) => return,
+                _ = log_check.tick(), if !self.has_bodies() => self.check_log_caught_up().await,
                 _ = sweeps.tick(), if self.listeners.any_parked() => self.sweep_listeners(),
                 work = self.channels.work.recv() => match work {
                     Some(work) => {
@@ -164,9 +164,9 @@ impl Applier {
                     }
                     None => return,
                 },
-                _ = self.channels.asks.recv_many(&mut asks, self.channels.batch) => {
-                    for ask in asks.drain(..) {
-                        self.answer_ask(ask);
+                _ = self.channels.requests.recv_many(&mut requests, self.channels.batch) => {
+                    for request in requests.drain(..) {
+                        self.handle_request(request);
                         consume_budget().await;
                     }
                 }
@@ -251,7 +251,7 @@ impl Applier {
                 }
                 None => return false,
             }
-            if self.context.life.phase() == Phase::Stopped {
+            if self.context.lifecycle.phase() == Phase::Stopped {
                 return false;
             }
         }

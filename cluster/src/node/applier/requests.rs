@@ -4,26 +4,26 @@ use super::Applier;
 use crate::chat::{Answer, Digest, DigestAt, Found};
 use crate::http::{ReadAnswer, Refusal};
 use crate::node::mailboxes::Compared;
-use crate::node::mailboxes::applier::{Ask, ReadyRead};
+use crate::node::mailboxes::applier::{ApplierRequest, ReadyRead};
 use crate::raft::{LogIndex, NodeId};
 
 /// The most reads that wait until an entry is applied; more are refused with 503.
 const MAX_WAITING_READS: usize = 4096;
 
 impl Applier {
-    pub(super) fn answer_ask(&mut self, ask: Ask) {
-        match ask {
-            Ask::Local(read) => self.serve_or_wait(read),
-            Ask::Digest { index, reply } => {
+    pub(super) fn handle_request(&mut self, request: ApplierRequest) {
+        match request {
+            ApplierRequest::Local(read) => self.serve_or_wait(read),
+            ApplierRequest::Digest { index, reply } => {
                 let index = index.unwrap_or(self.chat.applied().0);
                 let _ = reply.send((index, self.chat.digest_at(index)));
             }
-            Ask::Image(reply) => {
+            ApplierRequest::Image(reply) => {
                 if self.readable() > 0 {
                     let _ = reply.send(self.chat.image());
                 }
             }
-            Ask::Report {
+            ApplierRequest::Report {
                 from,
                 index,
                 digest,

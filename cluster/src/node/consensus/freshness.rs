@@ -43,7 +43,7 @@ impl Consensus {
             && let Some((leader, commit)) = leader.zip(self.core.leader_commit())
             && (leader == self.context.id || now < commits.current_until)
             // Skip the sample if the link to the leader is down: this follower could not ask for a read index.
-            && self.channels.peers.reach(leader).error().is_none()
+            && self.channels.peers.link_state(leader).error().is_none()
         {
             recent.push_back((now, commit));
         }

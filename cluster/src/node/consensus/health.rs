@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Consensus;
 use crate::http::PeerError;
 use crate::log::StaleCopy;
-use crate::node::peers::outbox::Reach;
+use crate::node::peers::outbox::LinkState;
 use crate::node::peers::wire::Frame;
 use crate::node::shared::health::STALLED_AFTER;
 use crate::raft::{LogIndex, NodeId, OlderCopy};
@@ -144,15 +144,15 @@ impl Consensus {
         let (_, members) = self.core.members();
         let own = self.context.id;
         let errors = members.all().into_iter().filter_map(|(id, logged)| {
-            let error = match self.channels.peers.reach(id) {
-                Reach::NoAnswer(reason) | Reach::Refused(reason) => {
+            let error = match self.channels.peers.link_state(id) {
+                LinkState::NoAnswer(reason) | LinkState::Refused(reason) => {
                     format!("replica {own} cannot reach it at {reason}")
                 }
-                Reach::At(address) if address != logged => format!(
+                LinkState::At(address) if address != logged => format!(
                     "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address}`"
                 ),
                 _ if self.divergence.differs(id) => format!("its state differs from that of replica {own}, which leads"),
-                Reach::At(_) | Reach::Unknown => followers.get(&id)?.trouble()?,
+                LinkState::At(_) | LinkState::Unknown => followers.get(&id)?.trouble()?,
             };
             Some(PeerError { id, error })
         });

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Consensus;
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
 use crate::node::mailboxes::ChangeReply;
-use crate::node::peers::outbox::Reach;
+use crate::node::peers::outbox::LinkState;
 use crate::node::shared::health::STALLED_AFTER;
 use crate::node::shared::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, LogIndex, NodeId, Role, Status, Term};
@@ -160,7 +160,7 @@ impl Consensus {
         if id == self.context.id {
             self.channels.peers.is_given(id, address)
         } else {
-            matches!(self.channels.peers.reach(id), Reach::At(found) if found == address)
+            matches!(self.channels.peers.link_state(id), LinkState::At(found) if found == address)
         }
     }
 
@@ -211,7 +211,7 @@ impl Consensus {
                     remove(&mut next, *replaced)?;
                 }
                 // A learner may take the address of a member that no longer answers there, in order to replace that member.
-                let is_gone = |other| self.channels.peers.reach(other).error().is_some();
+                let is_gone = |other| self.channels.peers.link_state(other).error().is_some();
                 let taken = next.members().find(|(other, address)| {
                     other != id && address == peer && (*voter || !is_gone(*other))
                 });
@@ -251,10 +251,11 @@ impl Consensus {
         if peer.match_index > 0 && lacks <= MAX_PROMOTION_LAG {
             return Ok(());
         }
-        Err(match self.channels.peers.reach(id) {
-            Reach::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
-            Reach::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
-            Reach::Unknown | Reach::At(_) => match self.judge_followers(now)[&id].trouble() {
+        Err(match self.channels.peers.link_state(id) {
+            LinkState::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
+            LinkState::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
+            LinkState::Unknown | LinkState::At(_) => match self.judge_followers(now)[&id].trouble()
+            {
                 Some(reason) => ChangeRefused::Stuck { id, reason },
                 None => ChangeRefused::Behind { id, entries: lacks },
             },

@@ -175,7 +175,7 @@ impl Consensus {
 
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let life = self.context.life.clone();
+        let lifecycle = self.context.lifecycle.clone();
         let mut inputs = Vec::new();
         loop {
             let now = self.context.now();
@@ -191,8 +191,8 @@ impl Consensus {
             };
             tokio::select! {
                 biased;
-                () = life.reaches(next_phase) => {
-                    if life.phase() == Phase::Stopped {
+                () = lifecycle.reaches(next_phase) => {
+                    if lifecycle.phase() == Phase::Stopped {
                         return;
                     }
                     self.handing_over = true;
@@ -275,7 +275,7 @@ impl Consensus {
                 is_repeat,
             } => {
                 // A killed leader's last bytes may arrive for many seconds, but the link to it breaks at once.
-                if is_repeat && self.channels.peers.reach(from).error().is_some() {
+                if is_repeat && self.channels.peers.link_state(from).error().is_some() {
                     return;
                 }
                 if let Some(observer) = &self.context.env.observer {

@@ -53,7 +53,7 @@ pub(crate) struct Work {
 
 /// A request to the applier from another part of the node.
 #[derive(Debug)]
-pub(crate) enum Ask {
+pub(crate) enum ApplierRequest {
     /// A read that needs no read index.
     Local(ReadyRead),
     /// The digest at an index, or at the last applied one.

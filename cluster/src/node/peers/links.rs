@@ -27,7 +27,7 @@ use super::{directories, member_status};
 use crate::codec::DecodeError;
 use crate::env::Stream;
 use crate::log::USE_LATER;
-use crate::node::mailboxes::applier::Ask;
+use crate::node::mailboxes::applier::ApplierRequest;
 use crate::node::mailboxes::consensus::Input;
 use crate::node::settings::timing::LONGEST_PROMISE;
 use crate::node::shared::metrics::Metrics;
@@ -84,8 +84,8 @@ struct Link {
 
 impl Link {
     async fn run(mut self) {
-        let life = self.local.context.life.clone();
-        life.until_stopped(self.stay_connected()).await;
+        let lifecycle = self.local.context.lifecycle.clone();
+        lifecycle.until_stopped(self.stay_connected()).await;
     }
 
     /// Sends frames until the outbox is dropped or the connection breaks. Frames that wait at the same time are sent together.
@@ -239,8 +239,8 @@ async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Durati
             to_consensus(input).await
         }
         Frame::Applied { index, digest } => local
-            .asks
-            .try_send(Ask::Report {
+            .applier_requests
+            .try_send(ApplierRequest::Report {
                 from,
                 index,
                 digest,

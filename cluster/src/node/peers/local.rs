@@ -9,7 +9,7 @@ use tokio::sync::{Notify, mpsc};
 use super::loss::Loss;
 use super::wire::Transfer;
 use crate::log::{Identity, KnownPeers, StaleCopy};
-use crate::node::mailboxes::applier::Ask;
+use crate::node::mailboxes::applier::ApplierRequest;
 use crate::node::settings::timing::Timing;
 use crate::node::shared::context::Context;
 use crate::raft::NodeId;
@@ -37,7 +37,7 @@ pub(crate) struct Local {
     /// Why each peer was last refused. A reason is logged once.
     pub(crate) refusals: Mutex<BTreeMap<NodeId, String>>,
     /// The channel for requests to the applier.
-    pub(crate) asks: mpsc::Sender<Ask>,
+    pub(crate) applier_requests: mpsc::Sender<ApplierRequest>,
     /// The channel to the actor that sends and receives checkpoints.
     pub(crate) transfers: mpsc::Sender<(NodeId, Transfer)>,
 }

@@ -33,7 +33,7 @@ use super::shared::state::Roster;
 use crate::http::MAX_MEMBERS;
 use crate::raft::NodeId;
 use local::Local;
-use outbox::{Outbox, Outboxes, Reach};
+use outbox::{LinkState, Outbox, Outboxes};
 use wire::Frame;
 
 #[derive(Debug)]
@@ -78,9 +78,12 @@ impl Peers {
     }
 
     /// The state of the connection to a peer.
-    pub(crate) fn reach(&self, peer: NodeId) -> Reach {
+    pub(crate) fn link_state(&self, peer: NodeId) -> LinkState {
         let outboxes = self.outboxes.borrow();
-        outboxes.get(&peer).map(Outbox::reach).unwrap_or_default()
+        outboxes
+            .get(&peer)
+            .map(Outbox::link_state)
+            .unwrap_or_default()
     }
 
     /// Whether the options give this address for a replica.
@@ -103,8 +106,8 @@ impl Peers {
             };
             if !stays {
                 // A link that is up sends what it has, and then ends by itself. So a removed replica learns of its removal.
-                let reach = outboxes.remove(id).map(|outbox| outbox.reach());
-                if !matches!(reach, Some(Reach::At(_))) {
+                let link_state = outboxes.remove(id).map(|outbox| outbox.link_state());
+                if !matches!(link_state, Some(LinkState::At(_))) {
                     peer.link.abort();
                 }
                 remember(&mut self.met, *id, peer.address.clone());

@@ -32,7 +32,7 @@ pub(crate) struct Outbox {
 
 /// The state of the connection to a peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum LinkState {
     /// The link has not tried yet.
     #[default]
     Unknown,
@@ -44,12 +44,12 @@ pub(crate) enum Reach {
     Refused(String),
 }
 
-impl Reach {
+impl LinkState {
     /// Why the link is down, if it has failed.
     pub(crate) fn error(&self) -> Option<&str> {
         match self {
-            Reach::Unknown | Reach::At(_) => None,
-            Reach::NoAnswer(reason) | Reach::Refused(reason) => Some(reason),
+            LinkState::Unknown | LinkState::At(_) => None,
+            LinkState::NoAnswer(reason) | LinkState::Refused(reason) => Some(reason),
         }
     }
 }
@@ -61,12 +61,14 @@ struct State {
     bytes: AtomicUsize,
     /// The newest kind of frame that the peer understands; 0 while the link is down.
     newest_kind: AtomicU8,
-    reach: Mutex<Reach>,
+    link_state: Mutex<LinkState>,
 }
 
 impl State {
-    fn reach(&self) -> MutexGuard<'_, Reach> {
-        self.reach.lock().expect("no holder of this lock panics")
+    fn link_state(&self) -> MutexGuard<'_, LinkState> {
+        self.link_state
+            .lock()
+            .expect("no holder of this lock panics")
     }
 }
 
@@ -136,8 +138,8 @@ impl Outbox {
     }
 
     /// Whether the link reaches its peer.
-    pub(crate) fn reach(&self) -> Reach {
-        self.state.reach().clone()
+    pub(crate) fn link_state(&self) -> LinkState {
+        self.state.link_state().clone()
     }
 }
 
@@ -174,14 +176,14 @@ impl Outgoing {
     /// Records that the link is up, and which kinds of frames the peer understands. Only then does the outbox accept frames.
     pub(super) fn connected(&self, address: &str, newest_kind: u8) {
         self.state.newest_kind.store(newest_kind, Ordering::Relaxed);
-        *self.state.reach() = Reach::At(address.to_owned());
+        *self.state.link_state() = LinkState::At(address.to_owned());
     }
 
     /// Records why the link is down, and drops the waiting frames. Returns whether the reason is new.
-    pub(super) fn disconnected(&mut self, reach: &Reach) -> bool {
+    pub(super) fn disconnected(&mut self, link_state: &LinkState) -> bool {
         self.state.newest_kind.store(0, Ordering::Relaxed);
         while self.try_next().is_some() {}
-        std::mem::replace(&mut *self.state.reach(), reach.clone()) != *reach
+        std::mem::replace(&mut *self.state.link_state(), link_state.clone()) != *link_state
     }
 }
 

@@ -68,8 +68,8 @@ pub(crate) struct Arriving {
 impl Transfers {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let life = self.context.life.clone();
-        life.until_stopped(self.handle_all()).await;
+        let lifecycle = self.context.lifecycle.clone();
+        lifecycle.until_stopped(self.handle_all()).await;
     }
 
     async fn handle_all(&mut self) {

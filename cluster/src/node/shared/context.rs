@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::health::ReadFor;
 use super::metrics::{LastingCounters, Metrics};
-use super::state::{Fatal, Life, Shared};
+use super::state::{Fatal, Lifecycle, Shared};
 use crate::env::{Env, blocking};
 use crate::node::mailboxes::consensus::Lanes;
 use crate::raft::NodeId;
@@ -20,7 +20,7 @@ pub(crate) struct Context {
     pub(crate) lanes: Lanes,
     pub(crate) shared: Arc<Shared>,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) life: Life,
+    pub(crate) lifecycle: Lifecycle,
     pub(crate) fatal: Fatal,
 }
 
@@ -43,7 +43,7 @@ impl Context {
             lanes,
             shared: Arc::default(),
             metrics: Arc::new(Metrics::new(lasting)),
-            life: Life::default(),
+            lifecycle: Lifecycle::default(),
             fatal: Fatal::new(),
         }
     }

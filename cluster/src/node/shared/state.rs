@@ -56,7 +56,7 @@ impl Roster {
     }
 }
 
-/// A phase in the node's life. The node never returns to an earlier one.
+/// A phase in the node's lifecycle. The node never returns to an earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Phase {
     Running,
@@ -71,16 +71,16 @@ pub(crate) enum Phase {
 /// A `watch` channel would do, but it wakes waiting tasks in a random order, and a simulation must give
 /// the same trace for the same seed.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Life(Arc<LifeInner>);
+pub(crate) struct Lifecycle(Arc<LifecycleInner>);
 
 #[derive(Debug, Default)]
-struct LifeInner {
+struct LifecycleInner {
     /// A [`Phase`].
     phase: AtomicU8,
     changed: Notify,
 }
 
-impl Life {
+impl Lifecycle {
     pub(crate) fn phase(&self) -> Phase {
         match self.0.phase.load(Ordering::Acquire) {
             0 => Phase::Running,
@@ -136,8 +136,8 @@ pub(crate) struct Shared {
     peer_errors: RwLock<Vec<PeerError>>,
     /// The vote, the election timer and the log's terms. The consensus actor sets them whenever it is asked for its status.
     raft_details: RwLock<RaftDetails>,
-    /// Whether the log has the texts of all messages. The applier sets it.
-    pub(crate) has_texts: AtomicBool,
+    /// Whether the log has the bodies of all messages. The applier sets it.
+    pub(crate) has_bodies: AtomicBool,
     /// The first index at which this replica's digest differs from the leader's; 0 if there is none.
     diverged: AtomicU64,
     /// Whether this replica knows the leader of its term. The consensus actor sets it.

@@ -15,9 +15,9 @@ const MIN_PAUSE: Duration = Duration::from_millis(1);
 /// Checks one segment after the other, and ends when the node stops. ⚠ A damaged segment stops the node: it
 /// must not go on as if it could serve all messages.
 pub(crate) async fn run(context: Context, check: Check) {
-    let life = context.life.clone();
-    life.until_stopped(check_all(&context, check)).await;
-    life.reaches(Phase::Stopped).await;
+    let lifecycle = context.lifecycle.clone();
+    lifecycle.until_stopped(check_all(&context, check)).await;
+    lifecycle.reaches(Phase::Stopped).await;
 }
 
 async fn check_all(context: &Context, mut check: Check) {

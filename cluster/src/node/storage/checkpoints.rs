@@ -47,7 +47,7 @@ pub(crate) struct Checkpoints {
 impl Checkpoints {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let life = self.context.life.clone();
+        let lifecycle = self.context.lifecycle.clone();
         let drops = self.drops.clone();
         let both = async {
             tokio::select! {
@@ -56,7 +56,7 @@ impl Checkpoints {
                 () = drops.propose_while_full() => {}
             }
         };
-        life.until_stopped(both).await;
+        lifecycle.until_stopped(both).await;
     }
 
     async fn write_all(&mut self) {

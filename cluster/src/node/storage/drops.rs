@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 use crate::chat::{Action, Command, Image};
 use crate::env::blocking;
 use crate::log::LogReader;
-use crate::node::mailboxes::applier::Ask;
+use crate::node::mailboxes::applier::ApplierRequest;
 use crate::node::mailboxes::consensus::Input;
 use crate::node::mailboxes::write_reply;
 use crate::node::settings::Retention;
@@ -23,7 +23,7 @@ const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Proposes drops. Only the leader's proposals have an effect.
 #[derive(Clone, Debug)]
 pub(crate) struct Drops {
-    pub(crate) asks: mpsc::Sender<Ask>,
+    pub(crate) applier_requests: mpsc::Sender<ApplierRequest>,
     pub(crate) reader: LogReader,
     pub(crate) retention: Retention,
     pub(crate) context: Context,
@@ -47,7 +47,9 @@ impl Drops {
     /// Asks the applier for the chat's state; none if it cannot give it now.
     pub(super) async fn current_image(&self) -> Option<Image> {
         let (reply, image) = oneshot::channel();
-        self.asks.try_send(Ask::Image(reply)).ok()?;
+        self.applier_requests
+            .try_send(ApplierRequest::Image(reply))
+            .ok()?;
         image.await.ok()
     }
 

@@ -8,12 +8,12 @@ mod faults;
 mod group;
 mod grow;
 mod layout;
-mod lifeline;
 mod limiter;
 mod links;
 mod lock;
 mod namespaces;
 mod options;
+mod parent_death;
 mod part;
 mod ports;
 mod probe;
@@ -32,7 +32,6 @@ use tokio::task::JoinSet;
 pub use disks::{DiskLimit, can_mount};
 pub use error::LocalError;
 pub use grow::Followed;
-pub use lifeline::end_with_launcher;
 #[doc(hidden)]
 pub use limiter::CpuLimiter;
 #[doc(hidden)]
@@ -41,6 +40,7 @@ pub use links::{LinkCounts, LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
 pub use options::{Extras, LocalOptions, System, this_program};
+pub use parent_death::end_with_launcher;
 #[doc(hidden)]
 pub use part::{FindDialer, FreeAddresses, free_addresses, with_ip};
 pub use program::{NotReady, Program, become_companion};

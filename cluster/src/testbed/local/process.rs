@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::group::{Guard, peek_status};
-use super::lifeline;
+use super::parent_death;
 use crate::usage;
 
 /// The size in bytes above which a log file is moved aside at the next start. Replicas log little,
@@ -47,14 +47,14 @@ pub(super) enum Scope {
     Group,
 }
 
-/// A child process that ends with its parent, as [`lifeline`] describes. Dropping it kills the
+/// A child process that ends with its parent, as [`parent_death`] describes. Dropping it kills the
 /// process, and its group.
 #[derive(Debug)]
 pub(super) struct Process {
     child: Mutex<Child>,
     pid: u32,
     /// The child's standard input, which is never written to. The standard library closes it in other children.
-    _lifeline: Option<ChildStdin>,
+    _stdin: Option<ChildStdin>,
     /// Only for [`Scope::Group`].
     guard: Option<Guard>,
     log: PathBuf,
@@ -80,10 +80,10 @@ impl Process {
             .stdout(stdout)
             .stderr(file)
             .process_group(0);
-        let mut child = lifeline::spawn(command)?;
+        let mut child = parent_death::spawn(command)?;
         let mut process = Process {
             pid: child.id(),
-            _lifeline: child.stdin.take(),
+            _stdin: child.stdin.take(),
             guard: None,
             child: Mutex::new(child),
             log: log.to_owned(),

@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use tokio::io::ReadBuf;
 use tokio::time::Instant;
 
-use super::faults::{Fate, LinkFaults};
+use super::faults::{FaultDecision, LinkFaults};
 use super::pipe::{PIPE_BYTES, Pipe};
 use crate::raft::NodeId;
 
@@ -122,7 +122,7 @@ impl Connection {
         Step::Wait(pipe.armed)
     }
 
-    /// Accepts bytes that `side` writes, and calls `report` with every complete frame and its fate.
+    /// Accepts bytes that `side` writes, and calls `report` with every complete frame and its fault decision.
     pub(super) fn write(
         &mut self,
         side: Side,
@@ -130,7 +130,7 @@ impl Connection {
         bytes: &[u8],
         travel: &mut Travel<'_>,
         waker: &Waker,
-        mut report: impl FnMut(&Bytes, Fate),
+        mut report: impl FnMut(&Bytes, FaultDecision),
     ) -> Step {
         self.expire(now);
         if let Some(kind) = self.ends[side].error {
@@ -155,14 +155,14 @@ impl Connection {
         let taken = &bytes[..bytes.len().min(PIPE_BYTES)];
         pipe.take_in(taken);
         while let Some(frame) = pipe.next_frame() {
-            let fate = pipe.send(
+            let decision = pipe.send(
                 frame.clone(),
                 travel.sent,
                 travel.latency,
                 travel.faults,
                 travel.rng,
             );
-            report(&frame, fate);
+            report(&frame, decision);
         }
         pipe.expect_acknowledgement(now);
         if unread {

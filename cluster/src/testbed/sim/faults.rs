@@ -38,7 +38,7 @@ pub enum Cut {
 /// What happens to a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(super) enum Fate {
+pub(super) enum FaultDecision {
     Passes,
     Lost,
     Duplicated,
@@ -47,14 +47,14 @@ pub(super) enum Fate {
     Stuck,
 }
 
-impl Fate {
+impl FaultDecision {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Fate::Passes => "passes",
-            Fate::Lost => "is lost",
-            Fate::Duplicated => "is doubled",
-            Fate::HeldBack => "is held back",
-            Fate::Stuck => "is stuck",
+            FaultDecision::Passes => "passes",
+            FaultDecision::Lost => "is lost",
+            FaultDecision::Duplicated => "is doubled",
+            FaultDecision::HeldBack => "is held back",
+            FaultDecision::Stuck => "is stuck",
         }
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::connection::{Connection, DIALER, LISTENER, Side, Step, Travel};
 use super::draw::between;
-use super::faults::{Cut, Fate, LinkFaults};
+use super::faults::{Cut, FaultDecision, LinkFaults};
 use super::node::SimNode;
 use super::trace::Trace;
 use crate::env::Stream;
@@ -194,7 +194,7 @@ impl SimNetwork {
     }
 
     /// The part of the trace that was kept as text: notes, and each frame with its time in
-    /// nanoseconds, direction, length, hash and fate.
+    /// nanoseconds, direction, length, hash and fault decision.
     pub fn trace(&self) -> String {
         self.lock().trace.text().to_owned()
     }
@@ -288,16 +288,16 @@ impl SimNetwork {
         };
         let (counts, trace) = (&mut network.counts, &mut network.trace);
         let at = nanos(network.start, sent);
-        let step = connection.write(side, now, bytes, &mut travel, waker, |frame, fate| {
+        let step = connection.write(side, now, bytes, &mut travel, waker, |frame, decision| {
             counts.frames += 1;
-            match fate {
-                Fate::Passes => {}
-                Fate::Lost => counts.lost += 1,
-                Fate::Duplicated => counts.duplicated += 1,
-                Fate::HeldBack => counts.reordered += 1,
-                Fate::Stuck => counts.cut += 1,
+            match decision {
+                FaultDecision::Passes => {}
+                FaultDecision::Lost => counts.lost += 1,
+                FaultDecision::Duplicated => counts.duplicated += 1,
+                FaultDecision::HeldBack => counts.reordered += 1,
+                FaultDecision::Stuck => counts.cut += 1,
             }
-            trace.frame(at, link, frame, fate);
+            trace.frame(at, link, frame, decision);
         });
         network.counts.broken += u64::from(connection.has_newly_broken());
         step

@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use tokio::time::Instant;
 
 use super::draw::{between, chance};
-use super::faults::{Fate, LinkFaults};
+use super::faults::{FaultDecision, LinkFaults};
 use crate::raft::NodeId;
 
 /// The number of bytes in one direction at which its writer must wait: the size of a socket's two
@@ -136,7 +136,7 @@ impl Pipe {
         Some(self.partial.split().freeze())
     }
 
-    /// Sends a frame that leaves at `sent`, and decides its fate.
+    /// Sends a frame that leaves at `sent`, and decides which fault hits it.
     pub(super) fn send(
         &mut self,
         frame: Bytes,
@@ -144,7 +144,7 @@ impl Pipe {
         latency: (Duration, Duration),
         faults: &LinkFaults,
         rng: &mut StdRng,
-    ) -> Fate {
+    ) -> FaultDecision {
         let arrival = sent + between(rng, latency) + between(rng, faults.delay);
         let exempt = !self.handshaken || !self.framed;
         self.handshaken = true;
@@ -153,12 +153,12 @@ impl Pipe {
             return self.passing();
         }
         if chance(rng, faults.loss) {
-            return Fate::Lost;
+            return FaultDecision::Lost;
         }
         if chance(rng, faults.reorder) {
             self.count_overtaker();
             self.hold(frame, arrival, rng);
-            return Fate::HeldBack;
+            return FaultDecision::HeldBack;
         }
         self.enqueue(frame.clone(), arrival);
         self.count_overtaker();
@@ -169,16 +169,16 @@ impl Pipe {
             } else {
                 self.hold(frame, arrival, rng);
             }
-            return Fate::Duplicated;
+            return FaultDecision::Duplicated;
         }
         self.passing()
     }
 
-    fn passing(&self) -> Fate {
+    fn passing(&self) -> FaultDecision {
         if self.silent {
-            Fate::Stuck
+            FaultDecision::Stuck
         } else {
-            Fate::Passes
+            FaultDecision::Passes
         }
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use super::faults::Fate;
+use super::faults::FaultDecision;
 use crate::raft::NodeId;
 
 /// A streaming hash of all traffic and notes, and their text while it is kept.
@@ -44,8 +44,14 @@ impl Trace {
         }
     }
 
-    /// Adds a frame and its fate.
-    pub(super) fn frame(&mut self, now: u64, ends: (NodeId, NodeId), frame: &[u8], fate: Fate) {
+    /// Adds a frame and its fault decision.
+    pub(super) fn frame(
+        &mut self,
+        now: u64,
+        ends: (NodeId, NodeId),
+        frame: &[u8],
+        decision: FaultDecision,
+    ) {
         let (from, to) = ends;
         let content = xxh3_64(frame);
         let length = frame.len() as u64;
@@ -56,13 +62,13 @@ impl Trace {
         {
             place.copy_from_slice(&number.to_le_bytes());
         }
-        record[40] = fate as u8;
+        record[40] = decision as u8;
         self.hash.update(&record);
         if self.keep_text {
-            let fate = fate.name();
+            let decision = decision.name();
             writeln!(
                 self.text,
-                "{now} {from}->{to} {length} {content:016x} {fate}"
+                "{now} {from}->{to} {length} {content:016x} {decision}"
             )
             .expect("writing to a string never fails");
         }

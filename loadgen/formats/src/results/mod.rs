@@ -75,7 +75,7 @@ pub use rows::{
     RunRow, SAME_BUILD, Shard, StageRow, Tenths,
 };
 #[doc(hidden)]
-pub use rows::{FailureKind, FailureRow, FaultRow, PositionRow};
+pub use rows::{FailureKind, FailureRow, FaultRow, PositionRow, Steadiness};
 pub use sanity::SanityCheck;
 pub use table::{BadValue, Row, Rows};
 pub use wording::{NOTHING, SettingValue};

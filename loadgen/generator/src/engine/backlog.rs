@@ -7,7 +7,7 @@
 //! service time, and it shrinks again after a stall. It keeps growing if operations queue up, are
 //! refused or time out.
 //!
-//! No rule depends on a single operation. `drawn/` tests the rules on randomly generated servers.
+//! No rule depends on a single operation. `property_tests/` tests the rules on randomly generated servers.
 
 use std::ops::Range;
 use std::time::Duration;

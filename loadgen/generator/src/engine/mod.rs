@@ -11,8 +11,6 @@ pub mod backlog;
 pub mod client;
 pub mod collect;
 pub mod deliveries;
-#[cfg(test)]
-mod drawn;
 pub mod findings;
 pub mod growth;
 mod inbox;
@@ -20,6 +18,8 @@ pub mod ledger;
 pub mod listeners;
 #[doc(hidden)]
 pub mod message_sizes;
+#[cfg(test)]
+mod property_tests;
 mod queue;
 mod quota;
 pub mod recorder;

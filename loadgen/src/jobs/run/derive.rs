@@ -51,7 +51,9 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     if measured.totals.unknown_leader.is_some() {
         run.to_mut().scenario.talk_to(Targets::Any);
     }
-    let measures = measured_columns(&run, audited);
+    let steadiness = steadiness(&run, audited);
+    let mut measures = measured_columns(&run, audited);
+    steadiness.verdict.record_in(&mut measures);
     let line = |op: OrOther<Operation>, counts: &Counts| {
         let row = row(&run, audited, &judgement, op, counts);
         RunLine::new(row, run.settings().extra_settings.clone()).with(measures.clone())
@@ -65,9 +67,8 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
         lines.push(line((*op).into(), counts));
     }
     lines.push(line(Operation::All.into(), &sum_of_kinds(total)));
-    let unsteady = steadiness(&run, audited).flaw;
     Derived {
-        unsteady,
+        unsteady: steadiness.flaw,
         events: events(&run, audited),
         faults: fault_rows(&run.planned.id, run.settings().replicas, audited),
         generators: generator_rows(&run, measured),

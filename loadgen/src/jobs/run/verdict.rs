@@ -6,7 +6,7 @@ use telegraft_formats::results::cause::KEPT_UP_SHARE;
 use telegraft_formats::results::cause::{Cause, MAX_BUSY, verdict_advice};
 use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{
-    LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, Word as _, slo,
+    LatencyUs, OrOther, RunVerdict, SloResult, Steadiness, SteadyResult, Word as _, slo,
 };
 use telegraft_formats::workload::{Arrival, Fault, Kind, SEEN, Share, Slo, Spacing, Workload};
 use telegraft_generator::audit;
@@ -292,16 +292,19 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
 }
 
 /// Whether a run was in a steady state.
-pub(super) struct Steadiness {
+pub(super) struct SteadinessCheck {
+    /// The value of the column `steadiness`.
+    pub(super) verdict: Steadiness,
     /// The value of the column `steady`.
     text: String,
     /// `None` if the run was steady or not judged.
     pub(super) flaw: Option<Flaw>,
 }
 
-impl Steadiness {
-    fn not_judged(why: &str) -> Steadiness {
-        Steadiness {
+impl SteadinessCheck {
+    fn not_judged(why: &str) -> SteadinessCheck {
+        SteadinessCheck {
+            verdict: Steadiness::NotJudged,
             text: format!("not judged: {why}"),
             flaw: None,
         }
@@ -309,19 +312,20 @@ impl Steadiness {
 }
 
 /// Checks the run for a drift in throughput or response time.
-pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
+pub(super) fn steadiness(run: &Run, audited: &Audited) -> SteadinessCheck {
     let Audited {
         measured, facts, ..
     } = audited;
     if let Some(why) = why_not_judged(run.workload(), facts) {
-        return Steadiness::not_judged(why);
+        return SteadinessCheck::not_judged(why);
     }
     let is_overloaded = is_overloaded(run, audited);
     let p50_us = &measured.collected.p50_us;
     let length = measured.window.length();
     let has_cpu_limit = facts.cpus_exceeded.is_some();
     let min_operations = measured.totals.clients as u64 * u64::from(steady::MIN_RESPONSE_TIMES);
-    let too_few = |why| Steadiness {
+    let too_few = |why| SteadinessCheck {
+        verdict: Steadiness::OtherFailure,
         text: format!("the operation count is too low for {why}"),
         flaw: Some(Flaw::NotSteady),
     };
@@ -330,7 +334,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
         Some(quota) if quota < min_operations => return too_few("the number of clients"),
         Some(_) if has_cpu_limit && length < MIN_LENGTH_WITH_CPU_LIMIT => return too_few("--cpus"),
         Some(_) if length < MIN_LENGTH_FOR_DRIFT => {
-            return Steadiness::not_judged("the run was too short");
+            return SteadinessCheck::not_judged("the run was too short");
         }
         // The backlog's time steps are sized for the run's time limit, so they are too coarse.
         Some(_) => {
@@ -347,9 +351,10 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
     };
     let unsteady = match unsteadiness {
         Some(unsteady) => unsteady,
-        None if is_overloaded => return Steadiness::not_judged("the load was too high"),
+        None if is_overloaded => return SteadinessCheck::not_judged("the load was too high"),
         None => {
-            return Steadiness {
+            return SteadinessCheck {
+                verdict: Steadiness::Steady,
                 text: SteadyResult::Steady.name().to_owned(),
                 flaw: None,
             };
@@ -360,7 +365,12 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> Steadiness {
         Unsteady::Response(change) if is_long && change.to > change.from => Flaw::QueueGrew,
         _ => Flaw::NotSteady,
     };
-    Steadiness {
+    let verdict = match unsteady {
+        Unsteady::Rate(_) | Unsteady::Response(_) => Steadiness::Changed,
+        Unsteady::ShortDuration(_) | Unsteady::ShortWarmup(_) => Steadiness::OtherFailure,
+    };
+    SteadinessCheck {
+        verdict,
         text: unsteady.to_string(),
         flaw: Some(flaw),
     }

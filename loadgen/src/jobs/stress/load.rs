@@ -30,7 +30,7 @@ use super::plan::Plan;
 use super::progress::StressProgress;
 use super::rows::{self, forward_seconds};
 use super::settle::{RECOVERY_TIMEOUT, Readers};
-use super::world::{Room, StressWorld, set_up};
+use super::world::{Accounts, Room, StressWorld, set_up};
 use super::{RunFailure, StressError, files, reread, verdict};
 use crate::faults::Injector;
 use crate::jobs::JobContext;
@@ -75,6 +75,52 @@ pub(super) struct StressOutput {
     pub(super) recovery_time: Option<Duration>,
     /// What failed, apart from consistency violations.
     pub(super) failures: Vec<String>,
+}
+
+/// The clocks when the load begins.
+struct LoadStart {
+    window: Window,
+    planned_end: Instant,
+    began: SystemTime,
+    cluster_cpu_s: f64,
+    generator_cpu_s: f64,
+}
+
+impl LoadStart {
+    fn now(cluster: &mut dyn Launcher, duration: Duration) -> LoadStart {
+        let cluster_cpu_s = cluster.cpu_s();
+        let from = Instant::now();
+        let planned_end = from + duration;
+        LoadStart {
+            // A fault may prolong the load, so only `load_ended` ends the measured time.
+            window: Window {
+                from,
+                to: planned_end + MAX_OVERTIME,
+            },
+            planned_end,
+            began: SystemTime::now(),
+            cluster_cpu_s,
+            generator_cpu_s: own_cpu_s(),
+        }
+    }
+}
+
+/// A load whose clients have started.
+struct Load {
+    run_id: String,
+    start: LoadStart,
+    world: Arc<StressWorld>,
+    readers: Readers,
+    inspector: Inspector,
+    /// Ends the tasks that watch the load, once the clients have ended.
+    clients_done: Stop,
+}
+
+/// What the collector and the monitor have recorded during the load.
+struct Observed {
+    collected: Collected,
+    leader_changes: Vec<EventRow>,
+    cluster_rows: Vec<ClusterRow>,
 }
 
 /// What is known once the faults are healed and the clients have ended.
@@ -123,153 +169,206 @@ impl ActiveRun<'_> {
     /// have recovered, and reads everything. Returns `None` if the run was interrupted before the
     /// load.
     async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
-        let ActiveRun {
-            plan,
-            context,
-            journal,
-            progress,
-        } = self;
-        let job = &plan.job;
-        let stop = &context.stop;
-        let run_id = files::run_id(plan);
-        let promises = job.system.promises();
+        let job = &self.plan.job;
+        let run_id = files::run_id(self.plan);
         let urls = cluster.urls();
-        progress.phase("setting up users, rooms and sessions");
-        let setting_up = set_up(
-            &urls,
-            &context.nonce,
-            promises,
-            job.rooms,
-            job.clients,
-            journal,
-        );
-        let Some(accounts) = stop.unless_stopped(setting_up).await else {
+        let Some(mut accounts) = self.set_up_accounts(&urls).await? else {
             return Ok(None);
         };
-        let accounts = accounts?;
-        let cluster_cpu_before = cluster.cpu_s();
-        let from = Instant::now();
-        let planned_end = from + job.duration;
-        // A fault may prolong the load, so only `load_ended` ends the measured time.
-        let window = Window {
-            from,
-            to: planned_end + MAX_OVERTIME,
-        };
-        let load_ended = Stop::default();
-        let began = SystemTime::now();
-        let cpu_before = own_cpu_s();
-        let recorder = Recorder::new(window, load_ended.clone(), None);
-        let recorder = Arc::new(Mutex::new(recorder));
-        let hlog = context.results.create_interval_hlog(&run_id, began)?;
-        let collector = Collector::new(&run_id, rows::kinds(plan), 1, window, hlog);
-        let (second_sender, second_receiver) = mpsc::channel(SECONDS_CAPACITY);
-        let readers = Readers::new(&urls, promises, &context.nonce, journal, &accounts)?;
-        let live = Arc::clone(&readers.live);
-        let inspector = Inspector::new(&urls);
-        let world = Arc::new(StressWorld {
-            drops_messages: plan.job.retain_messages.is_some(),
+        let start = LoadStart::now(cluster, job.duration);
+        let hlog = self
+            .context
+            .results
+            .create_interval_hlog(&run_id, start.began)?;
+        let collector = Collector::new(&run_id, rows::kinds(self.plan), 1, start.window, hlog);
+        let promises = job.system.promises();
+        let readers = Readers::new(
+            &urls,
             promises,
-            nonce: context.nonce.clone(),
-            seed: plan.seed,
+            &self.context.nonce,
+            &self.journal,
+            &accounts,
+        )?;
+        let inspector = Inspector::new(&urls);
+        let sessions = std::mem::take(&mut accounts.sessions);
+        let world = Arc::new(self.new_world(accounts, &readers.live, start.window));
+        let mut clients = start_clients(&world, &readers.connections, &urls, &sessions)?;
+        start_probes(&world, &readers, job.clients, &mut clients);
+        let no_more_messages = Stop::default();
+        let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
+        self.progress
+            .phase(&format!("{} under faults", counted(job.clients, "client")));
+
+        let load = Load {
+            run_id,
+            start,
+            world,
+            readers,
+            inspector,
+            clients_done: Stop::default(),
+        };
+        let mut nemesis = self.new_nemesis(cluster, &load);
+        let injecting = self.inject_and_recover(&load, &mut nemesis, &mut clients);
+        let (mut recovery, observed) = self.observe(&load, collector, injecting).await?;
+        if self.context.stop.is_stopped() {
+            recovery.recovery_time = None;
+        }
+        if recovery.recovery_time.is_some() {
+            let reading = self.read_everything(&load, &mut nemesis, listeners, &no_more_messages);
+            if let Err(failure) = reading.await {
+                recovery.failures.push(failure);
+            }
+        }
+        Ok(Some(
+            self.gather_output(&load, nemesis, recovery, observed).await,
+        ))
+    }
+
+    /// Creates the users, rooms and sessions. Returns `None` if the run is interrupted first.
+    async fn set_up_accounts(&self, urls: &[String]) -> Result<Option<Accounts>, RunFailure> {
+        let job = &self.plan.job;
+        self.progress.phase("setting up users, rooms and sessions");
+        let setting_up = set_up(
+            urls,
+            &self.context.nonce,
+            job.system.promises(),
+            job.rooms,
+            job.clients,
+            &self.journal,
+        );
+        let accounts = self.context.stop.unless_stopped(setting_up).await;
+        Ok(accounts.transpose()?)
+    }
+
+    fn new_world(&self, accounts: Accounts, live: &Arc<LiveState>, window: Window) -> StressWorld {
+        let load_ended = Stop::default();
+        let recorder = Recorder::new(window, load_ended.clone(), None);
+        StressWorld {
+            drops_messages: self.plan.job.retain_messages.is_some(),
+            promises: self.plan.job.system.promises(),
+            nonce: self.context.nonce.clone(),
+            seed: self.plan.seed,
             rooms: accounts.rooms.into_iter().map(Room::new).collect(),
             users: accounts.users,
             ballast_room: Room::new(accounts.ballast_room),
             ballast_author: accounts.ballast_author,
-            journal: Arc::clone(journal),
-            live: Arc::clone(&live),
-            recorder: Arc::clone(&recorder),
-            stop: Stop::clone(stop),
-            load_ended: load_ended.clone(),
-        });
-        let mut clients = start_clients(&world, &readers.connections, &urls, &accounts.sessions)?;
-        start_probes(&world, &readers, job.clients, &mut clients);
-        let no_more_messages = Stop::default();
-        let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
-        progress.phase(&format!("{} under faults", counted(job.clients, "client")));
+            journal: Arc::clone(&self.journal),
+            live: Arc::clone(live),
+            recorder: Arc::new(Mutex::new(recorder)),
+            stop: Stop::clone(&self.context.stop),
+            load_ended,
+        }
+    }
 
-        // Ends the tasks that watch the load, once the clients have ended.
-        let clients_done = Stop::default();
-        let observer = |event: EventKind, id, detail: &str| {
+    /// Returns a nemesis that records its faults in the history.
+    fn new_nemesis<'a>(&self, cluster: &'a mut dyn Launcher, load: &'a Load) -> Nemesis<'a> {
+        let world = &load.world;
+        let observer = move |event: EventKind, id, detail: &str| {
             let replica = if id > 0 { Some(id) } else { None };
-            journal.nemesis(event.name(), replica, detail);
+            world.journal.nemesis(event.name(), replica, detail);
             if event == EventKind::Start {
-                live.replica_starts(id);
+                world.live.replica_starts(id);
             }
         };
-        let mut nemesis = Nemesis {
-            injector: Injector::new(cluster, &run_id, window.from).with_observer(observer),
-            inspector: inspector.clone(),
-            live: Arc::clone(&live),
-            readers: readers.clone(),
-            stop: Stop::clone(stop),
-            load_start: window.from,
-            load_end: planned_end,
-            slowness: plan.job.extra_settings.slowness(),
+        let from = load.start.window.from;
+        Nemesis {
+            injector: Injector::new(cluster, &load.run_id, from).with_observer(observer),
+            inspector: load.inspector.clone(),
+            live: Arc::clone(&world.live),
+            readers: load.readers.clone(),
+            stop: Stop::clone(&self.context.stop),
+            load_start: from,
+            load_end: load.start.planned_end,
+            slowness: self.plan.job.extra_settings.slowness(),
             state: NemesisState::default(),
+        }
+    }
+
+    /// Injects the faults, ends the load, heals the cluster, and waits for the clients and the
+    /// replicas.
+    async fn inject_and_recover(
+        &self,
+        load: &Load,
+        nemesis: &mut Nemesis<'_>,
+        clients: &mut JoinSet<()>,
+    ) -> Recovery {
+        let mut failures = Vec::new();
+        if let Err(failure) = nemesis.execute(self.plan).await {
+            failures.push(failure);
+        }
+        failures.append(&mut nemesis.state.stalls);
+        load.world.load_ended.stop();
+        let generator_cpu_s = own_cpu_s() - load.start.generator_cpu_s;
+        let cluster_cpu_s = nemesis.injector.cluster.cpu_s() - load.start.cluster_cpu_s;
+        if let Err(failure) = nemesis.heal().await {
+            failures.push(failure);
+        }
+        // A client that waits for a replica that was down gets its response soon.
+        let last_operations = async {
+            let all_ended = async { while clients.join_next().await.is_some() {} };
+            if timeout(CLIENT_DRAIN_TIMEOUT, all_ended).await.is_err() {
+                failures.push(RunFailure::ClientsHang);
+                clients.shutdown().await;
+            }
+            load.clients_done.stop();
         };
-        let slowness = nemesis.slowness;
-        let injecting = async {
-            let mut failures = Vec::new();
-            if let Err(failure) = nemesis.execute(plan).await {
+        self.progress.phase("waiting for the replicas to catch up");
+        let faults_ended = Instant::now();
+        let limit = RECOVERY_TIMEOUT * nemesis.slowness;
+        let healing = async {
+            load.readers
+                .wait_until_settled(&load.inspector, limit)
+                .await?;
+            Ok(faults_ended.elapsed())
+        };
+        let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
+        let ((), healed) = tokio::join!(last_operations, healing);
+        let recovery_time = match healed {
+            Ok(time) => time,
+            Err(failure) => {
                 failures.push(failure);
-            }
-            failures.append(&mut nemesis.state.stalls);
-            load_ended.stop();
-            let generator_cpu_s = own_cpu_s() - cpu_before;
-            let cluster_cpu_s = nemesis.injector.cluster.cpu_s() - cluster_cpu_before;
-            if let Err(failure) = nemesis.heal().await {
-                failures.push(failure);
-            }
-            // A client that waits for a replica that was down gets its response soon.
-            let last_operations = async {
-                let all_ended = async { while clients.join_next().await.is_some() {} };
-                if timeout(CLIENT_DRAIN_TIMEOUT, all_ended).await.is_err() {
-                    failures.push(RunFailure::ClientsHang);
-                    clients.shutdown().await;
-                }
-                clients_done.stop();
-            };
-            progress.phase("waiting for the replicas to catch up");
-            let faults_ended = Instant::now();
-            let healing = async {
-                readers
-                    .wait_until_settled(&inspector, RECOVERY_TIMEOUT * slowness)
-                    .await?;
-                Ok(faults_ended.elapsed())
-            };
-            let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
-            let ((), healed) = tokio::join!(last_operations, healing);
-            let recovery_time = match healed {
-                Ok(time) => time,
-                Err(failure) => {
-                    failures.push(failure);
-                    None
-                }
-            };
-            Recovery {
-                failures,
-                recovery_time,
-                cluster_cpu_s,
-                generator_cpu_s,
+                None
             }
         };
+        Recovery {
+            failures,
+            recovery_time,
+            cluster_cpu_s,
+            generator_cpu_s,
+        }
+    }
+
+    /// Runs `injecting`. Meanwhile, polls the replicas, shows the progress, and collects the
+    /// clients' measurements.
+    async fn observe(
+        &self,
+        load: &Load,
+        collector: Collector,
+        injecting: impl Future<Output = Recovery>,
+    ) -> Result<(Recovery, Observed), RunFailure> {
+        let from = load.start.window.from;
         // The monitor needs its own task, because the nemesis blocks this one during requests to
         // hosts.
         let mut watching = JoinSet::new();
         watching.spawn(watch(
-            inspector.clone(),
-            readers.clone(),
-            run_id.clone(),
-            window.from,
-            clients_done.clone(),
+            load.inspector.clone(),
+            load.readers.clone(),
+            load.run_id.clone(),
+            from,
+            load.clients_done.clone(),
         ));
-        let showing = progress.show(
-            Arc::clone(&live),
-            window.from,
-            planned_end,
-            clients_done.clone(),
+        let showing = self.progress.show(
+            Arc::clone(&load.world.live),
+            from,
+            load.start.planned_end,
+            load.clients_done.clone(),
         );
-        let forwarding = forward_seconds(&recorder, second_sender, clients_done.clone());
+        let (second_sender, second_receiver) = mpsc::channel(SECONDS_CAPACITY);
+        let forwarding = forward_seconds(
+            &load.world.recorder,
+            second_sender,
+            load.clients_done.clone(),
+        );
         let collecting = collector.run(second_receiver, |_| {});
         let (recovery, mut watched, (), (), collected) = tokio::join!(
             injecting,
@@ -278,41 +377,62 @@ impl ActiveRun<'_> {
             forwarding,
             collecting
         );
-        let Recovery {
-            mut failures,
-            recovery_time,
-            cluster_cpu_s,
-            generator_cpu_s,
-        } = recovery;
         let (leader_changes, cluster_rows) = watched.pop().expect("it has one task");
-        let collected = collected?;
-        let recovery_time = if stop.is_stopped() {
-            None
-        } else {
-            recovery_time
+        let observed = Observed {
+            collected: collected?,
+            leader_changes,
+            cluster_rows,
         };
-        if recovery_time.is_some() {
-            let reading = async {
-                // The clients' last operations may have come after the recovery, so wait for these,
-                // too.
-                let index = readers
-                    .wait_until_settled(&inspector, RECOVERY_TIMEOUT * slowness)
-                    .await?;
-                progress.phase("reading all messages");
-                readers.read_all(&inspector, index, slowness).await?;
-                nemesis.state.note_final_reads();
-                no_more_messages.stop();
-                let ended = timeout(LISTENER_DRAIN_TIMEOUT, listeners.join_all()).await;
-                ended.map_err(|_| RunFailure::ListenersBehind(LISTENER_DRAIN_TIMEOUT))
-            };
-            let reading = self.unless_crashed(&*nemesis.injector.cluster, reading);
-            if let Err(failure) = reading.await {
-                failures.push(failure);
-            }
-        }
-        let mut failures: Vec<_> = failures.iter().map(RunFailure::to_string).collect();
-        if promises.has(Promise::Metrics) {
-            count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
+        Ok((recovery, observed))
+    }
+
+    /// Reads all messages from the recovered cluster, and waits until the listeners have them too.
+    async fn read_everything(
+        &self,
+        load: &Load,
+        nemesis: &mut Nemesis<'_>,
+        listeners: JoinSet<()>,
+        no_more_messages: &Stop,
+    ) -> Result<(), RunFailure> {
+        let Load {
+            readers, inspector, ..
+        } = load;
+        let slowness = nemesis.slowness;
+        let reading = async {
+            // The clients' last operations may have come after the recovery, so wait for these,
+            // too.
+            let index = readers
+                .wait_until_settled(inspector, RECOVERY_TIMEOUT * slowness)
+                .await?;
+            self.progress.phase("reading all messages");
+            readers.read_all(inspector, index, slowness).await?;
+            nemesis.state.note_final_reads();
+            no_more_messages.stop();
+            let ended = timeout(LISTENER_DRAIN_TIMEOUT, listeners.join_all()).await;
+            ended.map_err(|_| RunFailure::ListenersBehind(LISTENER_DRAIN_TIMEOUT))
+        };
+        self.unless_crashed(&*nemesis.injector.cluster, reading)
+            .await?;
+        Ok(())
+    }
+
+    /// Adds the cluster's final counters and its crashes to the results of the load.
+    async fn gather_output(
+        &self,
+        load: &Load,
+        nemesis: Nemesis<'_>,
+        recovery: Recovery,
+        observed: Observed,
+    ) -> StressOutput {
+        let world = &load.world;
+        let mut failures: Vec<_> = recovery
+            .failures
+            .iter()
+            .map(RunFailure::to_string)
+            .collect();
+        if world.promises.has(Promise::Metrics) {
+            let replicas = (1..=self.plan.job.replicas as u64).collect();
+            count_checkpoints(&load.inspector, &world.live, replicas).await;
         }
         let cluster = nemesis.injector.cluster;
         let died = cluster
@@ -324,23 +444,23 @@ impl ActiveRun<'_> {
             failures.push(error.to_string());
             LinkCounts::default()
         });
-        Ok(Some(StressOutput {
-            is_interrupted: stop.is_stopped(),
+        StressOutput {
+            is_interrupted: self.context.stop.is_stopped(),
             links,
             cuts_counted: cluster.counts_cuts(),
             nemesis: nemesis.state,
             events: nemesis.injector.events,
-            cluster_cpu_s,
-            collected,
-            window: window.until(&load_ended),
-            began,
-            generator_cpu_s,
-            live: Arc::clone(&live),
-            leader_changes,
-            cluster_rows,
-            recovery_time,
+            cluster_cpu_s: recovery.cluster_cpu_s,
+            collected: observed.collected,
+            window: load.start.window.until(&world.load_ended),
+            began: load.start.began,
+            generator_cpu_s: recovery.generator_cpu_s,
+            live: Arc::clone(&world.live),
+            leader_changes: observed.leader_changes,
+            cluster_rows: observed.cluster_rows,
+            recovery_time: recovery.recovery_time,
             failures,
-        }))
+        }
     }
 
     /// Runs `work`. Returns `None` if the run is stopped or a replica crashes first, because a

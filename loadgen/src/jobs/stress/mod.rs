@@ -14,13 +14,13 @@
 //! | `monitor.rs`, `leaders.rs` | polling for the leader and digests; checking terms |
 //! | `journal.rs` | writing the history |
 //! | `settle.rs` | waiting for recovery after the faults, and the final reads |
-//! | `checked.rs` | whether the history has enough for a verdict |
+//! | `coverage.rs` | whether the history has enough for a verdict |
 //! | `verdict.rs`, `rows.rs`, `summary.rs` | `verdict.json`, the rows, and the printed summary |
 //! | `live.rs`, `successes.rs`, `progress.rs` | shared state, and the progress on stderr |
 
-mod checked;
 mod client;
 mod config;
+mod coverage;
 mod error;
 mod files;
 mod journal;

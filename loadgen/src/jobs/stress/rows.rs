@@ -8,7 +8,7 @@ use telegraft_cluster::node::Mailbox;
 use telegraft_formats::results::stress::StressVerdict;
 use telegraft_formats::results::{
     ArrivalModel, Measurement, Measures, Operation, ReadConsistency, ReplicaMailbox, ResultDir,
-    ResultsError, RunLine, RunRow, Word as _, utc,
+    ResultsError, RunLine, RunRow, Steadiness, Word as _, utc,
 };
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::Promise;
@@ -114,6 +114,7 @@ pub(super) fn write(
         .chain([facts.row(Operation::All, &sum_of_kinds(total), verdict)]);
     let mut measures = Measures::default();
     measures.record(Measurement::PausedMs, Some(paused.as_millis() as f64));
+    Steadiness::NotJudged.record_in(&mut measures);
     let lines: Vec<_> = rows
         .map(|row| RunLine::new(row, facts.plan.job.extra_settings.clone()).with(measures.clone()))
         .collect();

@@ -10,7 +10,7 @@ use telegraft_formats::results::{LogStorage, ResultDir, SCHEMA_VERSION, Word as 
 use telegraft_history::{CheckOptions, timeline_svg};
 use tokio::task::{JoinError, spawn_blocking};
 
-use super::checked::{unchecked, unchecked_under_faults};
+use super::coverage::{unchecked, unchecked_under_faults};
 use super::load::StressOutput;
 use super::plan::Plan;
 use super::{StressError, config};

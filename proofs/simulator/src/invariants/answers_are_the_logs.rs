@@ -31,7 +31,7 @@ impl Invariant for AnswersAreTheLogs {
         };
         if let Outcome::SessionRegistered { session_id, .. } = outcome {
             ensure!(
-                facts.truth.opened.contains(session_id),
+                facts.model.opened.contains(session_id),
                 "node {node} tells of session {session_id}; entry {session_id} opened none"
             );
         }
@@ -45,7 +45,7 @@ impl Invariant for AnswersAreTheLogs {
             },
         ) = (write, outcome)
         {
-            let placed = facts.truth.room(*room).and_then(|room| {
+            let placed = facts.model.room(*room).and_then(|room| {
                 room.messages
                     .get(usize::try_from(*seq).ok()?.checked_sub(1)?)
             });
@@ -59,7 +59,7 @@ impl Invariant for AnswersAreTheLogs {
             );
         }
         if let Some(key) = key {
-            let outcomes = facts.truth.keys.get(&(key.session_id, key.sequence));
+            let outcomes = facts.model.keys.get(&(key.session_id, key.sequence));
             ensure!(
                 outcomes.is_some_and(|all| all.iter().any(|(_, of_log)| of_log == outcome)),
                 "node {node} answers {} with {outcome:?}; in the log it came to {outcomes:?}",

@@ -44,7 +44,7 @@ impl Invariant for ExactlyOnce {
             }
             Event::End => {
                 let mut times: HashMap<MessageId, u64> = HashMap::new();
-                for (room, number) in facts.truth.rooms.iter().zip(1..) {
+                for (room, number) in facts.model.rooms.iter().zip(1..) {
                     for placed in &room.messages {
                         let times = times.entry(placed.id).or_default();
                         *times += 1;

@@ -38,12 +38,12 @@ impl Invariant for ExpiredNeverApplied {
                     let key = (key.session_id, key.sequence);
                     // The refusal came through the log, so it holds from the current end of the log
                     // on.
-                    self.refused.entry(key).or_insert(facts.truth.applied());
+                    self.refused.entry(key).or_insert(facts.model.applied());
                 }
             }
             Event::End => {
                 for (key, since) in &self.refused {
-                    let outcomes = facts.truth.keys.get(key).into_iter().flatten();
+                    let outcomes = facts.model.keys.get(key).into_iter().flatten();
                     for (index, outcome) in outcomes.filter(|(index, _)| index > since) {
                         ensure!(
                             refused(outcome),

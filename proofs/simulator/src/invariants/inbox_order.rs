@@ -32,7 +32,7 @@ impl Invariant for InboxOrder {
         };
         let mut last = *after;
         for (room, seq, id) in messages {
-            let placed = facts.truth.room(*room).and_then(|room| {
+            let placed = facts.model.room(*room).and_then(|room| {
                 room.messages
                     .get(usize::try_from(*seq).ok()?.checked_sub(1)?)
             });

@@ -27,15 +27,15 @@ impl Invariant for ReadsArePrefixes {
             return Ok(());
         };
         ensure!(
-            applied <= facts.truth.applied(),
+            applied <= facts.model.applied(),
             "node {node} answers from entry {applied}, and only {} are committed",
-            facts.truth.applied()
+            facts.model.applied()
         );
         match &operation.call {
             Call::Page {
                 room, after, limit, ..
             } => {
-                let due = facts.truth.page(*room, *after, *limit, applied);
+                let due = facts.model.page(*room, *after, *limit, applied);
                 let shown = match reply {
                     Reply::Page { messages, .. } => Ok(messages),
                     Reply::NotFound { error, .. } => Err(error),
@@ -51,7 +51,7 @@ impl Invariant for ReadsArePrefixes {
             Call::Inbox {
                 user, after, limit, ..
             } => {
-                let due = facts.truth.inbox(*user, *after, *limit, applied);
+                let due = facts.model.inbox(*user, *after, *limit, applied);
                 let due = due.map(|all| all.into_iter().map(|(_, one)| one).collect::<Vec<_>>());
                 let shown = match reply {
                     Reply::Inbox { messages, .. } => Ok(messages),

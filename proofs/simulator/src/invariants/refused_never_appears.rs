@@ -41,7 +41,7 @@ impl Invariant for RefusedNeverAppears {
                 }
             }
             Event::End => {
-                for (id, appearances) in &facts.truth.sends {
+                for (id, appearances) in &facts.model.sends {
                     let possible = self.possible.get(id).copied().unwrap_or(0);
                     ensure!(
                         appearances.len() <= possible,

@@ -34,7 +34,7 @@ impl State {
         facts.committed_in.truncate(kept);
         facts.changes.retain(|(at, _)| *at <= kept as LogIndex);
         facts.floor = facts.floor.min(kept as LogIndex);
-        facts.truth.reset();
+        facts.model.reset();
         for (_, node) in facts.nodes.iter_mut().filter(|(id, _)| **id != survivor) {
             *node = ObservedNode::left_behind();
         }
@@ -48,7 +48,7 @@ impl State {
     fn repeat_entries(&mut self, survivor: NodeId) {
         let applied = std::mem::take(&mut self.applied);
         for each in &applied {
-            let expected = self.facts.truth.apply(&each.entry);
+            let expected = self.facts.model.apply(&each.entry);
             let event = Event::Applied {
                 entry: &each.entry,
                 hash: hash_of(&each.entry),

@@ -1,8 +1,8 @@
 //! Whether each configuration met the SLOs of its workload.
 
 use crate::groups::group::Group;
-use crate::input::goals::pooled_slo_misses;
 use crate::input::run::Run;
+use crate::input::slo::pooled_slo_misses;
 use crate::lists::distinct;
 use crate::report::document::Text;
 use crate::report::wording::context::Context;

@@ -16,7 +16,7 @@ use crate::node::mailboxes::consensus::Input;
 use crate::node::peers::addresses;
 use crate::node::peers::handshake::{self, Connection};
 use crate::node::peers::local::Local;
-use crate::node::peers::outbox::Reach;
+use crate::node::peers::outbox::LinkState;
 use crate::raft::NodeId;
 
 /// The pauses before connecting again: the first one and the longest one.
@@ -33,7 +33,7 @@ impl Link {
         let longest_pause = timeout.clamp(REDIAL.0, REDIAL.1);
         let mut pause = REDIAL.0;
         loop {
-            let reach = match self.connect_anywhere().await {
+            let link_state = match self.connect_anywhere().await {
                 Ok(connection) => {
                     tracing::debug!(peer = self.peer, "connected");
                     pause = REDIAL.0;
@@ -43,12 +43,12 @@ impl Link {
                     // If the lane is full, the core notices the broken link later by itself.
                     let broken = Input::Unreachable(self.peer);
                     let _ = self.local.context.lanes.peers.try_send(broken);
-                    Reach::NoAnswer(format!("{}: {error}", self.address))
+                    LinkState::NoAnswer(format!("{}: {error}", self.address))
                 }
-                Err(reach) => reach,
+                Err(link_state) => link_state,
             };
-            if self.frames.disconnected(&reach) {
-                let error = reach.error().unwrap_or_default();
+            if self.frames.disconnected(&link_state) {
+                let error = link_state.error().unwrap_or_default();
                 tracing::warn!(peer = self.peer, "link to {error}");
             }
             tokio::time::sleep(pause.mul_f64(self.rng.random_range(0.5..1.0))).await;
@@ -60,7 +60,7 @@ impl Link {
     }
 
     /// Connects to the peer at the first of its addresses that works. The handshake makes sure that it is the right replica.
-    async fn connect_anywhere(&mut self) -> Result<Connection, Reach> {
+    async fn connect_anywhere(&mut self) -> Result<Connection, LinkState> {
         let (mut reasons, mut is_refused) = (Vec::new(), false);
         for address in &addresses::to_try(&self.local, self.peer, &self.address) {
             match handshake::connect(&self.local, self.peer, address, self.is_unknown).await {
@@ -78,9 +78,9 @@ impl Link {
         self.is_unknown = is_refused;
         let reason = reasons.join("; ");
         Err(if is_refused {
-            Reach::Refused(reason)
+            LinkState::Refused(reason)
         } else {
-            Reach::NoAnswer(reason)
+            LinkState::NoAnswer(reason)
         })
     }
 }
@@ -88,7 +88,7 @@ impl Link {
 /// Accepts peers' connections until the node stops.
 pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
     let context = &local.context;
-    let life = context.life.clone();
+    let lifecycle = context.lifecycle.clone();
     let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     let latest: NewestConnections = Arc::default();
     let accepting = async {
@@ -121,7 +121,7 @@ pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
             let _ = ours.send(task.abort_handle());
         }
     };
-    life.until_stopped(accepting).await;
+    lifecycle.until_stopped(accepting).await;
     let mut latest = latest.lock().expect("no holder of this lock panics");
     for (_, task) in std::mem::take(&mut *latest) {
         task.abort();

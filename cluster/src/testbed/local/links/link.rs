@@ -62,7 +62,7 @@ pub(super) fn count(counter: &AtomicU64, more: usize) {
 
 /// The random decisions about one frame.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Fate {
+pub(super) struct FaultDecision {
     pub(super) lost: bool,
     pub(super) duplicated: bool,
     /// How the frame travels, and how its duplicate travels.
@@ -136,15 +136,15 @@ impl Link {
     }
 
     /// Draws the decisions about the next frame. Every frame draws the same number of random
-    /// numbers, so the fate of the n-th frame does not depend on earlier faults.
-    pub(super) fn draw(&self, fault: &LinkFault) -> Fate {
+    /// numbers, so the decision for the n-th frame does not depend on earlier faults.
+    pub(super) fn draw(&self, fault: &LinkFault) -> FaultDecision {
         let mut rng = self.rng.lock().expect(NO_PANIC);
         let mut way = || Way {
             jitter: rng.random(),
             overtaken: rng.random::<f64>() < fault.reorder,
         };
         let ways = [way(), way()];
-        Fate {
+        FaultDecision {
             lost: rng.random::<f64>() < fault.loss,
             duplicated: rng.random::<f64>() < fault.duplicate,
             ways,

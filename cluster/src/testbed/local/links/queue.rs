@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::time::Instant;
 
-use super::link::{Fate, Link, Way, count};
+use super::link::{FaultDecision, Link, Way, count};
 use super::{LinkCut, LinkFault};
 use crate::node::peers::wire::MAX_FRAME_BYTES;
 
@@ -69,7 +69,7 @@ impl Queue {
         if fault.cut.is_some() {
             return count(&counters.dropped_by_cuts, 1);
         }
-        let Fate {
+        let FaultDecision {
             lost,
             duplicated,
             ways: [way, copys_way],

@@ -50,6 +50,7 @@ pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Measured(Measurement::TraceUsers),
     Column::Measured(Measurement::TraceRooms),
     Column::Measured(Measurement::AcknowledgedBytes),
+    Column::Measured(Measurement::Steadiness),
 ];
 
 impl Column {

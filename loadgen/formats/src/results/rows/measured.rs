@@ -54,6 +54,8 @@ pub enum Measurement {
     TraceRooms,
     /// The bytes in the bodies of the sends that the throughput counts.
     AcknowledgedBytes,
+    /// The code of a [`Steadiness`](super::Steadiness).
+    Steadiness,
 }
 
 /// Combines the values of two generators that shared a load.
@@ -84,6 +86,7 @@ impl Measurement {
             Measurement::TraceUsers => ("trace_users", HIGHEST),
             Measurement::TraceRooms => ("trace_rooms", HIGHEST),
             Measurement::AcknowledgedBytes => ("acknowledged_bytes", SUM),
+            Measurement::Steadiness => ("steadiness", HIGHEST),
         }
     }
 

@@ -17,6 +17,7 @@ mod refusal;
 mod run;
 mod shard;
 mod stage;
+mod steadiness;
 mod tenths;
 
 pub use cluster::{ClusterLine, ClusterRow};
@@ -35,4 +36,5 @@ pub use refusal::RefusalRow;
 pub use run::RunRow;
 pub use shard::Shard;
 pub use stage::StageRow;
+pub use steadiness::Steadiness;
 pub use tenths::Tenths;

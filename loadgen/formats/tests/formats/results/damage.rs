@@ -80,8 +80,8 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             // The reader would ignore surplus fields if they were empty.
             "loss",
-            "2,1,2,3,4",
-            "it has 112 fields, but the header has 108",
+            "2,1,2,3,4,5",
+            "it has 114 fields, but the header has 109",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();

@@ -6,14 +6,14 @@
 //! the load, and their totals and ledgers after it. The first one merges them, so the audit and
 //! every later step see one run.
 //!
-//! This file has the first generator's side, and `further.rs` the remote side. `orders.rs` has
+//! This file has the first generator's side, and `remote.rs` the remote side. `orders.rs` has
 //! their messages, which the user's command relays. `clock.rs` lets them start together, and
 //! `refusals.rs` names what they cannot measure.
 
 mod clock;
-mod further;
 mod orders;
 mod refusals;
+mod remote;
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -21,10 +21,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) use clock::Clock;
-pub(crate) use further::GeneratorWorker;
 use futures_util::future::join_all;
 use orders::{Assignment, Order, Outcome, Start};
 pub(crate) use refusals::check;
+pub(crate) use remote::GeneratorWorker;
 use serde::de::DeserializeOwned;
 use telegraft_formats::results::Testbed;
 use telegraft_formats::workload::Share;

@@ -26,7 +26,7 @@ const WRITE_PAUSE: Duration = Duration::from_millis(10);
 /// The interval between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// The number of the client that makes the calls here.
-const BUSY_CLIENT: usize = 98;
+const LIVENESS_CLIENT: usize = 98;
 /// The room of these calls.
 const ROOM: u64 = 1;
 /// The deadline of these calls.
@@ -105,18 +105,18 @@ impl Writer {
             return Reply::Refused(Refusal::NoLeader);
         };
         let member = world.judge().facts(|facts| {
-            let room = facts.truth.room(ROOM)?;
+            let room = facts.model.room(ROOM)?;
             room.members.keys().next().copied()
         });
         let write = Write::Send {
             room: ROOM,
             // Without the room, the chat refuses the message. It is an entry of the log all the same.
             user: member.unwrap_or(1),
-            id: MessageId::new(BUSY_CLIENT, number),
+            id: MessageId::new(LIVENESS_CLIENT, number),
             bytes: self.message_bytes.get(),
         };
         let call = Call::Write { write, key: None };
-        ask(world, BUSY_CLIENT, leader, call, DEADLINE).await
+        ask(world, LIVENESS_CLIENT, leader, call, DEADLINE).await
     }
 }
 
@@ -162,7 +162,7 @@ async fn serves(world: &World, id: NodeId) -> Result<(), String> {
         consistency: Consistency::Linearizable,
         min_index: 0,
     };
-    let reply = ask(world, BUSY_CLIENT, id, call, DEADLINE).await;
+    let reply = ask(world, LIVENESS_CLIENT, id, call, DEADLINE).await;
     match reply.applied() {
         Some(_) => Ok(()),
         None => Err(format!("answers a read with: {reply}")),

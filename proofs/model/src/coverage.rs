@@ -1,27 +1,27 @@
-//! Events that a search must meet. A search in which nothing happens proves nothing.
+//! Coverage goals: events that a search must meet. A search in which nothing happens proves nothing.
 
 use crate::bounds::Bounds;
 
-macro_rules! sights {
+macro_rules! coverage_goals {
     ($($variant:ident $name:literal if $expected:expr;)*) => {
-        /// An event that a search has met.
+        /// An event that a search can meet.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Sight {
+        pub enum CoverageGoal {
             $(#[doc = concat!("Seen: ", $name, ".")] $variant,)*
         }
 
-        impl Sight {
+        impl CoverageGoal {
             /// All events.
-            pub const ALL: &[Sight] = &[$(Sight::$variant,)*];
+            pub const ALL: &[CoverageGoal] = &[$(CoverageGoal::$variant,)*];
 
             /// Describes the event.
             pub fn name(self) -> &'static str {
-                match self { $(Sight::$variant => $name,)* }
+                match self { $(CoverageGoal::$variant => $name,)* }
             }
 
             /// Whether an exhaustive search within these bounds must meet it.
             fn is_expected(self, bounds: &Bounds) -> bool {
-                match self { $(Sight::$variant => $expected(bounds),)* }
+                match self { $(CoverageGoal::$variant => $expected(bounds),)* }
             }
         }
     };
@@ -51,7 +51,7 @@ fn installs(bounds: &Bounds) -> bool {
     several(bounds) && bounds.checkpoints > 0
 }
 
-sights! {
+coverage_goals! {
     // Each kind of step.
     Arrived "a message arrived" if several;
     StaysOnItsWay "a message arrived, and may again"
@@ -98,11 +98,11 @@ sights! {
         if |bounds: &Bounds| installs(bounds) && rivals(bounds);
 }
 
-impl Sight {
+impl CoverageGoal {
     /// The events that an exhaustive search within these bounds must meet.
-    pub fn expected(bounds: &Bounds) -> Vec<Sight> {
-        let all = Sight::ALL.iter().copied();
-        all.filter(|sight| sight.is_expected(bounds)).collect()
+    pub fn expected(bounds: &Bounds) -> Vec<CoverageGoal> {
+        let all = CoverageGoal::ALL.iter().copied();
+        all.filter(|goal| goal.is_expected(bounds)).collect()
     }
 
     /// The bit of this event in a set of events.
@@ -111,4 +111,7 @@ impl Sight {
     }
 }
 
-const _: () = assert!(Sight::ALL.len() <= 32, "a set of events fits into 32 bits");
+const _: () = assert!(
+    CoverageGoal::ALL.len() <= 32,
+    "a set of events fits into 32 bits"
+);

@@ -56,7 +56,7 @@ struct Session {
 
 /// The state that the committed entries lead to.
 #[derive(Debug)]
-pub struct Truth {
+pub struct ReferenceModel {
     limits: SessionLimits,
     /// The users in the order of their ids: the name and the log index of the creation.
     pub users: Vec<(String, LogIndex)>,
@@ -78,10 +78,10 @@ pub struct Truth {
     pub opened: BTreeSet<LogIndex>,
 }
 
-impl Truth {
+impl ReferenceModel {
     /// Creates the state before the first entry.
     pub fn new(limits: SessionLimits) -> Self {
-        Truth {
+        ReferenceModel {
             limits,
             users: Vec::new(),
             rooms: Vec::new(),
@@ -98,7 +98,7 @@ impl Truth {
 
     /// Goes back to the state before the first entry.
     pub(crate) fn reset(&mut self) {
-        *self = Truth::new(self.limits);
+        *self = ReferenceModel::new(self.limits);
     }
 
     /// Returns the index of the last applied entry.

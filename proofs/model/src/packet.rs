@@ -5,26 +5,26 @@ use std::hash::Hasher;
 use telegraft_raft::{AppendResult, Body, Fingerprint, Message, NodeId};
 
 use crate::bounds::Bounds;
-use crate::names::{Namings, Prints, identity};
+use crate::names::{Fingerprints, Namings, identity};
 
 /// A message with its sender and receiver.
 #[derive(Debug)]
-pub(crate) struct Letter {
+pub(crate) struct Packet {
     pub(crate) from: NodeId,
     pub(crate) to: NodeId,
     pub(crate) message: Message,
-    pub(crate) prints: Prints,
+    pub(crate) fingerprints: Fingerprints,
 }
 
-impl Letter {
-    /// A hash that identifies a letter, and its hash under each naming of the replicas.
+impl Packet {
+    /// A hash that identifies a packet, and its hash under each naming of the replicas.
     pub(crate) fn hashes(
         from: NodeId,
         to: NodeId,
         message: &Message,
         bounds: &Bounds,
         namings: &Namings,
-    ) -> (u128, Prints) {
+    ) -> (u128, Fingerprints) {
         let content = |hasher: &mut dyn Hasher, name: &dyn Fn(NodeId) -> NodeId| {
             hasher.write_u64(name(from));
             hasher.write_u64(name(to));
@@ -36,7 +36,7 @@ impl Letter {
             };
             out.message(message);
         };
-        (identity(content), namings.prints(content))
+        (identity(content), namings.fingerprints(content))
     }
 }
 

@@ -234,13 +234,13 @@ fn are_equal(one: &Option<Vec<(u64, MessageId)>>, other: &Option<Vec<(u64, Messa
 /// Checks that the inbox of every user, read page by page at every node, agrees with the log.
 async fn final_inboxes(world: &World) -> Result<(), Broken> {
     let due = world.judge().facts(|facts| {
-        let users = 1..=facts.truth.users.len() as u64;
+        let users = 1..=facts.model.users.len() as u64;
         let due = users.map(|user| {
             (
                 user,
                 facts
-                    .truth
-                    .inbox(user, 0, usize::MAX, facts.truth.applied()),
+                    .model
+                    .inbox(user, 0, usize::MAX, facts.model.applied()),
             )
         });
         due.collect::<Vec<_>>()
