@@ -300,7 +300,9 @@ fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
         return (ratio, [bounds.lower_bound + 1.0, bounds.upper_bound + 1.0]);
     }
     let [new_error, old_error] = [new, old].map(|mean| mean.standard_error / mean.point_estimate);
-    let margin = (Z_95 * new_error.hypot(old_error)).exp();
+    // `hypot` would need glibc 2.35, which RHEL 9 lacks.
+    let combined_error = (new_error.powi(2) + old_error.powi(2)).sqrt();
+    let margin = (Z_95 * combined_error).exp();
     (ratio, [ratio / margin, ratio * margin])
 }
 
