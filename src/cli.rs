@@ -88,7 +88,7 @@ impl Cli {
     pub(crate) fn read(mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
         aliases::expand_json(&Cli::command(), &mut arguments);
         Cli::try_parse_from(&arguments).map_err(|mut error| {
-            hints::add(&mut error, arguments.get(1).map(OsString::as_os_str));
+            hints::add(&mut error, arguments.get(1..).unwrap_or_default());
             error
         })
     }

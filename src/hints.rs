@@ -1,8 +1,8 @@
-//! Improves clap's errors for an unknown command, an option of another command, and a list where
-//! one value belongs.
+//! Improves clap's errors for an unknown command, an option of another command or tool, and a
+//! misplaced list.
 
 use std::error::Error as _;
-use std::ffi::OsStr;
+use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _};
@@ -99,6 +99,16 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             example: "1000",
             effect: "offers that many operations per second",
         }],
+        "-o" => &[Counterpart {
+            option: "out",
+            example: "PATH",
+            effect: "says where to write the output",
+        }],
+        "--export-json" => &[Counterpart {
+            option: "format",
+            example: "json",
+            effect: "prints the results as JSON",
+        }],
         "--delay" => &[RTT, CLIENT_RTT],
         "--latency" => &[
             RTT,
@@ -157,7 +167,7 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
                 effect: "sets the rate at which the search begins",
             },
         ],
-        _ => return None,
+        _ => &[],
     };
     let program = Cli::command();
     let command = program.find_subcommand(command)?;
@@ -175,7 +185,40 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             tips.push(format!("--{option} {example} {effect}"));
         }
     }
-    if tips.is_empty() { None } else { Some(tips) }
+    // Our names that resemble hyperfine's exports mean something else, so no tip is better.
+    let resembles_a_wrong_option = option.starts_with("--export-");
+    if tips.is_empty() && !resembles_a_wrong_option {
+        return None;
+    }
+    Some(tips)
+}
+
+/// If `unexpected` is among several numbers after an option that takes a list, joins them with
+/// commas.
+fn tip_for_spaced_list(command: &Command, words: &[String], unexpected: &str) -> Option<String> {
+    let takes_list = |word: &str| {
+        let name = word.strip_prefix("--");
+        command.get_arguments().any(|arg| {
+            let mut names = arg.get_long_and_visible_aliases().into_iter().flatten();
+            let is_long = names.any(|long| Some(long) == name);
+            let is_short = arg
+                .get_short()
+                .is_some_and(|short| word == format!("-{short}"));
+            (is_long || is_short) && arg.get_value_delimiter().is_some()
+        })
+    };
+    for (at, option) in words.iter().enumerate() {
+        let numbers: Vec<&str> = words[at + 1..]
+            .iter()
+            .map(String::as_str)
+            .take_while(|word| word.starts_with(|first: char| first.is_ascii_digit()))
+            .collect();
+        if takes_list(option) && numbers.iter().skip(1).any(|number| *number == unexpected) {
+            let list = numbers.join(",");
+            return Some(format!("separate the values with commas: {option} {list}"));
+        }
+    }
+    None
 }
 
 /// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or
@@ -235,23 +278,50 @@ fn explain_list(error: &mut clap::Error) {
     }
 }
 
-/// Adds the hints to an error. A hidden command is never suggested.
-pub(crate) fn add(error: &mut clap::Error, first_argument: Option<&OsStr>) {
-    explain_list(error);
-    if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
-        && let Some(tips) =
-            first_argument.and_then(|command| tips_for_option(command.to_str()?, option))
-    {
-        // The usage would show the option with the most similar name.
-        error.remove(ContextKind::SuggestedArg);
-        error.remove(ContextKind::Usage);
+/// Replaces clap's tips for an argument that `command` does not expect.
+fn explain_unknown_argument(error: &mut clap::Error, command: &Command, words: &[String]) {
+    let Some(ContextValue::String(unexpected)) = error.get(ContextKind::InvalidArg) else {
+        return;
+    };
+    let tips = match tip_for_spaced_list(command, words, unexpected) {
+        Some(tip) => Some(vec![tip]),
+        None => tips_for_option(command.get_name(), unexpected),
+    };
+    // Here clap's only tip is to pass an unknown option as a value, which is hardly ever meant.
+    if !command.has_subcommands() {
+        error.remove(ContextKind::Suggested);
+    }
+    let Some(tips) = tips else {
+        return;
+    };
+    // The usage would show the option with the most similar name.
+    error.remove(ContextKind::SuggestedArg);
+    error.remove(ContextKind::Usage);
+    if !tips.is_empty() {
         let tips = tips.into_iter().map(Into::into).collect();
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     }
+}
+
+/// Adds the hints to an error. `arguments` begin with the subcommand. A hidden command is never
+/// suggested.
+pub(crate) fn add(error: &mut clap::Error, arguments: &[OsString]) {
+    explain_list(error);
+    let words: Vec<String> = arguments
+        .iter()
+        .map(|argument| argument.to_string_lossy().into_owned())
+        .collect();
+    let Some(first_word) = words.first() else {
+        return;
+    };
+    let program = Cli::command();
+    if error.kind() == ErrorKind::UnknownArgument
+        && let Some(command) = program.find_subcommand(first_word)
+    {
+        explain_unknown_argument(error, command, &words);
+    }
     let word = match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(word)) if first_argument == Some(OsStr::new(word)) => {
-            word.clone()
-        }
+        Some(ContextValue::String(word)) if word == first_word => word.clone(),
         _ => return,
     };
     let similar = error.remove(ContextKind::SuggestedSubcommand);
@@ -261,7 +331,6 @@ pub(crate) fn add(error: &mut clap::Error, first_argument: Option<&OsStr>) {
             ContextValue::StyledStrs(vec![tip.into()]),
         );
     } else if let Some(ContextValue::Strings(mut names)) = similar {
-        let program = Cli::command();
         names.retain(|name| {
             !program
                 .find_subcommand(name)
@@ -283,9 +352,9 @@ mod tests {
     use super::*;
 
     fn error_text(arguments: &[&str]) -> String {
-        let mut error = Cli::try_parse_from([&["telegraft"], arguments].concat()).unwrap_err();
-        add(&mut error, Some(OsStr::new(arguments[0])));
-        error.to_string()
+        let words = [&["telegraft"], arguments].concat();
+        let words = words.into_iter().map(OsString::from).collect();
+        Cli::read(words).unwrap_err().to_string()
     }
 
     #[test]
@@ -326,6 +395,8 @@ mod tests {
     fn an_option_of_another_tool_leads_to_a_valid_one_of_ours() {
         for [command, foreign, ours] in [
             ["bench", "--vus", "--clients"],
+            ["bench", "-o", "--out"],
+            ["bench", "--export-json", "--format"],
             ["bench", "--delay", "--rtt"],
             ["bench", "--latency", "--rtt"],
             ["bench", "--partition", "--fault"],
@@ -342,6 +413,34 @@ mod tests {
             assert!(Cli::try_parse_from(line).is_ok(), "{text}");
         }
         assert!(!error_text(&["load", "--delay"]).contains(" --rtt"));
+    }
+
+    #[test]
+    fn an_option_without_a_counterpart_gets_no_tip() {
+        for arguments in [
+            ["bench", "-t4"],
+            ["bench", "--export-csv"],
+            ["report", "--export-markdown"],
+            ["plot", "--export-json"],
+        ] {
+            let text = error_text(&arguments);
+            assert!(!text.contains("tip:"), "{text}");
+        }
+        assert!(error_text(&["bench", "--replcas"]).contains("'--replicas'"));
+    }
+
+    #[test]
+    fn a_list_with_spaces_gets_commas() {
+        for (line, expected) in [
+            ("bench --replicas 1 3 5", "--replicas 1,3,5"),
+            ("bench chat --trials 3 --nodes 1 3", "--nodes 1,3"),
+            ("bench chat -c 1 8 --quick", "-c 1,8"),
+            ("bench --rtt 1ms 5ms 20ms chat", "--rtt 1ms,5ms,20ms"),
+        ] {
+            let text = error_text(&line.split(' ').collect::<Vec<_>>());
+            assert!(text.contains(&format!("commas: {expected}\n")), "{text}");
+        }
+        assert!(!error_text(&["bench", "chat", "--trials", "3", "5"]).contains("commas"));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use telegraft_cluster::node::{self, Mailbox, NodeError, NodeOptions, RunBuilder,
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_cluster::tls::{ReplicaCerts, Right};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::units::parse_duration;
+use telegraft_formats::workload::units::{parse_duration, parse_size};
 use telegraft_generator::driver::telegraft::target::parse_target;
 
 use crate::admin::{Remote, RequestError};
@@ -154,11 +154,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "MODE", help_heading = "Storage")]
     #[arg(value_parser = args::durability(), default_value_t)]
     durability: Durability,
-    /// Size of a log segment.
+    /// Size of a log segment, such as 128KiB.
     ///
     /// The next segment is preallocated, so a replica needs disk space for two.
     #[arg(long, value_name = "BYTES", help_heading = "Storage")]
-    #[arg(default_value_t = node::DEFAULT_SEGMENT_BYTES)]
+    #[arg(value_parser = parse_size, default_value_t = node::DEFAULT_SEGMENT_BYTES)]
     segment_bytes: u64,
     #[command(flatten)]
     retention: RetentionArgs,

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::document::{Invalid, Item, Table};
 use super::load::{is_suite, read_workload_file};
 use super::source::{Source, WORKLOADS};
-use super::{Overrides, SuiteError, read};
+use super::{Overrides, SuiteError, read, system_file};
 use crate::systems::System;
 use crate::workload::Workload;
 use crate::workload::bounds::{MAX_LISTED, REPLICAS, TRIALS};
@@ -110,6 +110,7 @@ fn find_workload(
     let source = found?;
     let document = source.parse()?;
     let table = Table::root(&document);
+    system_file::reject(&source, &table)?;
     if is_suite(&table) {
         let message = format!("this is a suite, not a workload: run telegraft bench {name}");
         return Err(source.error_at(0, message));

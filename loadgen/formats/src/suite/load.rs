@@ -15,7 +15,7 @@ use super::listed::{
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
     Conditions, JobOptions, Overrides, Short, Stress, Suite, SuiteError, Sweep, conditions,
-    overrides, own_program, parts, places, read, short, stages, stress, sweep,
+    overrides, own_program, parts, places, read, short, stages, stress, sweep, system_file,
 };
 use crate::settings::{Setting, Topic};
 use crate::systems::System;
@@ -91,6 +91,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
     let document = source.parse()?;
     let table = Table::root(&document);
+    system_file::reject(&source, &table)?;
     let SuiteFile {
         mut suite,
         mut job_options,
@@ -286,6 +287,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     let source = Source::find("workload", name, None, &[&WORKLOADS, &SUITES])?;
     let document = source.parse()?;
     let table = Table::root(&document);
+    system_file::reject(&source, &table)?;
     if !is_suite(&table) {
         return read_workload_file(&source, &table);
     }

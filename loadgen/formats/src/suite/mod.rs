@@ -71,7 +71,7 @@ pub use crate::released::{
 use crate::settings::Setting;
 use crate::systems::System;
 use crate::workload::trace::Columns;
-use crate::workload::{Fault, Targets, Transport, Workload, names};
+use crate::workload::{Fault, Targets, Transport, Workload};
 
 /// Settings that replace those in the files. `None` keeps what the file says.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -216,9 +216,8 @@ pub struct Suite {
 pub enum SuiteError {
     /// There is neither a file nor a built-in suite or workload with this name.
     #[error(
-        "there is no {what} {name:?}: neither a file nor built in{} (there are {})",
-        names::did_you_mean(name, known.iter().map(String::as_str)),
-        known.join(", ")
+        "there is no {what} {name:?}: neither a file nor built in{}",
+        source::not_found_advice(name, known)
     )]
     NotFound {
         /// `suite` or `workload`.

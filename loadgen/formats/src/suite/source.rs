@@ -9,6 +9,7 @@ use toml::de::DeTable;
 
 use super::SuiteError;
 use super::document::Invalid;
+use crate::workload::units::{parse_duration, parse_fraction, parse_size};
 use crate::workload::{names, text};
 
 /// Pairs each name with the text of its file. `build.rs` finds the directory.
@@ -147,6 +148,23 @@ impl Source {
             message: message.into(),
         }
     }
+}
+
+/// Returns the end of the message for a name that was not found: where such a value belongs, or
+/// else the known names.
+pub(super) fn not_found_advice(name: &str, known: &[String]) -> String {
+    let has_port = name
+        .rsplit_once(':')
+        .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    if name.contains("://") || has_port {
+        return ". To measure a running cluster, use `telegraft load write-heavy --target URL`"
+            .to_owned();
+    }
+    if parse_duration(name).is_ok() || parse_size(name).is_ok() || parse_fraction(name).is_some() {
+        return ". Separate the values of a list with commas, as in --replicas 1,3,5".to_owned();
+    }
+    let suggestion = names::did_you_mean(name, known.iter().map(String::as_str));
+    format!("{suggestion} (there are {})", known.join(", "))
 }
 
 /// Returns the number of the line that a byte is in, from 1.

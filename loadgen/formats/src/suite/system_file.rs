@@ -55,6 +55,15 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
     Ok(System::File(Box::leak(Box::new(file))))
 }
 
+/// Rejects a system file that was given as a suite or a workload.
+pub(super) fn reject(source: &Source, table: &Table<'_>) -> Result<(), SuiteError> {
+    let Some(command) = table.get("command") else {
+        return Ok(());
+    };
+    let message = "`command` belongs in a system file, not in a suite or workload. Pass a system file with --system-file, as in `telegraft bench write-heavy --system-file FILE`";
+    Err(source.error_at(command.offset, message))
+}
+
 impl SystemFile {
     /// Returns the paths that `files` lists. They come from the text, because this struct cannot
     /// gain a field.

@@ -122,6 +122,33 @@ fn the_unedited_files_are_accepted() {
 }
 
 #[test]
+fn a_misplaced_argument_gets_the_right_option() {
+    let dir = tempfile::tempdir().unwrap();
+    let system_file = dir.path().join("mine.toml");
+    fs::write(&system_file, "name = 'mine'\ncommand = ['a', '{listen}']").unwrap();
+    for (name, expected) in [
+        (system_file.to_str().unwrap(), "--system-file"),
+        ("http://localhost:8351", "load write-heavy --target"),
+        ("127.0.0.1:8351", "load write-heavy --target"),
+        ("3", "with commas"),
+        ("5ms", "with commas"),
+        ("chta", "did you mean \"chat\"?"),
+    ] {
+        let as_option = Overrides {
+            workloads: Some(vec![name.to_owned()]),
+            ..Overrides::default()
+        };
+        for error in [
+            suite::load(name, &Overrides::default()).unwrap_err(),
+            suite::load_workload(name, &Overrides::default()).unwrap_err(),
+            suite::load("default", &as_option).unwrap_err(),
+        ] {
+            assert!(error.to_string().contains(expected), "{name}: {error}");
+        }
+    }
+}
+
+#[test]
 fn an_open_loop_needs_a_valid_rate_or_polling() {
     let base = "message_bytes = 64\n[arrival]\nmodel = \"open\"\nrate = 0\n\
                 [population]\nusers = 4\nrooms = 2\nrooms_per_user = 1\n";
