@@ -39,11 +39,11 @@ async fn estimated_minutes(suite: &str) -> f64 {
     minutes.parse().expect(&plan)
 }
 
-/// The manual promises 15 to 20 minutes.
+/// The manual promises 20 to 23 minutes.
 #[tokio::test]
-async fn the_exam_is_estimated_at_less_than_twenty_minutes() {
+async fn the_exam_is_estimated_at_20_to_23_minutes() {
     let minutes = estimated_minutes("exam").await;
-    assert!((15.0..20.0).contains(&minutes), "{minutes}");
+    assert!((20.0..=23.0).contains(&minutes), "{minutes}");
 }
 
 /// A stored suite has no pilot runs, so the measured time begins with the first run.

@@ -51,6 +51,7 @@ tables! {
     ReadModes: "Read consistency modes",
     ReplicaCosts: "Cost of replication",
     Replicas: "Effect of the number of replicas",
+    ReplicasLatency: "Latency of a typical chat by number of replicas",
     Results: "Results",
     Saturation: "Saturation",
     ServiceTime: "Service time",

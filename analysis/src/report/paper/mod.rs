@@ -9,6 +9,7 @@ mod questions;
 mod replicas;
 mod speed;
 mod sweep;
+mod typical_chat;
 mod workloads;
 
 use std::fs::{self, File};

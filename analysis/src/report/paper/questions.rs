@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, latency, replicas, speed};
+use super::{conclusions, latency, replicas, speed, typical_chat};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -335,11 +335,17 @@ fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Documen
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = non_empty(replicas::table(context));
     let steps = steps.or_else(|| table(document, TableId::Replicas));
+    let mut answer = paragraph(sentences);
+    let mut tables = present([steps]);
+    if let Some(sizes) = typical_chat::sizes(context) {
+        answer.extend(paragraph(typical_chat::answer(context, &sizes)));
+        tables.push(typical_chat::table(context, &sizes));
+    }
     PaperSection {
         name: "replicas",
-        answer: paragraph(sentences),
+        answer,
         figures: present(plots.map(|name| figure(document, name))),
-        tables: with_ack_caveat(context, present([steps])),
+        tables: with_ack_caveat(context, tables),
         ..PaperSection::default()
     }
 }

@@ -32,16 +32,17 @@ const COLUMNS: [Column; 9] = [
     Column::text("fault", "fault"),
 ];
 
-/// Puts the loads of a chat first: those with writes, and with many more reads.
+/// Whether a load is like that of a chat: it has writes, and many more reads.
+pub(super) fn is_like_chat(context: &Context<'_>, group: &Group<'_>) -> bool {
+    (f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, group))
+}
+
+/// Puts the loads of a chat first.
 pub(super) fn chat_first<'c, 'a>(
     context: &Context<'_>,
     mut groups: Vec<&'c Group<'a>>,
 ) -> Vec<&'c Group<'a>> {
-    groups.sort_by_key(|group| {
-        let is_like_chat =
-            (f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, group));
-        !is_like_chat
-    });
+    groups.sort_by_key(|group| !is_like_chat(context, group));
     groups
 }
 

@@ -150,19 +150,24 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let main = curves.last()?;
-    let (text, ratios) = effect(context, main)?;
-    let load = main[0].config().workload.clone();
-    let unshared = ratios.iter().find_map(|ratio| ratio.unshared_setting());
-    let common = [
-        vec![load],
-        phrases::load(context, main[0], unshared.as_slice()),
-    ]
-    .concat();
-    let mut first = ended_comparison(&text, &common, &ratios);
+    let mut first = effect_sentence(context, main)?;
     if let Some(others) = finding_across_loads(context, main) {
         first = format!("{first} {others}");
     }
     Some(first + &cpu_remarks(context, &curves, effect_under_cpu_limit(&curves)))
+}
+
+/// Gives the effect of more replicas under one load, and names that load.
+pub(crate) fn effect_sentence(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
+    let (text, ratios) = effect(context, sizes)?;
+    let load = sizes[0].config().workload.clone();
+    let unshared = ratios.iter().find_map(|ratio| ratio.unshared_setting());
+    let common = [
+        vec![load],
+        phrases::load(context, sizes[0], unshared.as_slice()),
+    ]
+    .concat();
+    Some(ended_comparison(&text, &common, &ratios))
 }
 
 /// Returns what [`answer`] says beyond the table of costs.

@@ -1,0 +1,75 @@
+//! The latency of a typical chat on each number of replicas.
+
+use super::latency::main_groups;
+use super::workloads::is_like_chat;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::run::{P50, P99};
+use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::sections::results::replica_costs::change;
+use crate::report::sections::results::replicas::{curves, effect_sentence, sizes_of};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::mix;
+
+const CAPTION: &str = "The percentiles are pooled over all trials. *Change*: p50 compared with the \
+    smallest cluster, from paired trials.";
+
+const COLUMNS: [Column; 7] = [
+    Column::text("workload", "workload"),
+    Column::text("op", "operation"),
+    Column::text("replicas", "replicas"),
+    Column::number("ops_per_s", "rate", "ops/s"),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::text("change", "change (95 % CI)"),
+    Column::number("p99_ms", "p99", "ms"),
+];
+
+/// Returns the clusters of each size under an open loop with many more reads than sends. Returns
+/// `None` if the main answer on replicas is about these clusters already.
+pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+    let chat = main_groups(context)
+        .into_iter()
+        .find(|group| group.is_open() && is_like_chat(context, group))?;
+    let sizes = sizes_of(context, chat)?;
+    if curves(context).contains(&sizes) {
+        return None;
+    }
+    Some(sizes)
+}
+
+/// Introduces the workload, and compares the largest cluster with the smallest.
+pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
+    let effect = effect_sentence(context, sizes)?;
+    let workload = &sizes[0].config().workload;
+    let mix = mix(context, sizes[0]);
+    Some(format!(
+        "The open loop {workload} has the mix of a typical chat ({mix}). {effect}"
+    ))
+}
+
+/// Has a row for each operation and cluster size.
+pub(super) fn table(context: &Context<'_>, sizes: &[&Group<'_>]) -> Table {
+    let mut table = context.table(TableId::ReplicasLatency, CAPTION, sizes, &COLUMNS);
+    let smallest = sizes[0];
+    for op in smallest.operations() {
+        for &group in sizes {
+            let p50_change = if group == smallest {
+                None
+            } else {
+                difference(group, smallest, op, Metric::P50).map(change)
+            };
+            table.row(vec![
+                Cell::text(&group.config().workload),
+                Cell::text(op),
+                Cell::text(group.config().replicas.to_string()),
+                Cell::number(group.ok_per_s(op)),
+                cells::percentile(group, op, P50),
+                p50_change.map_or(Cell::Unknown, Cell::Text),
+                cells::percentile(group, op, P99),
+            ]);
+        }
+    }
+    table
+}
