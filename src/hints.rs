@@ -84,7 +84,7 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
         effect: "adds a round trip for clients",
     };
     let counterparts: &[Counterpart] = match option {
-        "--vus" | "--users" | "--connections" | "--concurrency" | "--threads" => &[Counterpart {
+        "--vus" | "--users" | "--connections" | "--concurrency" => &[Counterpart {
             option: "clients",
             example: "64",
             effect: "sets the number of concurrent clients",
@@ -99,12 +99,12 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             example: "1000",
             effect: "offers that many operations per second",
         }],
-        "-o" => &[Counterpart {
+        "-o" | "--output" => &[Counterpart {
             option: "out",
             example: "PATH",
-            effect: "says where to write the output",
+            effect: "names the output, which is a directory for a benchmark or a report",
         }],
-        "--export-json" => &[Counterpart {
+        "--export-json" | "--output-format" => &[Counterpart {
             option: "format",
             example: "json",
             effect: "prints the results as JSON",
@@ -167,7 +167,7 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
                 effect: "sets the rate at which the search begins",
             },
         ],
-        _ => &[],
+        _ => return None,
     };
     let program = Cli::command();
     let command = program.find_subcommand(command)?;
@@ -185,12 +185,15 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             tips.push(format!("--{option} {example} {effect}"));
         }
     }
-    // Our names that resemble hyperfine's exports mean something else, so no tip is better.
-    let resembles_a_wrong_option = option.starts_with("--export-");
-    if tips.is_empty() && !resembles_a_wrong_option {
-        return None;
-    }
-    Some(tips)
+    if tips.is_empty() { None } else { Some(tips) }
+}
+
+/// Whether the user may have abbreviated or misspelled `ours`. clap also suggests far less similar
+/// names, such as `--no-audit` for `--no-tui`.
+fn is_misspelling(typed: &str, ours: &str) -> bool {
+    const MIN_SIMILARITY: f64 = 0.75;
+    let [typed, ours] = [typed, ours].map(|option| option.trim_start_matches('-'));
+    ours.contains(typed) || strsim::normalized_damerau_levenshtein(typed, ours) >= MIN_SIMILARITY
 }
 
 /// If `unexpected` is among several numbers after an option that takes a list, joins them with
@@ -204,7 +207,11 @@ fn tip_for_spaced_list(command: &Command, words: &[String], unexpected: &str) ->
             let is_short = arg
                 .get_short()
                 .is_some_and(|short| word == format!("-{short}"));
-            (is_long || is_short) && arg.get_value_delimiter().is_some()
+            // The help marks every list in this way.
+            let is_list = arg
+                .get_value_names()
+                .is_some_and(|names| names[0].ends_with(",…"));
+            (is_long || is_short) && is_list
         })
     };
     for (at, option) in words.iter().enumerate() {
@@ -214,7 +221,7 @@ fn tip_for_spaced_list(command: &Command, words: &[String], unexpected: &str) ->
             .take_while(|word| word.starts_with(|first: char| first.is_ascii_digit()))
             .collect();
         if takes_list(option) && numbers.iter().skip(1).any(|number| *number == unexpected) {
-            let list = numbers.join(",");
+            let list = numbers.join(",").replace(",,", ",");
             return Some(format!("separate the values with commas: {option} {list}"));
         }
     }
@@ -287,19 +294,21 @@ fn explain_unknown_argument(error: &mut clap::Error, command: &Command, words: &
         Some(tip) => Some(vec![tip]),
         None => tips_for_option(command.get_name(), unexpected),
     };
-    // Here clap's only tip is to pass an unknown option as a value, which is hardly ever meant.
-    if !command.has_subcommands() {
-        error.remove(ContextKind::Suggested);
+    let is_misspelled = matches!(
+        error.get(ContextKind::SuggestedArg),
+        Some(ContextValue::String(ours)) if is_misspelling(unexpected, ours)
+    );
+    if tips.is_some() || !is_misspelled {
+        // The usage would show the option with the most similar name.
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
     }
-    let Some(tips) = tips else {
-        return;
-    };
-    // The usage would show the option with the most similar name.
-    error.remove(ContextKind::SuggestedArg);
-    error.remove(ContextKind::Usage);
-    if !tips.is_empty() {
+    if let Some(tips) = tips {
         let tips = tips.into_iter().map(Into::into).collect();
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    } else if !command.has_subcommands() {
+        // Here clap's only tip is to pass an unknown option as a value, which is hardly ever meant.
+        error.remove(ContextKind::Suggested);
     }
 }
 
@@ -419,6 +428,8 @@ mod tests {
     fn an_option_without_a_counterpart_gets_no_tip() {
         for arguments in [
             ["bench", "-t4"],
+            ["bench", "--threads"],
+            ["load", "--no-tui"],
             ["bench", "--export-csv"],
             ["report", "--export-markdown"],
             ["plot", "--export-json"],
@@ -434,6 +445,7 @@ mod tests {
         for (line, expected) in [
             ("bench --replicas 1 3 5", "--replicas 1,3,5"),
             ("bench chat --trials 3 --nodes 1 3", "--nodes 1,3"),
+            ("bench chat --replicas 1, 3, 5", "--replicas 1,3,5"),
             ("bench chat -c 1 8 --quick", "-c 1,8"),
             ("bench --rtt 1ms 5ms 20ms chat", "--rtt 1ms,5ms,20ms"),
         ] {

@@ -154,7 +154,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "MODE", help_heading = "Storage")]
     #[arg(value_parser = args::durability(), default_value_t)]
     durability: Durability,
-    /// Size of a log segment, such as 128KiB.
+    /// Size of a log segment, at least 128KiB. A segment is at most 1GiB.
     ///
     /// The next segment is preallocated, so a replica needs disk space for two.
     #[arg(long, value_name = "BYTES", help_heading = "Storage")]

@@ -150,8 +150,8 @@ impl Source {
     }
 }
 
-/// Returns the end of the message for a name that was not found: where such a value belongs, or
-/// else the known names.
+/// Returns the end of the message for a name that was not found: the known names, or what to do
+/// with an address.
 pub(super) fn not_found_advice(name: &str, known: &[String]) -> String {
     let has_port = name
         .rsplit_once(':')
@@ -160,11 +160,12 @@ pub(super) fn not_found_advice(name: &str, known: &[String]) -> String {
         return ". To measure a running cluster, use `telegraft load write-heavy --target URL`"
             .to_owned();
     }
-    if parse_duration(name).is_ok() || parse_size(name).is_ok() || parse_fraction(name).is_some() {
-        return ". Separate the values of a list with commas, as in --replicas 1,3,5".to_owned();
-    }
     let suggestion = names::did_you_mean(name, known.iter().map(String::as_str));
-    format!("{suggestion} (there are {})", known.join(", "))
+    let mut advice = format!("{suggestion} (there are {})", known.join(", "));
+    if parse_duration(name).is_ok() || parse_size(name).is_ok() || parse_fraction(name).is_some() {
+        advice += ". If you meant a list, write it with commas, as in 1,3,5";
+    }
+    advice
 }
 
 /// Returns the number of the line that a byte is in, from 1.
