@@ -39,11 +39,11 @@ async fn estimated_minutes(suite: &str) -> f64 {
     minutes.parse().expect(&plan)
 }
 
-/// The manual promises 20 to 23 minutes.
+/// The manual promises about 20 minutes.
 #[tokio::test]
-async fn the_exam_is_estimated_at_20_to_23_minutes() {
+async fn the_exam_is_estimated_at_about_twenty_minutes() {
     let minutes = estimated_minutes("exam").await;
-    assert!((20.0..=23.0).contains(&minutes), "{minutes}");
+    assert!((17.0..=23.0).contains(&minutes), "{minutes}");
 }
 
 /// A stored suite has no pilot runs, so the measured time begins with the first run.

@@ -26,6 +26,8 @@ const MAX_CLIENTS: usize = 64;
 const LONGEST_RTT: Duration = Duration::from_millis(80);
 /// The measured time of a short trial.
 const SHORT_TRIAL: Duration = Duration::from_secs(2);
+/// The fewest trials that give a confidence interval.
+const MIN_TRIALS: u32 = 3;
 /// The shortest run of a suite with faults. It leaves time for a slow election.
 const SHORTEST_WITH_FAULTS: Duration = Duration::from_secs(4);
 
@@ -35,8 +37,9 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
     // The description may name the time that the suite takes with Telegraft.
     suite.description.clear();
     // A program may need seconds to start, so many short trials would be mostly start-up time.
+    // It gets a quarter as many, and longer ones.
     if let Some(short) = &mut suite.short {
-        short.trials = suite.trials;
+        short.trials = (short.trials / 4).max(MIN_TRIALS).min(suite.trials);
         short.duration = SHORT_TRIAL;
     }
     let why = "a low CPU limit can make your leader miss its heartbeats (try --cpus)";

@@ -39,6 +39,7 @@ fn a_program_without_optional_features_can_run_the_exam() {
         assert!(runs.iter().any(|run| run.name == name), "{name}");
     }
     assert!(runs.iter().all(|run| run.name.starts_with("mine-")));
+    assert_eq!(runs[0].trials, 3, "the exam must fit into half an hour");
     assert!(note.contains("reads rooms instead of inboxes"), "{note}");
     assert!(note.contains("(try --cpus): shares"), "{note}");
     assert!(note.contains("socket, no-sync, disk"), "{note}");
