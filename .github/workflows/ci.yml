@@ -19,6 +19,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: .ci/run idle test lint
 
+  # It does not wait for `check`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
   archive:
     if: github.ref_type == 'tag'
     strategy:

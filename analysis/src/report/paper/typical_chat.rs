@@ -6,15 +6,13 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::run::{P50, P99};
+use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replica_costs::change;
 use crate::report::sections::results::replicas::{curves, effect_sentence, sizes_of};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::mix;
-
-const CAPTION: &str = "The percentiles are pooled over all trials. *Change*: p50 compared with the \
-    smallest cluster, from paired trials.";
+use crate::report::wording::context::{Context, kind_of_trials};
+use crate::report::wording::phrases::share_of_sends;
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
@@ -27,13 +25,14 @@ const COLUMNS: [Column; 7] = [
 ];
 
 /// Returns the clusters of each size under an open loop with many more reads than sends. Returns
-/// `None` if the main answer on replicas is about these clusters already.
+/// `None` if the main answer on replicas is about these clusters already, or if they are a part of
+/// a sweep, which has its own table of results.
 pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
     let chat = main_groups(context)
         .into_iter()
         .find(|group| group.is_open() && is_like_chat(context, group))?;
     let sizes = sizes_of(context, chat)?;
-    if curves(context).contains(&sizes) {
+    if context.is_sweep() || curves(context).contains(&sizes) {
         return None;
     }
     Some(sizes)
@@ -43,15 +42,20 @@ pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
     let effect = effect_sentence(context, sizes)?;
     let workload = &sizes[0].config().workload;
-    let mix = mix(context, sizes[0]);
+    let percent = sig3(share_of_sends(context, sizes[0]) * 100.0);
     Some(format!(
-        "The open loop {workload} has the mix of a typical chat ({mix}). {effect}"
+        "In the open loop {workload}, as in a typical chat, sends are a small part of the operations ({percent} %). {effect}"
     ))
 }
 
 /// Has a row for each operation and cluster size.
 pub(super) fn table(context: &Context<'_>, sizes: &[&Group<'_>]) -> Table {
-    let mut table = context.table(TableId::ReplicasLatency, CAPTION, sizes, &COLUMNS);
+    let caption = format!(
+        "Response time percentiles, pooled over all trials. *Change*: p50 compared with the \
+         smallest cluster, from {}.",
+        kind_of_trials(sizes)
+    );
+    let mut table = context.table(TableId::ReplicasLatency, &caption, sizes, &COLUMNS);
     let smallest = sizes[0];
     for op in smallest.operations() {
         for &group in sizes {
@@ -60,16 +64,21 @@ pub(super) fn table(context: &Context<'_>, sizes: &[&Group<'_>]) -> Table {
             } else {
                 difference(group, smallest, op, Metric::P50).map(change)
             };
+            let pooled = group.latencies(op, "");
             table.row(vec![
                 Cell::text(&group.config().workload),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
                 Cell::number(group.ok_per_s(op)),
-                cells::percentile(group, op, P50),
+                cells::pooled(pooled.as_deref(), P50),
                 p50_change.map_or(Cell::Unknown, Cell::Text),
-                cells::percentile(group, op, P99),
+                cells::pooled(pooled.as_deref(), P99),
             ]);
         }
     }
+    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
+    table
+        .notes
+        .extend(cells::missing_histograms_note(lacks_histograms));
     table
 }
