@@ -44,7 +44,7 @@ pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<Stri
     let workload = &sizes[0].config().workload;
     let percent = sig3(share_of_sends(context, sizes[0]) * 100.0);
     Some(format!(
-        "In the open loop {workload}, as in a typical chat, sends are a small part of the operations ({percent} %). {effect}"
+        "The workload {workload} is like a typical chat: sends are a small part of its operations ({percent} %). {effect}"
     ))
 }
 
