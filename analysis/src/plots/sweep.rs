@@ -535,17 +535,24 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     ceilings.sort_by(|(_, one), (_, other)| other.value.total_cmp(&one.value));
     // A label above this would cross the upper edge, or the previous line or its label.
     let mut min_label_y = panel.frame.top + 6.0;
-    for (label, DrawnEstimate { value, interval }) in ceilings {
+    for &(label, DrawnEstimate { value, interval }) in &ceilings {
         let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
         let above = y - 10.0;
         let below = y + 11.0;
-        let label_y = if above >= min_label_y {
+        let mut label_y = if above >= min_label_y {
             above
         } else {
             let next_free = min_label_y.min(panel.frame.bottom);
             below.max(next_free)
         };
+        // A lower ceiling's line must not cross the label.
+        for (_, other) in &ceilings {
+            let line_y = panel.pixel_y(other.value);
+            if (line_y - label_y).abs() < LINE_HEIGHT / 2.0 {
+                label_y = line_y + 11.0;
+            }
+        }
         min_label_y = below.max(label_y + LINE_HEIGHT);
         panel.reference_line(value, label, paint, LabelPosition::Right(label_y));
         let top_left = (panel.frame.left, y - 3.0);

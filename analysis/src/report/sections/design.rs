@@ -234,7 +234,7 @@ pub(super) fn overview(context: &Context<'_>) -> Option<Text> {
         pluralize(context.groups.len(), "configuration"),
         pluralize(workloads.len(), "workload"),
         workloads.join(", "),
-        rounded_seconds(seconds),
+        sig3(seconds),
     )))
 }
 
