@@ -2,6 +2,7 @@
 
 mod preconditions;
 mod subject;
+mod typical_chat;
 mod unsettled;
 mod versions;
 
@@ -239,8 +240,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 40"),
-        ("replicas-table", "$-$40"),
+        ("abstract", "to 9 replicas lowers throughput by 34"),
+        ("replicas-table", "$-$34"),
         ("replicas-figure", "Set-up: 64 clients; "),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
@@ -249,20 +250,20 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
         ("method", "& leader kills after the load \\\\"),
         (
             "actors-answer",
-            "the time to commit is 59.5~ms, compared with 60.3",
+            "the time to commit is 44.0~ms, compared with 42.8",
         ),
         ("conclusions", "so clients gain nothing here"),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 11900"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 14700"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 15700"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 20400"),
         ("replicas-table", "read-heavy &"),
         ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "to 277~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
+            "to 161~ms (timeout 150--300~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
-            "On average, an election takes 2.30 terms",
+            "On average, an election takes 1.30 terms",
         ),
     ] {
         assert!(
@@ -274,10 +275,10 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
     // In this run, only the interval of the last step includes 1.
     let steps = generated("replicas-table");
     for step in [
-        "\\num{0.766}, \\num{0.869}",
-        "\\num{0.825}, \\num{0.975}",
-        "\\num{0.810}, \\num{0.942}",
-        "\\num{0.878}, \\num{1.01}",
+        "\\num{0.793}, \\num{0.906}",
+        "\\num{0.860}, \\num{0.968}",
+        "\\num{0.797}, \\num{0.958}",
+        "\\num{0.941}, \\num{1.01}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
