@@ -38,7 +38,7 @@ impl Raft {
 impl Progress {
     /// Whether to send this follower an empty AppendEntries now.
     ///
-    /// Only a follower that has acknowledged the whole log gets one. Any other gets further entries, or is about to answer.
+    /// Only a follower that has acknowledged the whole log gets one. Any other gets further entries, or is about to respond.
     /// So a busy leader sends nothing extra.
     pub(super) fn is_announcement_due(&mut self, common: &Common, now: Time) -> bool {
         let lacks_only_commit = self.match_index == common.log.last()

@@ -55,7 +55,7 @@ pub(super) struct Common {
     pub(super) acknowledged: BTreeMap<NodeId, LogIndex>,
     /// Followers that have lost acknowledged entries, and that the driver has not taken yet.
     pub(super) older_copies: BTreeMap<NodeId, OlderCopy>,
-    /// Answered reads that the driver has not taken yet.
+    /// Served reads that the driver has not taken yet.
     pub(super) answered_reads: Vec<(ReadContext, Result<LogIndex, ReadRefusal>)>,
     /// For each peer, the first entry that the driver is reading from the log for it.
     pub(super) open_fetches: BTreeMap<NodeId, LogIndex>,
@@ -66,7 +66,7 @@ pub(super) struct Common {
     next_batch: u64,
     /// The last committed entry that was returned to the driver in [`Effects::committed`].
     handed_out: LogIndex,
-    next_question: u64,
+    last_read_context: u64,
     rng: StdRng,
 }
 
@@ -113,9 +113,9 @@ impl Common {
             hard_state_changed: false,
             next_batch: 1,
             handed_out: restored.base.0,
-            // Start at a random number, so that a late answer from before a restart matches no
-            // new question.
-            next_question: rng.random(),
+            // Start at a random number, so that a late response from before a restart matches no
+            // new ReadIndex request.
+            last_read_context: rng.random(),
             log: RaftLog::new(restored),
             config,
             rng,
@@ -159,7 +159,7 @@ impl Common {
             hard_state_changed: self.hard_state_changed,
             next_batch: self.next_batch,
             handed_out: self.handed_out,
-            next_question: self.next_question,
+            last_read_context: self.last_read_context,
             rng: StdRng::seed_from_u64(seed),
         }
     }
@@ -296,7 +296,7 @@ impl Common {
         self.options.lease_limit.map_or(own, |limit| own.min(limit))
     }
 
-    /// How long a leader waits for a majority's answers, and for progress in a transfer of leadership.
+    /// How long a leader waits for a majority's responses, and for progress in a transfer of leadership.
     pub(super) fn follower_timeout(&self) -> Duration {
         self.config
             .election_timeout
@@ -310,9 +310,9 @@ impl Common {
     }
 
     /// Returns the number for a new ReadIndex request to the leader. No number is used twice.
-    pub(super) fn new_question(&mut self) -> u64 {
-        self.next_question = self.next_question.wrapping_add(1);
-        self.next_question
+    pub(super) fn next_read_context(&mut self) -> u64 {
+        self.last_read_context = self.last_read_context.wrapping_add(1);
+        self.last_read_context
     }
 
     /// Appends an entry of the current term. Only the leader calls this.
@@ -485,7 +485,7 @@ impl Common {
             hard_state_changed,
             next_batch,
             handed_out,
-            next_question,
+            last_read_context,
             rng: _,
         } = self;
         debug_assert!(
@@ -501,7 +501,7 @@ impl Common {
         let fetches = open_fetches.iter().map(|(id, first)| (*id, *first));
         out.by_member(fetches, Fingerprint::number);
         if out.reads {
-            out.number(*next_question);
+            out.number(*last_read_context);
         }
     }
 }

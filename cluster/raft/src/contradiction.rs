@@ -18,7 +18,7 @@ pub enum Contradiction {
     /// The sender acts as the leader of a term that this other replica leads.
     #[error("replica {0} leads the same term")]
     SecondLeader(NodeId),
-    /// A follower answers this round, which has not begun.
+    /// A follower responds to this round, which has not begun.
     #[error("it answers round {0}, which has not begun")]
     UnknownRound(u64),
     /// A follower acknowledges this entry, which it cannot have from this leader.

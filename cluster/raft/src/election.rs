@@ -30,7 +30,7 @@ pub(super) enum Outcome {
 
 impl Ballot {
     /// Counts a vote. A granted vote stays granted. A refusal can be followed by a vote: it may
-    /// have answered an earlier request.
+    /// have been the response to an earlier request.
     fn count(&mut self, common: &Common, voter: NodeId, granted: bool) -> Outcome {
         if common.members.is_voter(voter) {
             *self.votes.entry(voter).or_default() |= granted;
@@ -99,7 +99,7 @@ impl Candidate {
     /// Enters the next term, votes for itself and requests the other voters' votes. ⚠ The requests
     /// leave once the new term and vote are durable. `transfer` tells the voters that the leader
     /// asked for this election.
-    pub(super) fn stand(common: &mut Common, now: Time, transfer: bool) -> (Self, Outcome) {
+    pub(super) fn campaign(common: &mut Common, now: Time, transfer: bool) -> (Self, Outcome) {
         common.enter_term(common.term() + 1);
         common.vote_for(common.id());
         let mut ballot = Ballot::default();
@@ -150,7 +150,7 @@ impl Raft {
         let (candidate, outcome) = PreCandidate::ask(&mut self.common);
         let role = RoleState::PreCandidate(candidate);
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
-            follower.dismiss(&mut self.common);
+            follower.abort_reads(&mut self.common);
         }
         self.handle_pre_vote_outcome(now, outcome);
     }
@@ -158,19 +158,19 @@ impl Raft {
     pub(super) fn handle_pre_vote_outcome(&mut self, now: Time, outcome: Outcome) {
         match outcome {
             Outcome::Open => {}
-            Outcome::Won => self.stand(now, false),
+            Outcome::Won => self.campaign(now, false),
             Outcome::Lost => self.become_follower(now, self.common.term(), None),
         }
     }
 
     /// Becomes a candidate in the next term. `transfer` means that the leader asked for it.
-    pub(super) fn stand(&mut self, now: Time, transfer: bool) {
+    pub(super) fn campaign(&mut self, now: Time, transfer: bool) {
         self.common.reset_election_timer(now);
         self.common.election_at = self.common.election_at + self.common.backoff.wait;
-        let (candidate, outcome) = Candidate::stand(&mut self.common, now, transfer);
+        let (candidate, outcome) = Candidate::campaign(&mut self.common, now, transfer);
         let role = RoleState::Candidate(candidate);
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
-            follower.dismiss(&mut self.common);
+            follower.abort_reads(&mut self.common);
         }
         self.handle_vote_outcome(now, outcome);
     }
@@ -204,7 +204,7 @@ impl Raft {
             // campaigns in a still later term, and this replica never votes again in a term whose vote it may have lost.
             return;
         }
-        if request.pre_vote && self.common.outbox.waits() {
+        if request.pre_vote && self.common.outbox.has_unsynced_hard_state() {
             // The last term and vote are not durable yet, so the real vote could not be sent either.
             // ⚠ A candidate that wins the pre-vote and then gets no votes starts one term after
             // another.

@@ -5,10 +5,10 @@
 //! back from the next one, and members may be renamed, because the protocol treats all alike.
 //!
 //! **The hash leaves out clocks**: the election, promise and heartbeat times, when peers last
-//! answered, when rounds were sent, when a transfer ends, and the generator of election timeouts.
+//! responded, when rounds were sent, when a transfer ends, and the generator of election timeouts.
 //! Two cores with equal hashes behave alike as long as the model checker decides at each step which
 //! of these times have expired, by moving the clock far ahead or not at all. One exception is in the
-//! hash: whether an unanswered question to the leader counts as lost. Leases depend on when rounds
+//! hash: whether a pending ReadIndex request counts as lost. Leases depend on when rounds
 //! were sent, so a search that covers leases needs more than this hash.
 
 use std::hash::Hasher;
@@ -26,7 +26,8 @@ pub struct Fingerprint<'a> {
     pub name: &'a dyn Fn(NodeId) -> NodeId,
     /// Whether the search includes reads. If not, the hash leaves out heartbeat rounds and ReadIndex requests.
     pub reads: bool,
-    /// Selects the delayed messages that matter. The model checker drops the others when they leave.
+    /// Whether the hash includes a message that waits for a durable term and vote. Return false for a message that the
+    /// model checker drops as soon as it is sent.
     pub matters: &'a dyn Fn(&Message) -> bool,
 }
 

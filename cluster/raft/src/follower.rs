@@ -59,7 +59,7 @@ pub(super) struct Follower {
     acknowledged: LogIndex,
     /// The newest round that the leader's messages named.
     round: u64,
-    /// Whether `flush` must answer the leader.
+    /// Whether `flush` must respond to the leader.
     reply_due: bool,
     reads: FollowerReads,
 }
@@ -118,7 +118,7 @@ impl Follower {
         }
         self.matched = self.matched.max(verified);
         common.commit_to(message.commit.min(self.matched));
-        // ⚠ Acknowledge entries only once they are durable. Answer a heartbeat at once.
+        // ⚠ Acknowledge entries only once they are durable. Respond to a heartbeat at once.
         if is_heartbeat || end <= common.log.durable() {
             self.reply_due = true;
         }
@@ -153,7 +153,7 @@ impl Follower {
         self.reads.answered(common, context, index);
     }
 
-    /// Sends one answer for all AppendEntries since the last call, and one ReadIndex request for all new reads.
+    /// Sends one response for all AppendEntries since the last call, and one ReadIndex request for all new reads.
     pub(super) fn flush(&mut self, common: &mut Common, now: Time) {
         let Some(leader) = self.leader else {
             return;
@@ -172,8 +172,8 @@ impl Follower {
     }
 
     /// Refuses the pending reads, because this replica changes its role.
-    pub(super) fn dismiss(self, common: &mut Common) {
-        self.reads.dismiss(common);
+    pub(super) fn abort_reads(self, common: &mut Common) {
+        self.reads.abort_reads(common);
     }
 
     pub(super) fn followed(&self) -> Option<(NodeId, LogIndex, LogIndex)> {

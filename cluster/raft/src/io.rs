@@ -19,7 +19,7 @@ pub struct Config {
     pub heartbeat_interval: Duration,
     /// The most bytes of encoded entries in one AppendEntries. A single entry may be larger.
     pub max_append_bytes: usize,
-    /// How many AppendEntries with entries may be unanswered for each follower.
+    /// How many AppendEntries with entries may be in flight to each follower.
     pub max_inflight_appends: usize,
     /// The most open proposals, in encoded bytes; the leader refuses more. A single proposal may be
     /// larger. A proposal is open until it is committed and durable on the leader's own disk.
@@ -84,7 +84,7 @@ pub struct Completion {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReadContext(pub u64);
 
-/// How the leader confirms that it still leads before it answers a read.
+/// How the leader confirms that it still leads before it serves a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadMode {
     /// By a round of heartbeats that begins after the read arrived (thesis §6.4).
@@ -208,7 +208,7 @@ pub enum Role {
 /// - `committed` entries reach the state machine in order.
 ///
 /// `messages` may leave at once, before `append` is written. The core itself delays each message
-/// that depends on a write: ⚠ no vote request, vote or answer leaves before its term is durable, and
+/// that depends on a write: ⚠ no vote request, vote or response leaves before its term is durable, and
 /// no entry is acknowledged before it is durable. A leader sends its new entries to the followers
 /// while it writes them itself (thesis §10.2.1).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -221,7 +221,7 @@ pub struct Effects {
     /// Entries to apply. They may be committed before they are durable on this replica. Applying
     /// them then is safe, because a majority has them.
     pub committed: Option<Committed>,
-    /// Answers to reads: the index that the state machine must have applied first, or a refusal.
+    /// Responses to reads: the index that the state machine must have applied first, or a refusal.
     pub reads: Vec<(ReadContext, Result<LogIndex, ReadRefusal>)>,
     /// Entries to read from the log for followers that are far behind.
     pub fetches: Vec<Fetch>,
@@ -273,7 +273,7 @@ pub struct Status {
     /// The index of the first entry in the replica's log.
     pub first_index: LogIndex,
     /// Whether this replica leads and has committed an entry of its own term. Only then does it
-    /// answer reads.
+    /// serve reads.
     pub serving: bool,
     /// The leader's peers, in order of their ids; empty on other replicas.
     pub peers: Vec<PeerProgress>,

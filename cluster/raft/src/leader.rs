@@ -16,7 +16,7 @@ use super::explore::Fingerprint;
 use super::io::{ProposeRefusal, ReadMode};
 use super::message::{AppendResult, Body};
 use super::progress::Progress;
-use super::reads::{Asker, LeaderReads, Rounds};
+use super::reads::{LeaderReads, ReadOrigin, Rounds};
 use super::spare::TokenBucket;
 use super::types::{Entry, LogIndex, NodeId, Payload, Term};
 use crate::time::Time;
@@ -55,7 +55,7 @@ pub(super) struct Leader {
     pub(super) committed: (LogIndex, Time),
     rounds: Rounds,
     reads: LeaderReads,
-    /// CheckQuorum's timeout starts no earlier than this, because the first answers may take as long as the votes did.
+    /// CheckQuorum's timeout starts no earlier than this, because the first responses may take as long as the votes did.
     answers_due: Time,
     heartbeat_at: Time,
     heartbeat_due: bool,
@@ -126,11 +126,17 @@ impl Leader {
         Ok((common.term(), index))
     }
 
-    pub(super) fn read(&mut self, common: &mut Common, now: Time, asker: Asker, mode: ReadMode) {
+    pub(super) fn read(
+        &mut self,
+        common: &mut Common,
+        now: Time,
+        origin: ReadOrigin,
+        mode: ReadMode,
+    ) {
         if mode == ReadMode::Lease && self.serves(common) && self.has_lease(common, now) {
-            return asker.answer(common, common.commit);
+            return origin.answer(common, common.commit);
         }
-        self.reads.push(common, asker);
+        self.reads.push(common, origin);
     }
 
     /// Whether no other leader can have been elected by `now`. A follower that receives a round of heartbeats grants no
@@ -153,7 +159,7 @@ impl Leader {
         members.reached(|voter| self.peers.get(&voter).map_or(own, &value))
     }
 
-    /// Handles a follower's answer to an AppendEntries (Figure 2, Rules for Servers, Leaders).
+    /// Handles a follower's response to an AppendEntries (Figure 2, Rules for Servers, Leaders).
     pub(super) fn append_reply(
         &mut self,
         common: &mut Common,
@@ -303,7 +309,7 @@ impl Leader {
 
     /// Whether the leader has heard from no majority for one election timeout (CheckQuorum, thesis
     /// §6.2).
-    pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
+    pub(super) fn lost_quorum(&self, common: &Common, now: Time) -> bool {
         let heard_at = self.reached_by_majority(common, now, |peer| peer.heard_at);
         now >= heard_at.max(self.answers_due) + common.follower_timeout()
     }
@@ -362,7 +368,7 @@ impl Leader {
                 Duration::ZERO
             };
             let delay = delay.max(peer.batching_delay(common, now));
-            if !peer.waits(common.log.last(), now, delay) {
+            if !peer.holds_for_batch(common.log.last(), now, delay) {
                 let first = peer.next_index;
                 send_missing(common, now, *id, peer, round);
                 peer.start_store_timer(first, common.log.last(), now);
@@ -378,13 +384,13 @@ impl Leader {
     }
 
     /// Refuses the pending reads, because this replica no longer leads.
-    pub(super) fn dismiss(self, common: &mut Common) {
+    pub(super) fn abort_reads(self, common: &mut Common) {
         // Remember what each peer has acknowledged, but only up to the commit index: a later leader may supersede the rest.
         let peers = self.peers.iter();
         let acknowledged =
             peers.map(|(id, peer)| (*id, peer.history.acknowledged.min(common.commit)));
         common.acknowledged = acknowledged.collect();
-        self.reads.dismiss(common);
+        self.reads.abort_reads(common);
     }
 
     pub(super) fn fingerprint(&self, out: &mut Fingerprint) {

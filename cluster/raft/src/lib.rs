@@ -18,12 +18,12 @@
 //! these messages names the entry that precedes the ones it carries. A follower that lacks this
 //! entry refuses the message and hints where the logs may agree; the leader then *probes* further
 //! back. A follower that has it appends the new entries, which supersede conflicting ones; the
-//! leader then *streams* without waiting for answers. An entry of the leader's own term is
+//! leader then *streams* without waiting for responses. An entry of the leader's own term is
 //! committed once it is durable on a majority, and so are all entries before it. The leader never
 //! commits entries of earlier terms by counting replicas (§5.4.2, Figure 8).
 //!
 //! **Reads** do not go through the log. The leader numbers its rounds of heartbeats. Once a
-//! majority has answered a round that began after the read arrived, no other leader can have
+//! majority has responded to a round that began after the read arrived, no other leader can have
 //! committed anything before the read (ReadIndex). The leader can also use a *lease*: a majority
 //! that has just heard from it votes for no other candidate for one election timeout, so there is
 //! no other leader during that time.
@@ -140,7 +140,7 @@ use common::Common;
 use election::{Candidate, PreCandidate, VoteRequest};
 use follower::{AppendEntries, Follower};
 use leader::Leader;
-use reads::Asker;
+use reads::ReadOrigin;
 
 /// Runs the example in the README as a test.
 #[cfg(doctest)]
@@ -286,12 +286,12 @@ impl Raft {
                 }
             }
             Body::ReadIndex { context } => {
-                let asker = Asker::Peer(from, context);
+                let origin = ReadOrigin::Peer(from, context);
                 match &mut self.role {
                     RoleState::Leader(leader) => {
-                        leader.read(&mut self.common, now, asker, ReadMode::Linearizable);
+                        leader.read(&mut self.common, now, origin, ReadMode::Linearizable);
                     }
-                    _ => asker.refuse(&mut self.common, ReadRefusal::NoLeader),
+                    _ => origin.refuse(&mut self.common, ReadRefusal::NoLeader),
                 }
             }
             Body::ReadIndexReply { context, index } => {
@@ -303,7 +303,7 @@ impl Raft {
             }
             Body::TimeoutNow => match self.role {
                 RoleState::Follower(_) | RoleState::PreCandidate(_) if self.common.can_lead() => {
-                    self.stand(now, true);
+                    self.campaign(now, true);
                 }
                 _ => {}
             },
@@ -328,14 +328,14 @@ impl Raft {
         }
     }
 
-    /// Requests a read index. The answer appears in [`Effects::reads`], now or later.
+    /// Requests a read index. The response appears in [`Effects::reads`], now or later.
     ///
     /// ⚠ Read the clock for `now` after taking the read from its queue: the leader checks its
     /// lease against this time.
     pub fn read(&mut self, now: Time, context: ReadContext, mode: ReadMode) {
         match &mut self.role {
             RoleState::Leader(leader) => {
-                leader.read(&mut self.common, now, Asker::Here(context), mode);
+                leader.read(&mut self.common, now, ReadOrigin::Here(context), mode);
             }
             RoleState::Follower(follower) => follower.read(&mut self.common, context),
             RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
@@ -387,11 +387,11 @@ impl Raft {
             if has_left {
                 leader.ask_successor_to_campaign(&mut self.common);
             }
-            if leader.is_deserted(&self.common, now) || has_left {
+            if leader.lost_quorum(&self.common, now) || has_left {
                 self.become_follower(now, self.common.term(), None);
             }
         } else if now >= self.common.election_at {
-            if self.common.can_lead() && self.common.outbox.waits() {
+            if self.common.can_lead() && self.common.outbox.has_unsynced_hard_state() {
                 // The last term and vote are not durable yet, so the vote requests of that term
                 // have not been sent. ⚠ A replica with a hanging disk must not start one term after
                 // another: its high term would depose the leader once the disk works again.
@@ -443,10 +443,10 @@ impl Raft {
         let follower = RoleState::Follower(Follower::new(&self.common, leader));
         match mem::replace(&mut self.role, follower) {
             RoleState::Leader(leader) => {
-                leader.dismiss(&mut self.common);
+                leader.abort_reads(&mut self.common);
                 self.common.reset_election_timer(now);
             }
-            RoleState::Follower(follower) => follower.dismiss(&mut self.common),
+            RoleState::Follower(follower) => follower.abort_reads(&mut self.common),
             RoleState::PreCandidate(_) | RoleState::Candidate(_) => {}
         }
     }
@@ -470,7 +470,7 @@ impl Raft {
         }
     }
 
-    /// Answers a message from an earlier term with the current term, so that an outdated leader or
+    /// Responds to a message from an earlier term with the current term, so that an outdated leader or
     /// candidate steps down (§5.1).
     fn reject_stale_term(&mut self, from: NodeId, body: &Body) {
         let answer = match *body {

@@ -26,11 +26,11 @@ pub enum Body {
         /// Term of the candidate's last entry.
         last_term: Term,
     },
-    /// Answers [`Body::RequestVote`].
+    /// The response to [`Body::RequestVote`].
     Vote {
-        /// Whether this answers a PreVote.
+        /// Whether this is the response to a PreVote.
         pre_vote: bool,
-        /// The answer. A granted pre-vote carries the term that the candidate asked about.
+        /// Whether the vote is granted. A granted pre-vote carries the term that the candidate asked about.
         granted: bool,
     },
     /// Replicates entries (§5.3). Without entries it is a heartbeat.
@@ -43,13 +43,13 @@ pub enum Body {
         entries: Vec<Entry>,
         /// The leader's commit index.
         commit: LogIndex,
-        /// The leader's newest round. An answer to it shows that the follower heard from the leader
+        /// The leader's newest round. A response to it shows that the follower heard from the leader
         /// after the round began. Rounds never decrease within a term.
         round: u64,
     },
-    /// Answers [`Body::AppendEntries`].
+    /// The response to [`Body::AppendEntries`].
     AppendReply {
-        /// The round of the message that this answers.
+        /// The round of the request.
         round: u64,
         /// Whether the follower appended the entries.
         result: AppendResult,
@@ -59,11 +59,11 @@ pub enum Body {
         /// The number of this request. The follower gives no two requests the same number.
         context: u64,
     },
-    /// Answers [`Body::ReadIndex`].
+    /// The response to [`Body::ReadIndex`].
     ReadIndexReply {
-        /// The number of the request that this message answers.
+        /// The number of the request.
         context: u64,
-        /// The index that the follower must have applied before it answers the read; none if the
+        /// The index that the follower must have applied before it serves the read; none if the
         /// asked replica does not lead or accepts no more reads.
         index: Option<LogIndex>,
     },
@@ -77,13 +77,13 @@ pub enum Body {
 pub enum AppendResult {
     /// The follower has the preceding entry.
     Matched {
-        /// The follower's log equals the leader's and is durable up to this index. The answer to a
+        /// The follower's log equals the leader's and is durable up to this index. The response to a
         /// heartbeat does not wait for more entries to become durable.
         durable: LogIndex,
     },
     /// The follower lacks the preceding entry, or has one of another term.
     Conflict {
-        /// The refused `prev_index`, by which the leader recognises a late answer.
+        /// The refused `prev_index`, by which the leader recognises a late response.
         prev_index: LogIndex,
         /// The last index at which the logs may agree, as far as the follower knows.
         hint_index: LogIndex,

@@ -24,9 +24,9 @@ pub struct Options {
     pub(crate) lease_limit: Option<Duration>,
     /// How long this replica may have promised a leader, before its restart, to grant no vote.
     pub(crate) earlier_promise: Duration,
-    /// The least time that a leader waits for a majority's answers, and for progress in a leadership transfer.
+    /// The least time that a leader waits for a majority's responses, and for progress in a leadership transfer.
     pub(crate) min_follower_timeout: Duration,
-    /// The most extra time that a candidate waits after late votes, and that a new leader waits for its first answers.
+    /// The most extra time that a candidate waits after late votes, and that a new leader waits for its first responses.
     pub(crate) longest_backoff: Duration,
 }
 
@@ -35,11 +35,11 @@ impl Options {
     ///
     /// A follower gets about twice what its link carries in the shortest round trip, and always two messages. The window grows
     /// to at most `max_bytes`, and to at most what the follower stores within `longest_wait` or three round trips. Choose a
-    /// time below the election timeout. While two or more messages are unanswered, entries and reads gather for 1 ms, or for
+    /// time below the election timeout. While two or more messages are in flight, entries and reads gather for 1 ms, or for
     /// less than 1 % of a long round trip.
     /// [`Config::max_inflight_appends`](crate::Config::max_inflight_appends) still holds, and should be a few hundred.
     ///
-    /// By default, only `max_inflight_appends` limits the messages, and at most two rounds of reads are unanswered.
+    /// By default, only `max_inflight_appends` limits the messages, and at most two rounds of reads are in flight.
     pub fn adapt_window(mut self, max_bytes: usize, longest_wait: Duration) -> Self {
         (self.max_window_bytes, self.longest_wait) = (Some(max_bytes), longest_wait);
         self
@@ -86,7 +86,7 @@ impl Options {
         self
     }
 
-    /// Lets a leader wait at least this long for a majority's answers, and for progress in a leadership transfer. By default, it
+    /// Lets a leader wait at least this long for a majority's responses, and for progress in a leadership transfer. By default, it
     /// waits for one election timeout. No leader lasts if that is shorter than a round trip.
     pub fn wait_for_followers(mut self, timeout: Duration) -> Self {
         self.min_follower_timeout = timeout;
@@ -94,7 +94,7 @@ impl Options {
     }
 
     /// Lets a candidate whose votes came too late wait up to `longest` more, until it hears from a leader. A new leader
-    /// also extends its wait for the first answers by the time that its votes took. By default, neither waits longer.
+    /// also extends its wait for the first responses by the time that its votes took. By default, neither waits longer.
     pub fn wait_for_late_votes(mut self, longest: Duration) -> Self {
         self.longest_backoff = longest;
         self

@@ -23,7 +23,7 @@ impl Outbox {
     /// Of the waiting messages, only the newest of each kind is kept for each peer. The others count as lost, so memory
     /// does not grow while the disk hangs.
     pub(super) fn send(&mut self, to: NodeId, message: Message) {
-        if !self.waits() {
+        if !self.has_unsynced_hard_state() {
             return self.send_at_once(to, message);
         }
         let kind = mem::discriminant(&message.body);
@@ -43,14 +43,14 @@ impl Outbox {
     }
 
     /// Whether the newest term and vote are not durable yet.
-    pub(super) fn waits(&self) -> bool {
+    pub(super) fn has_unsynced_hard_state(&self) -> bool {
         self.through < self.needs
     }
 
     /// Releases waiting messages: the terms and votes of the batches up to `through` are durable.
     pub(super) fn completed(&mut self, through: u64) {
         self.through = self.through.max(through);
-        if !self.waits() {
+        if !self.has_unsynced_hard_state() {
             self.ready.append(&mut self.held);
         }
     }

@@ -18,10 +18,10 @@ enum Pace {
     /// The leader does not know where the logs agree, or messages may have been lost. It sends one
     /// message at a time.
     Probe {
-        /// Whether a message is unanswered. The answer triggers the next one; heartbeats probe too.
+        /// Whether a message is in flight. The response triggers the next one; heartbeats probe too.
         waiting: bool,
     },
-    /// The logs agree. The leader streams entries without waiting for answers.
+    /// The logs agree. The leader streams entries without waiting for responses.
     Replicate(Window),
 }
 
@@ -47,11 +47,11 @@ pub(super) struct Progress {
     /// Limits the bytes that a returning follower gets while no majority needs it.
     pub(super) token_bucket: TokenBucket,
     pub(super) store_time: StoreTime,
-    /// The newest round that the follower answered.
+    /// The newest round that the follower responded to.
     pub(super) round: u64,
-    /// When the leader sent `round`. ⚠ The lease starts at this time, not at the follower's answer.
+    /// When the leader sent `round`. ⚠ The lease starts at this time, not at the follower's response.
     pub(super) round_sent_at: Option<Time>,
-    /// When the follower last answered, for CheckQuorum.
+    /// When the follower last responded, for CheckQuorum.
     pub(super) heard_at: Time,
     /// When the follower last stored more of the log or of a checkpoint, or showed that it has the whole log.
     pub(super) progressed_at: Time,
@@ -129,12 +129,12 @@ impl Progress {
     }
 
     /// Whether to hold the entries up to `last` back for a larger batch. No entry is held back longer than `delay`.
-    pub(super) fn waits(&mut self, last: LogIndex, now: Time, delay: Duration) -> bool {
+    pub(super) fn holds_for_batch(&mut self, last: LogIndex, now: Time, delay: Duration) -> bool {
         let longest = now + delay;
         let send_by = self.send_by.map_or(longest, |by| by.min(longest));
-        let waits = now < send_by && self.next_index <= last && !self.is_probing();
-        self.send_by = waits.then_some(send_by);
-        waits
+        let holds = now < send_by && self.next_index <= last && !self.is_probing();
+        self.send_by = holds.then_some(send_by);
+        holds
     }
 
     /// When the leader must send something, even without new input.
@@ -202,8 +202,8 @@ impl Progress {
         hint_index: LogIndex,
         hint_term: Term,
     ) {
-        // The index tells whether the refusal answers an older message: a probe has only one
-        // unanswered message, and a follower never refuses what has matched.
+        // The index tells whether the refusal responds to an older message: a probe has only one
+        // in-flight message, and a follower never refuses what has matched.
         let stale = match self.pace {
             Pace::Probe { .. } => prev_index + 1 != self.next_index,
             Pace::Replicate(_) => prev_index >= self.next_index,
@@ -220,7 +220,7 @@ impl Progress {
         self.pace = Pace::Probe { waiting };
     }
 
-    /// Assumes that unanswered messages are lost. The next heartbeat probes the follower.
+    /// Assumes that in-flight messages are lost. The next heartbeat probes the follower.
     pub(super) fn unreachable(&mut self) {
         // A probed follower keeps its next index: no streamed entries were lost. A new leader knows of
         // no match, and would otherwise send the whole log again.

@@ -17,19 +17,19 @@ const ASK_AGAIN_AFTER: u32 = 2;
 
 /// The origin of a request for a read index.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Asker {
+pub(super) enum ReadOrigin {
     /// A client of this replica.
     Here(ReadContext),
     /// A follower, with the number of its ReadIndex request.
     Peer(NodeId, u64),
 }
 
-impl Asker {
-    /// Answers with a read index.
+impl ReadOrigin {
+    /// Responds with a read index.
     pub(super) fn answer(self, common: &mut Common, index: LogIndex) {
         match self {
-            Asker::Here(read) => common.answered_reads.push((read, Ok(index))),
-            Asker::Peer(peer, context) => common.send(
+            ReadOrigin::Here(read) => common.answered_reads.push((read, Ok(index))),
+            ReadOrigin::Peer(peer, context) => common.send(
                 peer,
                 Body::ReadIndexReply {
                     context,
@@ -39,11 +39,11 @@ impl Asker {
         }
     }
 
-    /// Answers without a read index.
+    /// Responds without a read index.
     pub(super) fn refuse(self, common: &mut Common, why: ReadRefusal) {
         match self {
-            Asker::Here(read) => common.refuse_reads([read], why),
-            Asker::Peer(peer, context) => common.send(
+            ReadOrigin::Here(read) => common.refuse_reads([read], why),
+            ReadOrigin::Peer(peer, context) => common.send(
                 peer,
                 Body::ReadIndexReply {
                     context,
@@ -55,8 +55,8 @@ impl Asker {
 
     fn fingerprint(self, out: &mut Fingerprint) {
         match self {
-            Asker::Here(ReadContext(context)) => out.numbers([context]),
-            Asker::Peer(peer, context) => {
+            ReadOrigin::Here(ReadContext(context)) => out.numbers([context]),
+            ReadOrigin::Peer(peer, context) => {
                 out.numbers([context, 0]);
                 out.id(peer);
             }
@@ -64,20 +64,20 @@ impl Asker {
     }
 }
 
-/// Hashes askers without regard to their order: they all get their answer at the same time.
-fn fingerprint_of_askers(askers: &[Asker], out: &mut Fingerprint) {
-    let mut askers: Vec<Asker> = askers.to_vec();
-    askers.sort_by_key(|asker| match asker {
-        Asker::Here(ReadContext(context)) => (0, *context),
-        Asker::Peer(peer, context) => ((out.name)(*peer), *context),
+/// Hashes the origins of reads in any order, because they all get their response at the same time.
+fn fingerprint_of_origins(origins: &[ReadOrigin], out: &mut Fingerprint) {
+    let mut origins: Vec<ReadOrigin> = origins.to_vec();
+    origins.sort_by_key(|origin| match origin {
+        ReadOrigin::Here(ReadContext(context)) => (0, *context),
+        ReadOrigin::Peer(peer, context) => ((out.name)(*peer), *context),
     });
-    for asker in askers {
-        asker.fingerprint(out);
+    for origin in origins {
+        origin.fingerprint(out);
     }
     out.number(0);
 }
 
-/// The leader's numbered rounds of heartbeats. An answer to a round shows that the follower heard
+/// The leader's numbered rounds of heartbeats. A response to a round shows that the follower heard
 /// from the leader after the round began.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rounds {
@@ -118,27 +118,27 @@ struct ReadRound {
     round: u64,
     sent_at: Time,
     index: LogIndex,
-    askers: Vec<Asker>,
+    origins: Vec<ReadOrigin>,
 }
 
 /// The pending reads of a leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeaderReads {
     /// Reads that have joined no round yet.
-    waiting: Vec<Asker>,
-    /// When the round for the waiting reads begins, unless an answer lets it begin earlier.
+    waiting: Vec<ReadOrigin>,
+    /// When the round for the waiting reads begins, unless a response lets it begin earlier.
     pub(super) round_at: Option<Time>,
     rounds: VecDeque<ReadRound>,
     pending: usize,
 }
 
 impl LeaderReads {
-    pub(super) fn push(&mut self, common: &mut Common, asker: Asker) {
+    pub(super) fn push(&mut self, common: &mut Common, origin: ReadOrigin) {
         if self.pending >= common.config.max_pending_reads {
-            return asker.refuse(common, ReadRefusal::Overloaded);
+            return origin.refuse(common, ReadRefusal::Overloaded);
         }
         self.pending += 1;
-        self.waiting.push(asker);
+        self.waiting.push(origin);
     }
 
     /// Whether a new round should begin for the waiting reads. Otherwise they share a later one.
@@ -160,27 +160,27 @@ impl LeaderReads {
                 round,
                 sent_at: now,
                 index: commit,
-                askers: mem::take(&mut self.waiting),
+                origins: mem::take(&mut self.waiting),
             });
         }
     }
 
-    /// Answers the reads of all rounds up to `round`, which a majority has answered.
+    /// Serves the reads of all rounds up to `round`, to which a majority has responded.
     pub(super) fn confirmed(&mut self, common: &mut Common, round: u64) {
         while let Some(done) = self.rounds.pop_front_if(|open| open.round <= round) {
-            self.pending -= done.askers.len();
-            for asker in done.askers {
-                asker.answer(common, done.index);
+            self.pending -= done.origins.len();
+            for origin in done.origins {
+                origin.answer(common, done.index);
             }
         }
     }
 
     /// Refuses the reads of this replica's clients, because it no longer leads. Followers refuse
     /// their own clients' reads when they lose their leader.
-    pub(super) fn dismiss(self, common: &mut Common) {
-        let in_rounds = self.rounds.into_iter().flat_map(|round| round.askers);
-        for asker in self.waiting.into_iter().chain(in_rounds) {
-            if let Asker::Here(read) = asker {
+    pub(super) fn abort_reads(self, common: &mut Common) {
+        let in_rounds = self.rounds.into_iter().flat_map(|round| round.origins);
+        for origin in self.waiting.into_iter().chain(in_rounds) {
+            if let ReadOrigin::Here(read) = origin {
                 common.refuse_reads([read], ReadRefusal::NoLeader);
             }
         }
@@ -193,10 +193,10 @@ impl LeaderReads {
             rounds,
             pending: _,
         } = self;
-        fingerprint_of_askers(waiting, out);
+        fingerprint_of_origins(waiting, out);
         for open in rounds {
             out.numbers([open.round, open.index]);
-            fingerprint_of_askers(&open.askers, out);
+            fingerprint_of_origins(&open.origins, out);
         }
         out.numbers([]);
     }
@@ -207,7 +207,7 @@ impl LeaderReads {
 pub(super) struct FollowerReads {
     /// Reads that arrived after the last ReadIndex request was sent.
     waiting: Vec<ReadContext>,
-    /// The numbers of the unanswered ReadIndex requests, each with its reads, the oldest first.
+    /// The numbers of the pending ReadIndex requests, each with its reads, the oldest first.
     asked: Vec<(u64, Vec<ReadContext>)>,
     /// When the last ReadIndex request was sent.
     asked_at: Time,
@@ -228,14 +228,14 @@ impl FollowerReads {
         if self.waiting.is_empty() {
             return;
         }
-        let context = common.new_question();
+        let context = common.next_read_context();
         self.asked.push((context, mem::take(&mut self.waiting)));
         self.asked_at = now;
         common.send(leader, Body::ReadIndex { context });
     }
 
-    /// Repeats the newest ReadIndex request, if the leader has not answered for too long. The follower calls this when it
-    /// hears from the leader. The request keeps its number, so a distant leader's late first answer is still accepted.
+    /// Repeats the newest ReadIndex request, if the leader has not responded for too long. The follower calls this when it
+    /// hears from the leader. The request keeps its number, so a distant leader's late first response is still accepted.
     pub(super) fn ask_again(&mut self, common: &mut Common, now: Time, leader: NodeId) {
         if now.since(self.asked_at) >= Self::retry_timeout(common)
             && let Some(&(context, _)) = self.asked.last()
@@ -245,18 +245,18 @@ impl FollowerReads {
         }
     }
 
-    /// How long a ReadIndex request may stay unanswered before it counts as lost.
+    /// How long a ReadIndex request may wait for its response before it counts as lost.
     fn retry_timeout(common: &Common) -> Duration {
         common.config.heartbeat_interval * ASK_AGAIN_AFTER
     }
 
-    /// Handles the leader's answer to a ReadIndex request. The index also serves the earlier requests, which may be lost.
+    /// Handles the leader's response to a ReadIndex request. The index also serves the earlier requests, which may be lost.
     /// ⚠ It serves no later request: those reads may have arrived after the leader's round began.
     pub(super) fn answered(&mut self, common: &mut Common, context: u64, index: Option<LogIndex>) {
         let Some(at) = self.asked.iter().position(|(asked, _)| *asked == context) else {
             return;
         };
-        // An overloaded leader refuses a request at once and still answers earlier ones, so a refusal ends only this request.
+        // An overloaded leader refuses a request at once and still serves earlier ones, so a refusal ends only this request.
         let first = if index.is_some() { 0 } else { at };
         let reads: Vec<_> = self
             .asked
@@ -273,7 +273,7 @@ impl FollowerReads {
     }
 
     /// Refuses all pending reads, because this replica has lost its leader.
-    pub(super) fn dismiss(self, common: &mut Common) {
+    pub(super) fn abort_reads(self, common: &mut Common) {
         let asked = self.asked.into_iter().flat_map(|(_, reads)| reads);
         common.refuse_reads(self.waiting.into_iter().chain(asked), ReadRefusal::NoLeader);
     }

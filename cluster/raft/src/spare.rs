@@ -105,7 +105,7 @@ impl StoreTime {
         }
     }
 
-    /// Returns the time to expect. An overdue answer raises it, because the follower's disk may hang.
+    /// Returns the time to expect. An overdue response raises it, because the follower's disk may hang.
     fn expected(&self, now: Time) -> Option<Duration> {
         let open = self.timed.map(|(_, sent_at)| now.since(sent_at));
         Some(self.average?.max(open.unwrap_or_default()))
@@ -139,7 +139,7 @@ impl Progress {
     pub(super) fn start_store_timer(&mut self, first: LogIndex, last: LogIndex, now: Time) {
         let has_sent = self.next_index > first;
         if self.is_probing() || has_sent && self.next_index <= last {
-            // A follower that catches up cannot complete a majority, however fast it answers.
+            // A follower that catches up cannot complete a majority, however fast it responds.
             self.store_time = StoreTime::default();
         } else if has_sent {
             self.store_time.timed.get_or_insert((last, now));
@@ -155,7 +155,7 @@ impl Progress {
 }
 
 impl Leader {
-    /// Returns the followers that are not needed for a majority, because enough others answer, and store entries clearly
+    /// Returns the followers that are not needed for a majority, because enough others respond, and store entries clearly
     /// faster or have more of the log. If one of the others fails or slows down, a spare follower soon takes its place.
     ///
     /// Match indexes alone cannot decide: a nearby follower lags while it is spare, and in a quiet cluster all are equal.

@@ -14,11 +14,11 @@ use crate::time::Time;
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct FollowerHealth {
-    /// The newest round of heartbeats that the follower has answered.
+    /// The newest round of heartbeats that the follower has responded to.
     pub round: u64,
-    /// The time since the leader sent the newest round that the follower has answered in time.
+    /// The time since the leader sent the newest round that the follower has responded to in time.
     pub round_age: Duration,
-    /// The time since the follower's last answer.
+    /// The time since the follower's last response.
     pub silent_for: Duration,
     /// The time since the follower last stored something, or showed that it has the whole log.
     pub stuck_for: Duration,

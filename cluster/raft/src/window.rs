@@ -1,4 +1,4 @@
-//! How much a leader sends to a follower before it has an answer, and in how many messages.
+//! How much a leader sends to a follower before it has a response, and in how many messages.
 //!
 //! A distant follower needs many bytes in flight, or new entries wait for a round trip. On a full link, further bytes only
 //! form a queue, in which heartbeats and reads wait. So the window holds twice what the link carries in its shortest round
@@ -15,13 +15,13 @@ use crate::time::Time;
 /// This many messages may be in flight without any delay between them. The follower writes one while the next one is on its
 /// way.
 pub(super) const UNDELAYED_MESSAGES: usize = 2;
-/// The minimum gap between messages beyond [`UNDELAYED_MESSAGES`]. Timers are no finer, and a near follower answers sooner.
+/// The minimum gap between messages beyond [`UNDELAYED_MESSAGES`]. Timers are no finer, and a near follower responds sooner.
 const SHORTEST_GAP: Duration = Duration::from_millis(1);
 /// The most messages per round trip, roughly. An operation then waits for 0.4 % of a round trip on average.
 const MESSAGES_PER_ROUND_TRIP: u32 = 128;
 /// A window holds at least what the link carries in this time. Shorter delays may be the noise of a busy machine.
 const SHORTEST_TARGET: Duration = Duration::from_millis(20);
-/// A window holds at least this many times the bytes whose answers arrive together. A full link spreads its answers evenly.
+/// A window holds at least this many times the bytes whose responses arrive together. A full link spreads its responses evenly.
 /// Groups of them come from a slow disk or a busy processor, which would take more in the same time.
 const GROUPS_PER_WINDOW: usize = 3;
 /// A window holds at least this many messages. ⚠ With no more than [`GROUPS_PER_WINDOW`], it could never shrink.
@@ -31,8 +31,8 @@ const MESSAGE_RANGE: usize = 64;
 /// A window that stays full for this many target times drains once. That leaves the link idle for under 2 % of the time.
 const TARGETS_UNTIL_DRAIN: u32 = 32;
 
-/// Returns the earliest time for the next message, given when the oldest and the newest unanswered message were sent. The gap
-/// grows while no answer comes, so a follower that hangs gets only a few hundred messages.
+/// Returns the earliest time for the next message, given when the oldest and the newest in-flight message were sent. The gap
+/// grows while no response comes, so a follower that hangs gets only a few hundred messages.
 pub(super) fn earliest_next_send(oldest: Time, newest: Time) -> Time {
     newest + SHORTEST_GAP.max(newest.since(oldest) / MESSAGES_PER_ROUND_TRIP)
 }
@@ -42,7 +42,7 @@ pub(super) fn min_message_bytes(max_message_bytes: usize) -> usize {
     max_message_bytes.div_ceil(MESSAGE_RANGE)
 }
 
-/// An unanswered message.
+/// A message in flight: it has no response yet.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
     /// Where the message ends: a log index, or a byte offset in a checkpoint.
@@ -53,7 +53,7 @@ struct Sent {
     at: Time,
 }
 
-/// The unanswered messages to one receiver, and how many bytes they may have.
+/// The in-flight messages to one receiver, and how many bytes they may have.
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Window {
@@ -65,13 +65,13 @@ pub struct Window {
     max_message_bytes: usize,
     /// The shortest round trip since the link was last empty.
     round_trip: Option<Duration>,
-    /// When the latest group of answers began to arrive, and the bytes that it covers.
+    /// When the latest group of responses began to arrive, and the bytes that it covers.
     group: (Time, usize),
-    /// Since when every answer has taken longer than the target time, and the highest limit that fitted one of them.
+    /// Since when every response has taken longer than the target time, and the highest limit that fitted one of them.
     late: Option<(Time, usize)>,
-    /// Since when every answer has shown a full window.
+    /// Since when every response has shown a full window.
     full_since: Option<Time>,
-    /// Whether nothing is sent until all messages are answered. Only an empty link shows whether its round trip has changed.
+    /// Whether nothing is sent until all messages have a response. Only an empty link shows whether its round trip has changed.
     is_draining: bool,
 }
 
@@ -120,7 +120,7 @@ impl Window {
         });
     }
 
-    /// Records the answer to all messages up to the position `through`, and fits the limit to the rate that it shows. The
+    /// Records the response to all messages up to the position `through`, and fits the limit to the rate that it shows. The
     /// window grows beyond its first size only as far as the receiver takes it within `longest_wait`, or within
     /// three round trips if those are longer.
     pub fn answered(&mut self, now: Time, through: u64, longest_wait: Duration) {
@@ -147,7 +147,7 @@ impl Window {
         let carried_in = |time: Duration| (in_flight as f64 * time.div_duration_f64(took)) as usize;
         let least = short * UNDELAYED_MESSAGES;
         let first = self.max_message_bytes.saturating_mul(UNDELAYED_MESSAGES);
-        // With slow syncs an answer takes up to two round trips, because a message waits for the sync before its own.
+        // With slow syncs a response takes up to two round trips, because a message waits for the sync before its own.
         let longest_wait = longest_wait.max(3 * round_trip);
         let fitting = carried_in(target)
             .max(GROUPS_PER_WINDOW * self.group.1)
@@ -180,7 +180,7 @@ impl Window {
         }
     }
 
-    /// The position at which each unanswered message ends.
+    /// The position at which each in-flight message ends.
     pub(super) fn ends(&self) -> impl ExactSizeIterator<Item = u64> {
         self.sent.iter().map(|sent| sent.last)
     }

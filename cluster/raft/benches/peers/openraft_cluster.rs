@@ -91,7 +91,7 @@ impl Cluster {
             let members: BTreeMap<u64, EmptyNode> =
                 (1..=count).map(|id| (id, EmptyNode::default())).collect();
             leader.initialize(members).await.unwrap();
-            // It accepts commands once a majority has answered it.
+            // It accepts commands once a majority has responded to it.
             let first = || leader.client_write(Command(Bytes::new()));
             while first().await.is_err() {
                 sleep(Duration::from_millis(1)).await;
@@ -274,7 +274,7 @@ impl RaftLogStorage<Types> for Log {
     }
 }
 
-/// A state machine that answers and keeps nothing.
+/// A state machine that responds and keeps nothing.
 #[derive(Default)]
 struct Machine {
     applied: Option<LogIdOf<Types>>,

@@ -1,7 +1,7 @@
 //! How a leader notices that a replica has lost durable entries.
 //!
 //! The paper assumes that stable storage never forgets. But an operator may restore a replica from an older copy of its data,
-//! and a disk may lose synced writes. The leader compares each answer with the earlier ones, and finds two cases:
+//! and a disk may lose synced writes. The leader compares each response with the earlier ones, and finds two cases:
 //!
 //! - **The follower has lost entries.** It refuses an entry that it has acknowledged before. The leader forgets its
 //!   acknowledgements, and sends it the log again. This is the *refill*. The driver tells the follower which entry ends the
@@ -9,7 +9,7 @@
 //!   votes only for candidates that have it. Otherwise its vote could elect a leader that lacks a committed entry.
 //!   Its new acknowledgements count meanwhile, or a cluster with another replica down could never refill it.
 //! - **The leader has lost entries.** The follower acknowledges more than this leader has sent, because an earlier leader has
-//!   committed these entries. ⚠ The answer must not count: this leader may have other entries at these indexes by now. The leader
+//!   committed these entries. ⚠ The response must not count: this leader may have other entries at these indexes by now. The leader
 //!   names the term of its own entry, so that the follower notices the difference.
 //!
 //! While no disk forgets, neither case occurs, and nothing here changes what a leader does.
@@ -33,12 +33,12 @@ pub struct OlderCopy {
     pub refill_to: (Term, LogIndex),
 }
 
-/// What a follower's earlier answers have shown.
+/// What a follower's earlier responses have shown.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     /// The last entry that the follower has acknowledged. Unlike the match index, it may date from an earlier leadership.
     pub(crate) acknowledged: LogIndex,
-    /// The leader's newest round when `acknowledged` last rose. Answers to later rounds were sent after that acknowledgement.
+    /// The leader's newest round when `acknowledged` last rose. Responses to later rounds were sent after that acknowledgement.
     acknowledged_in: u64,
     /// The last round in which the follower acknowledged an entry that this leader has not sent.
     unsent_in: u64,
@@ -47,14 +47,14 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Whether a refusal shows that the follower has lost acknowledged entries. ⚠ The answer to an earlier round shows
+    /// Whether a refusal shows that the follower has lost acknowledged entries. ⚠ The response to an earlier round shows
     /// nothing: it may have left the follower before the acknowledgement.
     fn has_lost_entries(&self, round: u64, hint_index: LogIndex) -> bool {
         round > self.acknowledged_in && hint_index < self.acknowledged
     }
 }
 
-/// Checks the answer of the follower `id` to a round. The leader's term begins with the entry at `first_index`.
+/// Checks the response of the follower `id` to a round. The leader's term begins with the entry at `first_index`.
 pub(super) fn check(
     common: &mut Common,
     id: NodeId,
@@ -66,7 +66,7 @@ pub(super) fn check(
     let history = &mut peer.history;
     match result {
         AppendResult::Matched { durable } if durable > peer.offered.max(common.commit) => {
-            // Reply at most once per round, because a follower of an earlier Telegraft version just repeats its answer.
+            // Reply at most once per round, because a follower of an earlier Telegraft version just repeats its response.
             if mem::replace(&mut history.unsent_in, newest_round) < newest_round {
                 send_heartbeat_at(common, id, newest_round, durable.min(common.log.last()));
             }

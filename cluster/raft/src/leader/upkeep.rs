@@ -40,7 +40,7 @@ impl Leader {
         }
     }
 
-    /// Resets the followers' acknowledged indexes, so that their next answers cannot be taken for a loss of entries.
+    /// Resets the followers' acknowledged indexes, so that their next responses cannot be taken for a loss of entries.
     pub(crate) fn forget_acknowledgements(&mut self) {
         for peer in self.peers.values_mut() {
             peer.history.acknowledged = 0;

@@ -114,7 +114,7 @@ struct Witness {
     may_campaign: bool,
     /// When it has handled timeouts since its last effects.
     timed: Option<Time>,
-    /// When each peer last answered it in the term that it leads.
+    /// When each peer last responded to it in the term that it leads.
     heard_from: BTreeMap<NodeId, Time>,
     /// The nodes that granted it a pre-vote for each term.
     pre_votes: BTreeMap<Term, HashSet<NodeId>>,
@@ -173,7 +173,7 @@ pub(crate) struct Judge {
     refused: HashSet<Bytes>,
     /// The nodes that a leader asked to campaign, with its term; and this leader, again with its term.
     handed_over: HashMap<(NodeId, Term), (NodeId, Term)>,
-    /// The run of its process in which each node used each number for a question.
+    /// The run of its process in which each node used each number for a ReadIndex request.
     questions: HashMap<(NodeId, u64), u32>,
     nodes: BTreeMap<NodeId, Witness>,
     pub(crate) tally: Tally,
@@ -211,7 +211,7 @@ impl Judge {
         self.nodes[&node].handed_out
     }
 
-    /// The number of unanswered reads since the start of this node.
+    /// The number of pending reads since the start of this node.
     pub(crate) fn open_reads(&self, node: NodeId) -> usize {
         self.nodes[&node].reads.len()
     }
@@ -422,7 +422,7 @@ impl Judge {
         }
     }
 
-    /// Checks the answer to a proposal.
+    /// Checks the response to a proposal.
     pub(crate) fn proposed(
         &mut self,
         node: NodeId,

@@ -20,21 +20,21 @@
 //!   restart forgets the vote or the term; pre-votes, or votes of an earlier term, count; a quorum is one short; no
 //!   pre-vote; no CheckQuorum.
 //! - Promises and leases: no promise after hearing from a leader, or after a restart, or one that ends with the
-//!   term; a lease that counts from the answer, has no margin for drift, or continues after TimeoutNow; a transfer
+//!   term; a lease that counts from the response, has no margin for drift, or continues after TimeoutNow; a transfer
 //!   without its mark.
 //! - Replication: entries acknowledged before they are durable; a completion that counts a superseded suffix; a
 //!   durable index that outlives the suffix; matching entries removed; a commit index beyond the last new entry;
-//!   entries sent that were read for an earlier step; the answer to a heartbeat that waits for entries; entries
+//!   entries sent that were read for an earlier step; the response to a heartbeat that waits for entries; entries
 //!   dropped from memory before the state machine got them.
 //! - Commitment: an entry of an earlier term committed by counting; the leader counted before its own disk has the
 //!   entry; learners counted.
-//! - Reads: answered without a round, by a round that was already under way, or by one of an earlier term of the same
-//!   leader; answered before the first commit of the term; at an index one too low; by a follower from its own commit
-//!   index, or from the answer to a question of its earlier run.
+//! - Reads: served without a round, by a round that was already under way, or by one of an earlier term of the same
+//!   leader; served before the first commit of the term; at an index one too low; by a follower from its own commit
+//!   index, or from the response to a request of its earlier run.
 //! - Members: replicas that a change removes never campaign, though only they have the change; a late checkpoint removes
 //!   entries that another leader has sent meanwhile.
 //! - Recovery: hints ignored, lost entries not noticed, an unreachable peer not probed, a failed read of the log or a
-//!   lost question not repeated, reads forgotten when a leader steps down.
+//!   lost request not repeated, reads forgotten when a leader steps down.
 
 mod disk;
 mod judge;

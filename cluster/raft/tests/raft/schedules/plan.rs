@@ -69,7 +69,7 @@ pub(crate) enum Fault {
     Transfer(NodeId),
     /// Clients ask the leader again and again to change the members.
     Members(Configuration),
-    /// All nodes forget the entries that no follower needs which answered within this time.
+    /// All nodes forget the entries that no follower needs, among those that responded within this time.
     Forget(Duration),
     /// The leader transfers its leadership, and is cut off after this time. Clients read from it.
     TransferAndIsolate(NodeId, Nanos),

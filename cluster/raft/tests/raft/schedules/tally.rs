@@ -22,7 +22,7 @@ pub(crate) enum Sight {
     LostSuffix,
     /// An entry of an earlier term was committed together with one of the leader's term.
     OldTermCommitted,
-    /// A lease read was answered at once.
+    /// A lease read was served at once.
     LeaseRead,
     /// A lease read waited for a round.
     LeaseFellBack,
@@ -30,7 +30,7 @@ pub(crate) enum Sight {
     StaleLeaderAsked,
     /// A read was refused.
     ReadRefused,
-    /// A follower answered a read.
+    /// A follower served a read.
     FollowerRead,
     /// A node refused a proposal because it does not lead, or is transferring its leadership.
     ProposalRefused,

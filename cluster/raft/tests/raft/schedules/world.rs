@@ -26,7 +26,7 @@ const MAX_EVENTS: u64 = 1_000_000;
 const HEAL_TIMEOUTS: u64 = 20;
 /// The time to send and write a single entry.
 const HEAL_ENTRY: Nanos = 8 * MS;
-/// The cluster must then answer new requests within this many election timeouts.
+/// The cluster must then serve new requests within this many election timeouts.
 const ANSWER_TIMEOUTS: u64 = 6;
 
 #[derive(Debug)]
@@ -260,7 +260,7 @@ impl<'a> World<'a> {
         u64::try_from(self.plan.config.election_timeout.as_nanos()).expect("it is short")
     }
 
-    /// Runs until all faults are over, and checks that the cluster recovers and answers.
+    /// Runs until all faults are over, and checks that the cluster recovers and serves requests.
     fn run(&mut self) -> Verdict {
         while self.now < self.plan.calm_at {
             self.step()?;

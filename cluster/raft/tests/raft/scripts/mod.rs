@@ -10,7 +10,7 @@
 //! 1 is leader in term 3                                        its role, term or leader has changed
 //! 1 writes batch 2: term=3 vote=1 [5/3 noop]                   the disk gets an append
 //! 1 commits 5: [5/3 noop]                                      the state machine gets entries
-//! 1 answers read 9 at 5                                        the read may be answered at index 5
+//! 1 answers read 9 at 5                                        the read may be served at index 5
 //! ```
 
 mod world;
@@ -159,7 +159,7 @@ enum Command {
     Restart(NodeId),
     /// Informs a replica that a message to a peer was dropped.
     Unreachable(NodeId, #[arg(key = "peer")] NodeId),
-    /// Answers a fetch from the disk. With `fail=true`, the read fails.
+    /// Completes a fetch from the disk. With `fail=true`, the read fails.
     Fetched(
         NodeId,
         #[arg(key = "peer")] NodeId,

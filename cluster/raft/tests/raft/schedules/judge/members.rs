@@ -49,7 +49,7 @@ impl Judge {
         w.earlier_members.push(before);
     }
 
-    /// Checks the answer to a change of members.
+    /// Checks the response to a change of members.
     pub(crate) fn changed(
         &mut self,
         node: NodeId,

@@ -73,7 +73,7 @@ impl Judge {
         Ok(())
     }
 
-    /// Checks that a node answers a heartbeat at once if its term is durable.
+    /// Checks that a node responds to a heartbeat at once if its term is durable.
     fn answered_heartbeat(&mut self, node: NodeId, messages: &[Envelope]) -> Verdict {
         let w = self.node(node);
         let Some((leader, term, round)) = w.heartbeat.take() else {

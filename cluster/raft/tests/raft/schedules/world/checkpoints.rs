@@ -20,7 +20,7 @@ pub(super) struct Checkpoint {
 }
 
 impl World<'_> {
-    /// Lets a node forget the entries that no follower needs which answered within `timeout`.
+    /// Lets a node forget the entries that no follower needs, among those that responded within `timeout`.
     pub(super) fn forget(&mut self, id: NodeId, timeout: Duration) -> Verdict {
         let now = self.now;
         let (base, _) = self.disks[&id].base();

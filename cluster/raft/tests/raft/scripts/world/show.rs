@@ -7,7 +7,7 @@ use telegraft_raft::{
     Payload, ReadContext, ReadRefusal, Role, Status,
 };
 
-/// Short names for the questions of followers. Their real numbers start at a random one.
+/// Short names for the ReadIndex requests of followers. Their real numbers start at a random one.
 #[derive(Default)]
 pub(crate) struct Names {
     questions: BTreeMap<(NodeId, u64), usize>,
