@@ -11,8 +11,9 @@
 //! | `read_back.rs` | all messages after the load |
 //! | `leader_read.rs` | the read that makes a new leader commit |
 //! | `inspector.rs`, `members.rs` | the replicas' status, and changes of the members |
-//! | `target/` | a cluster that is already up |
+//! | `target.rs`, `address.rs` | a cluster that is already up, and its addresses |
 
+mod address;
 pub mod builder;
 pub mod call;
 pub mod connections;

@@ -1,16 +1,14 @@
 //! Identifies the cluster behind `--target`: which replicas the addresses belong to, and which
 //! replicas they leave out.
 
-mod address;
-
 use std::time::Duration;
 
-pub use address::{AddressError, parse_target};
 use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::{LeaderInfo, NodeStatus, Null};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::Targets;
 
+pub use super::address::{AddressError, parse_target};
 use crate::driver;
 use crate::driver::Endpoint;
 
