@@ -29,12 +29,11 @@ pub(crate) trait Source: Read + Seek + Send {}
 
 impl<T: Read + Seek + Send> Source for T {}
 
-/// Opens a file of at most `most` bytes. `of` names the kind of input, such as "a history", in the error for a larger
-/// file.
+/// Opens a file of at most `max_bytes`. The error for a larger file names `input_kind`, such as "a history".
 pub(crate) fn open(
     path: &Path,
-    most: u64,
-    of: &'static str,
+    max_bytes: u64,
+    input_kind: &'static str,
 ) -> Result<Box<dyn Source>, HistoryError> {
     let unreadable = |error| HistoryError::Read {
         path: path.to_owned(),
@@ -42,13 +41,13 @@ pub(crate) fn open(
     };
     let mut file = File::open(path).map_err(unreadable)?;
     let metadata = file.metadata().map_err(unreadable)?;
-    let too_large = |most, of| HistoryError::TooLarge {
+    let too_large = |max_bytes, input_kind| HistoryError::TooLarge {
         path: path.to_owned(),
-        most,
-        of,
+        most: max_bytes,
+        of: input_kind,
     };
-    if metadata.len() > most {
-        return Err(too_large(most, of));
+    if metadata.len() > max_bytes {
+        return Err(too_large(max_bytes, input_kind));
     }
     let mut bytes = Vec::new();
     let mut head = file.by_ref().take(HEAD_BYTES as u64);
@@ -78,8 +77,8 @@ pub(crate) fn open(
     let mut decoded = decoder.take(MAX_WHOLE_BYTES + 1);
     decoded.read_to_end(&mut bytes).map_err(unreadable)?;
     if bytes.len() as u64 > MAX_WHOLE_BYTES {
-        let of = "a pipe, or for a file that is not plain UTF-8";
-        return Err(too_large(MAX_WHOLE_BYTES, of));
+        let input_kind = "a pipe, or for a file that is not plain UTF-8";
+        return Err(too_large(MAX_WHOLE_BYTES, input_kind));
     }
     if has_returns_only(&bytes) {
         // JSON strings escape carriage returns, so these are line ends.

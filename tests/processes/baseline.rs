@@ -37,7 +37,7 @@ async fn bench(dir: &Path, settings: &str, more: &[&str]) -> Ended {
 
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
-async fn the_advantage_of_a_baseline_is_a_regression() {
+async fn a_build_slower_than_the_baseline_is_a_regression() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
     let (dir, out) = (dir.path(), &path_in(dir.path(), "results"));

@@ -25,7 +25,7 @@ pub(crate) struct RunFault {
     pub(crate) new_leader_ms: Option<f64>,
 }
 
-/// What is equal for a fault in all trials.
+/// A fault as the workload schedules it. Unlike the measured times, this is the same in all trials.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct FaultPlan {
     pub(crate) action: FaultAction,

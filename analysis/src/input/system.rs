@@ -32,7 +32,7 @@ pub(crate) fn is_null_system(row: &RunRow) -> bool {
     !row.promises().has(Promise::Stores)
 }
 
-/// Whether readers assume this system if a label names none.
+/// Whether the row's system is Telegraft, the default. A label may then omit the system's name.
 pub(crate) fn is_default(row: &RunRow) -> bool {
     row.system == System::default()
 }

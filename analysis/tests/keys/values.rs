@@ -8,7 +8,7 @@
 //! # Recording a corrected result
 //!
 //! Never edit or remove a pinned line. If its value was wrong, add a line directly below it, and
-//! name the correction in `docs/upgrade.md`. The failing test prints the line:
+//! explain the correction in the commit message. The failing test prints the line:
 //!
 //! ```text
 //! csv efficiency 10 leader_cpu_us = 31.2 | 40.1

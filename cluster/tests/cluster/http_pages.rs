@@ -127,7 +127,7 @@ async fn reading_a_page_does_not_block_other_requests() {
 }
 
 #[tokio::test]
-async fn a_read_error_ends_the_answer_before_its_end() {
+async fn storage_error_in_a_page_gives_500_or_truncates_the_response() {
     let backend = Fake::new();
     let server = Server::start(&backend).await;
     let broken_after = |count| {

@@ -27,7 +27,7 @@
 //! | `unknown_indexes`: the test for impossible bounds is inverted | `compare`, all large good histories |
 //! | `unknown_indexes/bounds`: a page that ends before a message does not bound it | `mutations` (unknown not shown) |
 //! | `seq_table`: a failed send may appear | `compare`, `elle`, `mutations` (failed is visible) |
-//! | `seq_table`: a message may be shown before it is sent | `mutations` (future at old index) |
+//! | `seq_table`: a message may be shown before it is sent | `mutations` (read shows a later send) |
 //! | `seq_table`: a message may be at two places | `compare`, `elle`, `mutations` (message doubled, unknown twice) |
 //!
 //! `TELEGRAFT_HISTORIES=100000 cargo test -p telegraft-history --test judges` generates more histories.

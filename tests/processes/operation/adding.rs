@@ -21,7 +21,7 @@ async fn a_new_replica_replaces_a_lost_one_at_its_address() {
     assert!(first.row_of(lost.id).await.is_null());
     second.kill();
     room.send(&first, "the majority needs the new one").await;
-    room.is_whole_at(&[&first, &new]).await;
+    room.assert_all_messages_at(&[&first, &new]).await;
 }
 
 /// Without `--timeout`, the command would wait for 20 minutes, which is longer than a test waits for a command.

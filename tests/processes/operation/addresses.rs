@@ -24,7 +24,7 @@ async fn one_replica_moves() {
 
     second.kill();
     room.send(&first, "the majority needs the moved one").await;
-    room.is_whole_at(&[&first, &moved]).await;
+    room.assert_all_messages_at(&[&first, &moved]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -53,12 +53,12 @@ async fn all_replicas_move_at_once() {
         replica.logs("--peers").await;
         replica.logs("admin move").await;
     }
-    room.is_whole_at(&replicas.each_ref()).await;
+    room.assert_all_messages_at(&replicas.each_ref()).await;
     for moved in &replicas {
         record_address(&replicas[0], moved).await;
     }
     room.send(&replicas[0], "after the move").await;
-    room.is_whole_at(&replicas.each_ref()).await;
+    room.assert_all_messages_at(&replicas.each_ref()).await;
 
     // The log alone has the new addresses now.
     replicas.iter_mut().for_each(Replica::kill);
@@ -66,7 +66,7 @@ async fn all_replicas_move_at_once() {
         replica.set_options(&["--cluster-id", cluster_id]);
         replica.start().await;
     }
-    room.is_whole_at(&replicas.each_ref()).await;
+    room.assert_all_messages_at(&replicas.each_ref()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,7 +78,7 @@ async fn a_replica_starts_with_the_present_members_in_peers() {
     first.set_options(&["--peers", &peers(&[&first, &second])]);
     first.start().await;
     room.send(&first, "the same cluster").await;
-    room.is_whole_at(&[&first, &second]).await;
+    room.assert_all_messages_at(&[&first, &second]).await;
     assert!(!first.log().contains("admin move"));
 }
 
@@ -101,7 +101,7 @@ async fn a_replica_that_has_missed_a_move_follows_the_moved_one() {
     second.kill();
     absent.start().await;
     room.send(&moved, "the majority needs both").await;
-    room.is_whole_at(&[&moved, &absent]).await;
+    room.assert_all_messages_at(&[&moved, &absent]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,7 +123,8 @@ async fn replicas_swap_their_addresses() {
         third.shows_no_error_of(moved.id).await;
     }
     room.send(&first, "after the swap").await;
-    room.is_whole_at(&[&first, &second, &third]).await;
+    room.assert_all_messages_at(&[&first, &second, &third])
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -138,7 +139,7 @@ async fn a_sole_voter_at_a_new_address_gets_a_second_replica() {
     first.start().await;
     let second = site.grow("add", 2, &first).await;
     room.send(&second, "without `admin move`").await;
-    room.is_whole_at(&[&first, &second]).await;
+    room.assert_all_messages_at(&[&first, &second]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

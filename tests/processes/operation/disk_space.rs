@@ -68,7 +68,7 @@ async fn retention_frees<const N: usize>() {
     }
     room.send_long(&replicas[0], MORE_THAN_FITS).await;
     for replica in &replicas {
-        room.has_newest_at(replica, 3).await;
+        room.assert_newest_messages_at(replica, 3).await;
     }
 }
 
@@ -96,7 +96,7 @@ async fn a_replica_starts_without_room_for_its_ballast() {
     fill_disk(&only);
 
     only.start().await;
-    room.is_whole_at(&[&only]).await;
+    room.assert_all_messages_at(&[&only]).await;
     fs::remove_file(only.data_dir.join("filler")).expect("it is removed");
     room.send_long(&only, 5).await;
     until("it has one again", async || ballast.exists().then_some(())).await;
@@ -120,5 +120,5 @@ async fn admin_status_shows_a_full_disk() {
 
     fs::remove_file(full.data_dir.join("filler")).expect("it is removed");
     first.shows_no_error_of(2).await;
-    room.is_whole_at(&[&full]).await;
+    room.assert_all_messages_at(&[&full]).await;
 }

@@ -20,7 +20,7 @@ async fn an_emptied_first_replica_stops_for_good_and_deletes_nothing() {
     let mut second = site.grow("add", 2, &first).await;
     let mut third = site.grow("add", 3, &first).await;
     room.send(&first, "before the loss").await;
-    room.is_whole_at(&[&second, &third]).await;
+    room.assert_all_messages_at(&[&second, &third]).await;
     second.kill();
     third.kill();
     first.lose_directory();
@@ -31,7 +31,7 @@ async fn an_emptied_first_replica_stops_for_good_and_deletes_nothing() {
     third.start().await;
     ends_as_lost(&mut first).await;
     room.send(&second, "after the loss").await;
-    room.is_whole_at(&[&second, &third]).await;
+    room.assert_all_messages_at(&[&second, &third]).await;
 
     // It remembers the loss without a peer that tells it.
     second.kill();
@@ -49,7 +49,7 @@ async fn one_sound_voter_stops_an_emptied_majority() {
     let site = Site::new().await;
     let ([mut sound, mut b, mut c], mut room) = site.cluster(&[]).await;
     room.send(&sound, "before the loss").await;
-    room.is_whole_at(&[&sound, &b, &c]).await;
+    room.assert_all_messages_at(&[&sound, &b, &c]).await;
     sound.kill();
     b.lose_directory();
     c.lose_directory();
@@ -63,7 +63,7 @@ async fn one_sound_voter_stops_an_emptied_majority() {
     sound.stop().await;
     sound.recover(&["--yes"]).await.exits_with(0);
     sound.start().await;
-    room.is_whole_at(&[&sound]).await;
+    room.assert_all_messages_at(&[&sound]).await;
 }
 
 /// All replicas have started without their volumes. So the emptied ones know the first replica by its empty directory when
@@ -73,7 +73,7 @@ async fn emptied_replicas_cannot_stop_a_sound_one() {
     let site = Site::new().await;
     let (mut replicas, mut room) = site.cluster::<3>(&[SHORT_SEGMENTS]).await;
     room.send(&replicas[0], "before the loss").await;
-    room.is_whole_at(&replicas.each_ref()).await;
+    room.assert_all_messages_at(&replicas.each_ref()).await;
     replicas.iter_mut().for_each(Replica::kill);
     let volume = replicas[0].files();
     for replica in &mut replicas {
@@ -82,7 +82,7 @@ async fn emptied_replicas_cannot_stop_a_sound_one() {
     }
     Room::create(&replicas[0])
         .await
-        .is_whole_at(&replicas.each_ref())
+        .assert_all_messages_at(&replicas.each_ref())
         .await;
 
     let sound = &mut replicas[0];
@@ -92,7 +92,7 @@ async fn emptied_replicas_cannot_stop_a_sound_one() {
     sound.stop().await;
     sound.recover(&["--yes"]).await.exits_with(0);
     sound.start().await;
-    room.is_whole_at(&[sound]).await;
+    room.assert_all_messages_at(&[sound]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -108,5 +108,5 @@ async fn a_learner_with_a_wrong_record_cannot_stop_a_voter() {
     voter.stop().await;
     voter.start().await;
     room.send(&voter, "it still serves").await;
-    room.is_whole_at(&[&voter]).await;
+    room.assert_all_messages_at(&[&voter]).await;
 }

@@ -37,7 +37,7 @@ async fn a_replica_whose_log_is_behind_its_received_checkpoint_is_refused() {
 
     site.mend(&second);
     second.start().await;
-    room.has_newest_at(&second, KEPT).await;
+    room.assert_newest_messages_at(&second, KEPT).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -87,7 +87,7 @@ async fn the_old_replicas_can_neither_overwrite_nor_stop_the_survivor() {
     let site = Site::new().await;
     let ([mut survivor, mut b, mut c], mut room) = site.cluster(&[]).await;
     room.send(&survivor, "before").await;
-    room.is_whole_at(&[&survivor, &b, &c]).await;
+    room.assert_all_messages_at(&[&survivor, &b, &c]).await;
     for replica in [&mut survivor, &mut b, &mut c] {
         replica.kill();
     }
@@ -113,9 +113,9 @@ async fn the_old_replicas_can_neither_overwrite_nor_stop_the_survivor() {
     survivor.start().await;
     survivor.refuses_peers("wrong-cluster").await;
     room.send(&survivor, "still alone").await;
-    room.is_whole_at(&[&survivor]).await;
+    room.assert_all_messages_at(&[&survivor]).await;
     let new = site.grow("add", 4, &survivor).await;
-    room.is_whole_at(&[&survivor, &new]).await;
+    room.assert_all_messages_at(&[&survivor, &new]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,7 +17,7 @@ async fn a_removal_that_leaves_no_live_majority_is_refused_right_after_a_kill() 
 
     let remove = format!("remove {}", dead.id);
     first.admin(&remove).await.exits_with(0);
-    room.is_whole_at(&[&first, &live]).await;
+    room.assert_all_messages_at(&[&first, &live]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,7 +38,7 @@ async fn a_dead_learner_is_not_promoted() {
     room.send(&voter, "the cluster goes on").await;
 
     learner.start().await;
-    room.is_whole_at(&[&learner]).await;
+    room.assert_all_messages_at(&[&learner]).await;
     voter.admin("promote 7").await.exits_with(0);
 }
 
@@ -79,7 +79,7 @@ async fn a_stopping_leader_hands_over_to_a_voter_and_not_to_a_learner() {
     let learner = site.grow("add-learner", 3, &a).await;
     for _ in 0..2 {
         room.send(&a, "all replicas have this").await;
-        room.is_whole_at(&[&a, &b, &learner]).await;
+        room.assert_all_messages_at(&[&a, &b, &learner]).await;
         if leader(&[&a, &b]).await.id != a.id {
             std::mem::swap(&mut a, &mut b);
         }

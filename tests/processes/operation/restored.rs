@@ -19,7 +19,7 @@ async fn a_restored_replica_does_not_vote_until_it_is_refilled() {
     let copy = restored.files();
     restored.start().await;
     room.send_long(&first, 10).await;
-    room.is_whole_at(&[&restored, &third]).await;
+    room.assert_all_messages_at(&[&restored, &third]).await;
     third.kill();
     room.send(&first, "two replicas have this").await;
 
@@ -54,13 +54,14 @@ async fn a_restored_replica_does_not_vote_until_it_is_refilled() {
     }
 
     first.start().await;
-    room.is_whole_at(&[&first, &restored, &third]).await;
+    room.assert_all_messages_at(&[&first, &restored, &third])
+        .await;
     first.shows_no_error_of(restored.id).await;
     // No election can succeed now without the vote of the restored replica.
     first.kill();
     let next = leader(&[&restored, &third]).await;
     room.send(next, "it votes again").await;
-    room.is_whole_at(&[&restored, &third]).await;
+    room.assert_all_messages_at(&[&restored, &third]).await;
 }
 
 /// Such a copy needs no peer to elect itself, so it cannot wait for a refill.
@@ -74,7 +75,7 @@ async fn a_copy_from_the_time_of_a_sole_voter_stops() {
     let second = site.grow("add", 2, &first).await;
     let third = site.grow("add", 3, &first).await;
     room.send(&first, "after the copy").await;
-    room.is_whole_at(&[&second, &third]).await;
+    room.assert_all_messages_at(&[&second, &third]).await;
 
     first.restore(&copy);
     for _ in 0..2 {
@@ -83,5 +84,5 @@ async fn a_copy_from_the_time_of_a_sole_voter_stops() {
         ended.exits_with(1).says(&["telegraft admin replace 1"]);
     }
     room.send(&second, "the others go on").await;
-    room.is_whole_at(&[&second, &third]).await;
+    room.assert_all_messages_at(&[&second, &third]).await;
 }

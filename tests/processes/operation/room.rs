@@ -63,12 +63,12 @@ impl Room {
     }
 
     /// Checks that each of these replicas has exactly the acknowledged messages.
-    pub(super) async fn is_whole_at(&self, replicas: &[&Replica]) {
+    pub(super) async fn assert_all_messages_at(&self, replicas: &[&Replica]) {
         self.client(replicas).holds_exactly(&self.sent).await;
     }
 
     /// Checks that a replica serves the newest `count` acknowledged messages under their numbers.
-    pub(super) async fn has_newest_at(&self, replica: &Replica, count: usize) {
+    pub(super) async fn assert_newest_messages_at(&self, replica: &Replica, count: usize) {
         for sent in &self.sent[self.sent.len() - count..] {
             let (path, after) = (self.chat.messages_path(), sent.seq - 1);
             let path = format!("{path}?after={after}&limit=1");

@@ -39,7 +39,7 @@ async fn digest_leaves_out_a_member_that_has_applied_nothing() {
     let ([first], mut room) = site.cluster(&[]).await;
     let second = site.grow("add", 2, &first).await;
     room.send(&first, "something to compare").await;
-    room.is_whole_at(&[&first, &second]).await;
+    room.assert_all_messages_at(&[&first, &second]).await;
     let applied = second.status().await["applied_index"].as_u64();
     let empty = site.joining(3, &first, &[]).await;
     site.hang(&empty, ".log");

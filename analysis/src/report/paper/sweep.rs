@@ -156,8 +156,8 @@ pub(super) fn show_only_results(
     section.replaced_tables = replaced_tables;
 }
 
-/// Removes a section's findings and what the table of results has. Returns the names of the removed
-/// tables.
+/// Removes a section's findings, and the tables and columns that repeat the sweep's results table.
+/// Returns the names of the removed tables.
 fn remove_repetitions(
     context: &Context<'_>,
     document: &Document,

@@ -10,14 +10,14 @@ use crate::http::budget::MemoryPermit;
 use crate::http::problem::Failure;
 use crate::http::reply::Reply;
 
-/// A request whose answer has not begun.
+/// A request whose response has not begun.
 #[derive(Debug)]
-pub(super) struct Open {
+pub(super) struct PendingRequest {
     pub(super) id: RequestId,
     pub(super) permit: MemoryPermit,
 }
 
-impl Open {
+impl PendingRequest {
     pub(super) fn answer(self, content: impl Into<Content>) -> Answer {
         Answer {
             id: Some(self.id),

@@ -17,7 +17,7 @@ use hyper::StatusCode;
 use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;
 
-use super::answer::Open;
+use super::answer::PendingRequest;
 use super::request::RequestId;
 use super::subscription::{Subscription, Subscriptions};
 use super::tasks::Tasks;
@@ -34,7 +34,7 @@ use crate::http::reply::Reply;
 
 /// The read or subscription that a page is for.
 enum Reader<'a> {
-    Once(Open, ReadRequest),
+    Once(PendingRequest, ReadRequest),
     Subscription(Box<Subscription<'a>>),
 }
 
@@ -126,7 +126,7 @@ impl<'a> Reads<'a> {
         }
     }
 
-    pub(super) fn read(&mut self, request: Open, read: ReadRequest) {
+    pub(super) fn read(&mut self, request: PendingRequest, read: ReadRequest) {
         self.wait_for_capacity(Reader::Once(request, read), false);
     }
 

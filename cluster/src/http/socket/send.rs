@@ -12,7 +12,7 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::answer::{Answer, Open};
+use super::answer::{Answer, PendingRequest};
 use super::tasks::Tasks;
 use crate::chat::SessionKey;
 use crate::http::api::{IDEMPOTENCY_HEADER, NewMessage, TIMEOUT_HEADER};
@@ -54,7 +54,7 @@ impl Forwards {
 /// The sends of one turn, in the order of their frames.
 #[derive(Default)]
 struct Batch {
-    requests: Vec<Open>,
+    requests: Vec<PendingRequest>,
     sends: Vec<NewSend>,
 }
 
@@ -80,7 +80,7 @@ impl<'a> Sends<'a> {
     }
 
     /// Keeps a send until [`Sends::propose_or_forward`].
-    pub(super) fn gather(&mut self, request: Open, send: NewSend) {
+    pub(super) fn gather(&mut self, request: PendingRequest, send: NewSend) {
         self.gathered.requests.push(request);
         self.gathered.sends.push(send);
     }

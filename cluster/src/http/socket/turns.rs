@@ -12,7 +12,7 @@ use futures_util::FutureExt;
 use tokio::task::{JoinHandle, spawn_blocking, yield_now};
 use tokio_tungstenite::tungstenite::Message;
 
-use super::answer::{Answer, Content, Open};
+use super::answer::{Answer, Content, PendingRequest};
 use super::metered::Metered;
 use super::reads::{NextPage, PageQuota, Reads};
 use super::request::{self, Operation, Parsed, RequestId};
@@ -337,8 +337,8 @@ impl Socket<'_> {
                     Err(failure) => self.refuse(Some(id), permit, failure),
                 }
             }
-            Operation::Send(send) => self.sends.gather(Open { id, permit }, send),
-            Operation::Read(read) => self.reads.read(Open { id, permit }, read),
+            Operation::Send(send) => self.sends.gather(PendingRequest { id, permit }, send),
+            Operation::Read(read) => self.reads.read(PendingRequest { id, permit }, read),
             Operation::Subscribe(_) if self.ending.is_some() => {
                 self.answer(Some(id), permit, Failure::from(Refusal::Stopping));
             }

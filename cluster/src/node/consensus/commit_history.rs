@@ -14,7 +14,8 @@ const MIN_WRITES: u64 = 32;
 /// Sums over all commits.
 #[derive(Clone, Copy, Debug, Default)]
 struct Totals {
-    cost: u64,
+    /// The size of the committed entries, as the proposal limit counts it: a small entry has a minimum cost.
+    cost_bytes: u64,
     writes: u64,
     /// The writes whose client had left before their commit.
     abandoned: u64,
@@ -28,8 +29,8 @@ pub(super) struct CommitHistory {
 }
 
 impl CommitHistory {
-    pub(super) fn record(&mut self, cost: usize, reply: &WriteReply) {
-        self.totals.cost += cost as u64;
+    pub(super) fn record(&mut self, cost_bytes: usize, reply: &WriteReply) {
+        self.totals.cost_bytes += cost_bytes as u64;
         self.totals.writes += reply.count() as u64;
         if reply.departure.has_happened() {
             self.totals.abandoned += reply.count() as u64;
@@ -49,10 +50,10 @@ impl CommitHistory {
         }
     }
 
-    /// The cost that was committed in the last [`CAPACITY_WINDOW`], if the samples go back so far.
+    /// The cost in bytes that was committed in the last [`CAPACITY_WINDOW`], if the samples go back so far.
     pub(super) fn capacity(&self, now: Time) -> Option<u64> {
         let (at, earlier) = self.samples.front()?;
-        (now >= *at + CAPACITY_WINDOW).then(|| self.totals.cost - earlier.cost)
+        (now >= *at + CAPACITY_WINDOW).then(|| self.totals.cost_bytes - earlier.cost_bytes)
     }
 
     /// The share of abandoned writes among the commits of the last `period`. The period is extended

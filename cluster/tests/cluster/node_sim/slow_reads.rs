@@ -17,7 +17,11 @@ pub(super) struct ReadTimes(Arc<Mutex<BTreeMap<NodeId, Duration>>>);
 
 impl ReadTimes {
     pub(super) fn spawner(&self, id: NodeId, process: &SimNode) -> Arc<dyn Spawner> {
-        Arc::new(SlowReader(self.clone(), id, process.spawner()))
+        Arc::new(SlowReader {
+            times: self.clone(),
+            id,
+            inner: process.spawner(),
+        })
     }
 
     fn set(&self, id: NodeId, time: Duration) {
@@ -26,11 +30,15 @@ impl ReadTimes {
 }
 
 #[derive(Debug)]
-struct SlowReader(ReadTimes, NodeId, Arc<dyn Spawner>);
+struct SlowReader {
+    times: ReadTimes,
+    id: NodeId,
+    inner: Arc<dyn Spawner>,
+}
 
 impl Spawner for SlowReader {
     fn spawn(&self, actor: BoxFuture<'static, ()>) -> JoinHandle<()> {
-        self.2.spawn(actor)
+        self.inner.spawn(actor)
     }
 
     fn spawn_blocking_actor(
@@ -38,15 +46,15 @@ impl Spawner for SlowReader {
         name: &str,
         actor: Box<dyn BlockingActor>,
     ) -> std::io::Result<()> {
-        self.2.spawn_blocking_actor(name, actor)
+        self.inner.spawn_blocking_actor(name, actor)
     }
 
     fn run_blocking(&self, work: BlockingWork) {
-        let SlowReader(ReadTimes(times), id, spawner) = self;
-        let Some(time) = times.lock().unwrap().get(id).copied() else {
-            return spawner.run_blocking(work);
+        let ReadTimes(times) = &self.times;
+        let Some(time) = times.lock().unwrap().get(&self.id).copied() else {
+            return self.inner.run_blocking(work);
         };
-        drop(spawner.spawn(Box::pin(async move {
+        drop(self.inner.spawn(Box::pin(async move {
             sleep(time).await;
             work();
         })));

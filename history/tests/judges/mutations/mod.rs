@@ -38,8 +38,8 @@ const MUTATIONS: [Mutation; 33] = [
         ],
     ),
     Mutation(
-        "future at old index",
-        reads::future_at_old_index,
+        "read shows a later send",
+        reads::shows_later_send,
         &[Rule::FutureRead],
     ),
     Mutation(

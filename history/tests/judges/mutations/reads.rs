@@ -210,7 +210,7 @@ pub(super) fn from_the_future(story: &mut Story, facts: &Facts, rng: &mut StdRng
 }
 
 /// A read shows a message that is sent only after the read has ended, and keeps its applied index.
-pub(super) fn future_at_old_index(story: &mut Story, facts: &Facts, rng: &mut StdRng) -> bool {
+pub(super) fn shows_later_send(story: &mut Story, facts: &Facts, rng: &mut StdRng) -> bool {
     show_next(story, facts, rng, |_, _| {})
 }
 

@@ -1,5 +1,5 @@
-//! The step of the load. The generator loads the cluster, while faults are injected and the
-//! replicas are scraped.
+//! Runs the workload against the cluster. Meanwhile it injects the faults, and scrapes the
+//! replicas' metrics.
 
 use std::thread::available_parallelism;
 use std::time::{Duration, SystemTime};
