@@ -28,19 +28,21 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # A binary from Debian 12 needs only glibc 2.34, so it also runs on Ubuntu 22.04 and RHEL 9. The runner's glibc is too new.
     container: rust:1-bookworm
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       # The checkout belongs to another user, so git would not tell the build its revision.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       - run: cargo build --release --locked -p telegraft
+        env:
+          # Optimises all crates, which takes about 14 more CPU minutes. A profile's level would not override the levels
+          # that Cargo.toml gives to single packages, but rustc gets this flag last.
+          RUSTFLAGS: -C opt-level=2
       - run: scripts/check-glibc target/release/telegraft
       - run: target/release/telegraft --version
-      - run: |
-          archive=telegraft-$(uname -m)-linux.tar.gz
-          tar -czf "$archive" LICENSE README.md -C target/release telegraft
-          sha256sum "$archive" >"$archive.sha256"
+      - run: target/release/telegraft bench --workload write-heavy --trials 1 --warmup 200ms --duration 1s --quiet
+      - run: scripts/make-archive target/release/telegraft .
       - uses: actions/upload-artifact@v7
         with:
           name: telegraft-${{ runner.arch }}
@@ -54,12 +56,19 @@ jobs:
     permissions:
       contents: write
     env:
-      GH_REPO: ${{ github.repository }}
       GH_TOKEN: ${{ github.token }}
     steps:
+      - uses: actions/checkout@v6
+      # The checkout may replace an annotated tag by a lightweight one, which lacks the release notes.
+      - run: git fetch --force --depth 1 origin "$GITHUB_REF:$GITHUB_REF"
       - uses: actions/download-artifact@v7
         with:
           merge-multiple: true
-      # The release exists already if it was created on GitHub's website.
-      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "docs/upgrade.md lists the changes."
-      - run: gh release upload "$GITHUB_REF_NAME" --clobber telegraft-*.tar.gz*
+      # The release exists already if it was created on GitHub's website. Otherwise it gets the archives when it is
+      # created, because an immutable release refuses a later upload.
+      - run: |
+          if gh release view "$GITHUB_REF_NAME"; then
+            gh release upload "$GITHUB_REF_NAME" --clobber telegraft-*.tar.gz*
+          else
+            gh release create "$GITHUB_REF_NAME" --verify-tag --notes-from-tag telegraft-*.tar.gz*
+          fi
