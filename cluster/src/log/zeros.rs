@@ -12,8 +12,9 @@ use std::thread::{Builder, JoinHandle};
 
 use crate::env::Disk;
 
-/// The number of bytes that one thread fills with zeros.
-const FILL_BYTES: u64 = 4 << 20;
+/// The number of bytes that one thread fills with zeros. The log's own syncs are slower meanwhile, so a long fill shows
+/// as a dip in throughput.
+const FILL_BYTES: u64 = 512 << 10;
 /// The log starts the next thread once fewer than this many bytes of zeros lie ahead of its end.
 const MIN_AHEAD: u64 = 2 << 20;
 /// The thread skips this many bytes directly after the log's end, so that the log rarely has to wait for it.

@@ -17,8 +17,6 @@ use crate::log_support::{Model, command, configuration, dir, options};
 
 /// A log that did not wait for a piece of zeros would write its batch within this time.
 const DELAY: Duration = Duration::from_millis(300);
-/// The number of pieces in a fill that is not stopped.
-const WHOLE_FILL: usize = 16;
 
 /// A disk or a file that reports each piece of zeros, and writes it only after [`DELAY`].
 #[derive(Debug)]
@@ -75,6 +73,12 @@ impl DiskFile for LateZeros<Box<dyn DiskFile>> {
 
 #[test]
 fn a_delayed_fill_stops_early_and_overwrites_no_batch() {
+    // A fill ends before its batch arrives if the machine holds the test up.
+    assert!((0..10).any(|_| fills_stop_after_one_piece()));
+}
+
+/// Appends batches that reach into a fill, and checks the log after a crash.
+fn fills_stop_after_one_piece() -> bool {
     let options = LogOptions {
         background_allocation: true,
         ..options(8 << 20)
@@ -97,23 +101,14 @@ fn a_delayed_fill_stops_early_and_overwrites_no_batch() {
     };
     append(100_000);
     // The second round shows that a stopped fill is continued.
-    for _ in 0..2 {
+    let have_stopped = (0..2).all(|_| {
         append(90);
         pieces
             .recv_timeout(Duration::from_secs(60))
             .expect("a small batch starts a fill");
         append(250_000);
-        // This is one piece, unless the machine has held the test up.
-        let written = 1 + pieces.try_iter().count();
-        assert!(
-            written < WHOLE_FILL,
-            "the batch waited for {written} pieces"
-        );
-        if written > WHOLE_FILL / 4 {
-            // So many zeros may lie ahead that no further fill is needed.
-            break;
-        }
-    }
+        pieces.try_iter().count() == 0
+    });
     drop(log);
     // The channel closes once no thread can write any more.
     for () in pieces {}
@@ -121,4 +116,5 @@ fn a_delayed_fill_stops_early_and_overwrites_no_batch() {
     let (log, recovered) = open(disk);
     assert_eq!(recovered.torn, None);
     model.check(&recovered.restored, &log.reader(), options.tail_bytes);
+    have_stopped
 }
