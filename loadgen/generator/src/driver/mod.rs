@@ -15,6 +15,7 @@
 //!
 //! `docs/peers.md` says how to add a system.
 
+mod backoff;
 mod etcd;
 mod file;
 mod installed;

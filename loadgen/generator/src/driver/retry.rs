@@ -1,4 +1,4 @@
-//! Timeouts, retries and backoff for an operation. They are the same for all systems.
+//! Timeouts and retries for an operation. They are the same for all systems.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,6 +8,8 @@ use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::testbed::timer::Timer;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use super::backoff::{Backoff, Failure};
+
 /// The time limit of one operation with all its retries. It is longer than an election and a
 /// server's own deadline together.
 pub const OPERATION_DEADLINE: Duration = Duration::from_secs(10);
@@ -15,12 +17,6 @@ pub const OPERATION_DEADLINE: Duration = Duration::from_secs(10);
 /// more informative than a timeout. It is below the operation's limit, to leave time for another
 /// replica if one hangs.
 pub const ATTEMPT_LIMIT: Duration = Duration::from_secs(6);
-/// The pause before the first retry; it doubles from retry to retry. It is short, and ignores
-/// `Retry-After`, because a run also measures how soon a cluster serves again.
-const FIRST_PAUSE: Duration = Duration::from_millis(2);
-/// The longest pause between retries: long enough that the clients' retries do not load a cluster
-/// without a leader.
-const MAX_PAUSE: Duration = Duration::from_millis(64);
 
 /// Why one attempt failed.
 #[derive(
@@ -167,7 +163,7 @@ pub struct Retry {
     deadline: Instant,
     /// When the next attempt times out.
     attempt_deadline: Instant,
-    pause: Duration,
+    backoff: Backoff,
     /// Whether an earlier attempt may have had an effect.
     may_have_happened: bool,
 }
@@ -180,7 +176,7 @@ impl Retry {
             attempt_limit: limits.attempt,
             deadline: now + limits.operation,
             attempt_deadline: now + limits.operation.min(limits.attempt),
-            pause: FIRST_PAUSE,
+            backoff: Backoff::default(),
             may_have_happened: false,
         }
     }
@@ -204,16 +200,37 @@ impl Retry {
     /// # Errors
     /// The failure of the operation, if another attempt cannot help or there is no time for one.
     pub async fn pause(&mut self, failed: Failed) -> Result<(), Failed> {
+        self.pause_after(failed.trouble.into(), failed).await
+    }
+
+    /// Like [`pause`](Self::pause), for a caller that knows more about the `failure` than its status.
+    pub(super) async fn pause_after(
+        &mut self,
+        failure: Failure,
+        failed: Failed,
+    ) -> Result<(), Failed> {
         self.may_have_happened |= failed.maybe;
-        if !failed.trouble.is_transient() || Instant::now() + self.pause >= self.deadline {
+        let now = Instant::now();
+        let pause = self.backoff.next_pause(failure, now);
+        if !failed.trouble.is_transient() || now + pause >= self.deadline {
             let maybe = self.may_have_happened;
             return Err(Failed { maybe, ..failed });
         }
         // Boxed, so that the timer does not enlarge the future of every operation.
-        Box::pin(sleep(self.pause)).await;
+        Box::pin(sleep(pause)).await;
         self.attempt_deadline = self.deadline.min(Instant::now() + self.attempt_limit);
-        self.pause = (self.pause * 2).min(MAX_PAUSE);
         Ok(())
+    }
+}
+
+impl From<Trouble> for Failure {
+    fn from(trouble: Trouble) -> Self {
+        match trouble {
+            Trouble::Refused | Trouble::Reset => Failure::BrokenConnection,
+            // etcd's driver gives this status to "too many requests".
+            Trouble::Status(507) => Failure::Overload,
+            _ => Failure::Other,
+        }
     }
 }
 

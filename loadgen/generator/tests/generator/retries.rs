@@ -1,7 +1,7 @@
 //! Tests how a client handles missing, failed and wrong responses.
 
 use std::collections::VecDeque;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use telegraft_formats::workload::{Kind, ReadPage, Step, Targets};
 use telegraft_generator::driver::{Limits, Trouble};
@@ -25,6 +25,8 @@ const fn step(kind: Kind, room: u32) -> Step {
 }
 
 const SEND: Step = step(Kind::Send, 0);
+const OVERLOADED: &str =
+    r#"{"type":"urn:telegraft:problem:overloaded","title":"","status":503,"detail":""}"#;
 
 fn sent(seq: u64) -> Reply {
     let body = format!(
@@ -51,6 +53,20 @@ fn short_limits(caller: &mut telegraft_generator::driver::telegraft::call::Calle
         operation: Duration::from_millis(250),
         attempt: Duration::from_millis(100),
     };
+}
+
+#[tokio::test]
+async fn an_overload_after_a_reset_gets_the_exponential_backoff() {
+    let overloaded = || Reply::Response(503, OVERLOADED.to_owned());
+    let replies = [Reply::Reset]
+        .into_iter()
+        .chain((0..6).map(|_| overloaded()));
+    let server = scripted(replies.chain([sent(1)])).await;
+    let mut client = client(&[&server.url], &workload(1), |_| {});
+    let began = Instant::now();
+    assert_eq!(client.perform(&SEND).await, Ending::Ok);
+    let pauses = Duration::from_millis(2 + 4 + 8 + 16 + 32 + 64 + 64);
+    assert!(began.elapsed() >= pauses, "{:?}", began.elapsed());
 }
 
 #[tokio::test]

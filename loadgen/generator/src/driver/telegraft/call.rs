@@ -18,6 +18,7 @@ use telegraft_formats::workload::text::excerpt;
 use super::connections::Connections;
 use super::frame::{Operation, Response};
 use super::routes::{ReplicaIndex, Routes};
+use crate::driver::backoff::Failure;
 use crate::driver::retry::{Retry, network_delay};
 use crate::driver::{Failed, Limits, Tries, Trouble};
 
@@ -224,7 +225,7 @@ impl Caller {
             let FailedTry {
                 failed,
                 names_leader: is_leader_known,
-                ..
+                body,
             } = match self.attempt(request, replica, &retry, tries).await {
                 Ok(body) => return Ok(body),
                 Err(failed_attempt) => failed_attempt,
@@ -238,7 +239,12 @@ impl Caller {
                 self.routes.after_failure(replica, is_leader_known);
                 return Err(failed);
             }
-            retry.pause(failed).await?;
+            let failure = if is_overloaded(&body) {
+                Failure::Overload
+            } else {
+                failed.trouble.into()
+            };
+            retry.pause_after(failure, failed).await?;
             replica = self.routes.after_failure(replica, is_leader_known);
         }
     }

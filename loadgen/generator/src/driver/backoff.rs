@@ -1,0 +1,104 @@
+//! How long an operation pauses before a retry. The policy is the same for all systems.
+//!
+//! The pause doubles from retry to retry, which relieves an overloaded cluster. But a broken
+//! connection may mean a failover, and the measured outage includes the last pause. So from then
+//! on, the pause is only a small fraction of the time that has passed.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// The shortest pause. Pauses ignore `Retry-After`, because a run also measures how soon a cluster
+/// serves again.
+const MIN_PAUSE: Duration = Duration::from_millis(2);
+/// The longest pause: long enough that the clients' retries do not load a cluster without a leader.
+const MAX_PAUSE: Duration = Duration::from_millis(64);
+/// After a broken connection, the pause is the time since then, divided by this number.
+const OUTAGE_DIVISOR: u32 = 32;
+
+/// The kind of a failed attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Failure {
+    /// The connection was refused or reset.
+    BrokenConnection,
+    /// The server rejected the request, and said that it is overloaded.
+    Overload,
+    Other,
+}
+
+/// The pauses of one operation.
+#[derive(Debug)]
+pub(super) struct Backoff {
+    /// The next pause of the exponential backoff.
+    exponential: Duration,
+    /// When the first connection broke.
+    broken_at: Option<Instant>,
+}
+
+impl Default for Backoff {
+    fn default() -> Self {
+        Backoff {
+            exponential: MIN_PAUSE,
+            broken_at: None,
+        }
+    }
+}
+
+impl Backoff {
+    pub(super) fn next_pause(&mut self, failure: Failure, now: Instant) -> Duration {
+        let exponential = self.exponential;
+        self.exponential = (exponential * 2).min(MAX_PAUSE);
+        if failure == Failure::BrokenConnection {
+            self.broken_at.get_or_insert(now);
+        }
+        match self.broken_at {
+            Some(broken_at) if failure != Failure::Overload => {
+                ((now - broken_at) / OUTAGE_DIVISOR).clamp(MIN_PAUSE, MAX_PAUSE)
+            }
+            _ => exponential,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Failure::{BrokenConnection, Other, Overload};
+    use super::*;
+
+    /// Returns the pauses after failures at these times, both in milliseconds.
+    fn pauses_ms(failures: &[(u64, Failure)]) -> Vec<u128> {
+        let start = Instant::now();
+        let mut backoff = Backoff::default();
+        let pause_ms = |&(ms, failure): &(u64, Failure)| {
+            let now = start + Duration::from_millis(ms);
+            backoff.next_pause(failure, now).as_millis()
+        };
+        failures.iter().map(pause_ms).collect()
+    }
+
+    #[test]
+    fn the_pause_doubles_while_connections_work() {
+        for failure in [Overload, Other] {
+            assert_eq!(pauses_ms(&[(0, failure); 7]), [2, 4, 8, 16, 32, 64, 64]);
+        }
+    }
+
+    #[test]
+    fn after_a_broken_connection_the_pause_is_a_fraction_of_the_outage() {
+        let failures = [
+            (100, BrokenConnection),
+            (110, Other),
+            (260, BrokenConnection),
+            (420, Other),
+            (5_000, Other),
+        ];
+        assert_eq!(pauses_ms(&failures), [2, 2, 5, 10, 64]);
+    }
+
+    #[test]
+    fn an_overload_gets_the_exponential_backoff_after_a_broken_connection_too() {
+        let mut failures = vec![(0, BrokenConnection)];
+        failures.extend([(10, Overload); 6]);
+        assert_eq!(pauses_ms(&failures), [2, 4, 8, 16, 32, 64, 64]);
+    }
+}
