@@ -231,9 +231,10 @@ impl Comparison {
                             cause.worst
                         ));
                     }
+                    self.warnings.extend(late_runs_warning(&data, &side_suffix));
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
-                        if shortfall.is_unfinished {
+                        if shortfall.is_unfinished && lacks_precision(&data) {
                             self.gaps.push(shortfall.text.clone());
                         }
                         self.warnings.push(shortfall.text);
@@ -277,6 +278,26 @@ impl Comparison {
         self.problems
             .extend(problems.map(|problem| (side, problem)));
     }
+}
+
+/// Whether the results miss their precision also without the invalid runs that a report includes.
+fn lacks_precision(data: &Data) -> bool {
+    !shortfalls(&data.with_only(|run| run.minor_flaw().is_none())).is_empty()
+}
+
+/// Warns that a comparison leaves out late runs. Their verdict depends on their own p99, so it hits
+/// the fast ones.
+fn late_runs_warning(data: &Data, side_suffix: &str) -> Option<String> {
+    let is_late =
+        |run: &&Run| !run.valid() && run.sole_verdict() == Some(RunVerdict::ScheduleMissed);
+    let late = data.runs.iter().filter(is_late).count();
+    if late == 0 || !data.runs.iter().any(Run::valid) {
+        return None;
+    }
+    Some(format!(
+        "excluded (schedule lag): {}{side_suffix}. The remaining trials may be the slower ones",
+        counted(late, "run")
+    ))
 }
 
 /// Whether a run has another flaw than an overloaded generator or an interruption.

@@ -1,6 +1,7 @@
 //! Groups the trials of each configuration.
 //!
-//! A group's results come from its valid trials. The report lists the others separately.
+//! A group's results come from its included trials (`input/run/inclusion.rs`). The report lists the
+//! invalid ones separately.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -15,7 +16,7 @@ use super::settings::{Aspect, CLOSED, Settings, settings};
 use super::{cpu, id};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{Run, ascending, missed, recorded_percentile, sum};
+use crate::input::run::{MinorFlaw, Run, ascending, missed, recorded_percentile, sum};
 use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
 use crate::lists::{distinct, grouped_by, text_if};
 use crate::stats::{self, Estimate, Responses};
@@ -29,7 +30,7 @@ const MIN_SERVED: f64 = 0.9;
 pub(crate) struct Group<'a> {
     /// All trials, valid or not.
     pub(crate) runs: Vec<&'a Run>,
-    /// The valid trials, from which the group's results are computed.
+    /// The trials from which the group's results are computed.
     pub(crate) valid_runs: Vec<&'a Run>,
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
@@ -68,7 +69,11 @@ impl<'a> Group<'a> {
     /// Creates the group of `runs`, which must not be empty.
     pub(crate) fn new(runs: Vec<&'a Run>) -> Self {
         Group {
-            valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
+            valid_runs: runs
+                .iter()
+                .copied()
+                .filter(|run| run.is_included())
+                .collect(),
             label: String::new(),
             key_label: String::new(),
             macro_label: String::new(),
@@ -96,7 +101,7 @@ impl<'a> Group<'a> {
     /// Returns the trials whose throughput the tables show, or all if there is none.
     fn measured_runs(&self) -> Vec<&'a Run> {
         let mut runs = self.runs.clone();
-        runs.retain(|run| run.is_valid_but_for_errors());
+        runs.retain(|run| run.is_included() || run.is_valid_but_for_errors());
         if runs.is_empty() {
             self.runs.clone()
         } else {
@@ -118,7 +123,9 @@ impl<'a> Group<'a> {
     /// Whether the group is an open loop that fell behind or had too many errors in at least half
     /// of its trials, and not just because of a fault.
     pub(crate) fn is_overloaded(&self) -> bool {
-        if !self.is_open() {
+        // Replicas that are down serve nothing, whatever the load.
+        let may_be_outage = |run: &&Run| run.line().has_unreachable_replica() && !run.is_included();
+        if !self.is_open() || self.runs.iter().all(may_be_outage) {
             return false;
         }
         if self.has_faults() {
@@ -129,6 +136,11 @@ impl<'a> Group<'a> {
             .iter()
             .filter(|run| !run.valid() && run.is_valid_but_for_errors());
         !self.keeps_up() || with_errors.count() * 2 >= self.measured_runs().len()
+    }
+
+    /// Returns the different flaws of the included trials.
+    pub(crate) fn minor_flaws(&self) -> Vec<MinorFlaw> {
+        distinct(self.per_trial(Run::minor_flaw))
     }
 
     /// Returns the index of the first directory that has one of its runs.
@@ -171,7 +183,7 @@ impl<'a> Group<'a> {
         operations
     }
 
-    /// Returns a value of each valid trial that has it, in the trials' order.
+    /// Returns a value of each included trial that has it, in the trials' order.
     pub(crate) fn per_trial<T>(&self, value: impl Fn(&Run) -> Option<T>) -> Vec<T> {
         self.valid_runs
             .iter()
@@ -275,7 +287,7 @@ pub(crate) struct PooledLatencies {
     pub(crate) latencies: Latencies,
     /// The number of operations that were scheduled in these trials and did not succeed.
     pub(crate) missed: u64,
-    /// The number of valid trials whose histograms are missing or bad.
+    /// The number of trials whose histograms are missing or bad.
     pub(crate) left_out: usize,
     /// The rows of the trials, if none has a histogram.
     rows: Vec<RunRow>,

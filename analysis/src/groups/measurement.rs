@@ -9,7 +9,7 @@ use crate::stats::Estimate;
 /// One metric of one operation of a configuration, in [`Metric::unit`].
 #[derive(Clone, Debug)]
 pub(crate) struct Measurement {
-    /// The value over all valid trials. A value of 0 is [`PooledValue::Known`] here.
+    /// The value over all included trials. A value of 0 is [`PooledValue::Known`] here.
     pub(crate) pooled: PooledValue,
     /// Whether the true value is higher. There is then no confidence interval.
     pub(crate) is_lower_bound: bool,
@@ -31,7 +31,7 @@ impl<'a> Group<'a> {
             _ => return None,
         };
         let mut counted = self.runs.clone();
-        counted.retain(|run| run.valid() || is_usable(run));
+        counted.retain(|run| run.is_included() || is_usable(run));
         if counted.len() == self.valid_runs.len() {
             return None;
         }

@@ -5,6 +5,8 @@ use telegraft_formats::results::{
     AuditResult, BadValue, FailureKind, FailureRow, OrOther, Row, RunRow, SCHEMA_VERSION,
 };
 
+use super::shards::split_shard_texts;
+
 /// A part of a row, which can be read even if the row's metrics are damaged.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct AuditRow {
@@ -31,8 +33,11 @@ impl AuditRow {
 
 /// Whether an audit found a consistency violation.
 pub(crate) fn is_violation(audit: &OrOther<AuditResult>) -> bool {
-    let text = audit.as_str();
-    !(audit.is_known() || text.is_empty() || text.starts_with(AuditResult::IMPOSSIBLE))
+    let is_finding = |text: &str| !text.is_empty() && !text.starts_with(AuditResult::IMPOSSIBLE);
+    !audit.is_known()
+        && split_shard_texts(audit.as_str())
+            .into_iter()
+            .any(is_finding)
 }
 
 impl Row for AuditRow {

@@ -137,6 +137,7 @@ impl Data {
             let mut workloads = source.workloads.iter();
             if let Some(workload) = workloads.find(|known| known.name == run.config().workload) {
                 run.load_shape = LoadShape::new(workload, run.config());
+                run.error_limit = Some(workload.error_limit());
             }
             run.forget_unmeasured_hosts();
             run.source = index;

@@ -1,5 +1,6 @@
 //! One run, with all data that was read from its result files.
 
+mod inclusion;
 mod latency;
 mod shards;
 mod steadiness;
@@ -29,6 +30,7 @@ use crate::input::quarters::RunQuarters;
 use crate::input::system::{delay_mechanism, has_system_file, is_default};
 use crate::input::timeline::Timeline;
 
+pub(crate) use inclusion::MinorFlaw;
 pub(crate) use latency::{
     P50, P90, P95, P99, P999, PER_MILLE, ascending, known_us, recorded_percentile,
 };
@@ -50,6 +52,8 @@ pub(crate) struct Run {
     /// The operations to which a counter is related if it covers only some seconds.
     pub(crate) successes: Successes,
     pub(crate) load_shape: LoadShape,
+    /// The share of the operations that the workload allows to fail; none if the workload is unknown.
+    pub(crate) error_limit: Option<f64>,
     /// The per-second values. Only runs that are plotted over time have them.
     pub(crate) timeline: Option<Timeline>,
     /// The first and the last quarter; none if `intervals.csv` has no 100 ms bins for the run.

@@ -128,6 +128,23 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
 }
 
 #[test]
+fn late_trials_are_left_out_with_a_warning() {
+    let late = Fixture {
+        edit_row: |row| {
+            if row.trial == 1 {
+                row.verdict = RunVerdict::ScheduleMissed.into();
+                row.schedule_lag_p99_us = Some(12_000);
+            }
+        },
+        ..steady()
+    };
+    let text = terminal_text(&compared(&[steady()], &[late]));
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let warning = "1 run of B. The remaining trials may be the slower ones";
+    assert!(text.contains(warning), "{text}");
+}
+
+#[test]
 fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
     let dir = tempfile::tempdir().unwrap();
     let slow = Fixture {

@@ -333,3 +333,13 @@ fn duplicate_directories_count_once() {
     assert!(report.terminal.contains(expected), "{}", report.terminal);
     assert!(report.markdown.contains("| 100 |\n"), "{}", report.markdown);
 }
+
+#[test]
+fn a_shard_that_could_not_be_audited_is_no_violation() {
+    let mut shards = four_shards();
+    shards[1].verdict = "invalid:audit";
+    shards[1].audit = "not possible: a replica did not report its status within 30 s";
+    let markdown = report_on(&shards).report.markdown;
+    assert!(markdown.contains("could not be audited"), "{markdown}");
+    assert!(!markdown.contains("Inconsistent"), "{markdown}");
+}

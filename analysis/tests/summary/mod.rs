@@ -1,5 +1,6 @@
 //! The summary shows all findings, and warns only if a result may be wrong.
 
+mod invalid_runs;
 mod warnings;
 
 use std::fs;

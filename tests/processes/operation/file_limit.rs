@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use serde_json::json;
+use telegraft_formats::results::{Measurement, Measures, ResultDir, RunLine};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
@@ -114,37 +115,53 @@ async fn clients_leave_the_log_its_descriptors() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bench_refuses_more_clients_than_the_followers_can_forward_for() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let out = directory.path().join("out");
-    let bench =
-        "bench send-only --replicas 3 --clients 480 --targets round-robin --rtt 300ms --out";
-    let mut command = Command::new("sh");
-    command.args(["-c", "ulimit -n 1024 && exec \"$@\"", "sh", BINARY]);
-    command.args(bench.split(' ')).arg(&out);
-    let output = Running::start(&mut command).ended().await.exits_with(1);
-    for part in ["limit of 1024 open files", "at most 219 clients"] {
-        assert!(output.stderr.contains(part), "{}", output.stderr);
+async fn bench_warns_of_more_clients_than_the_followers_can_forward_for() {
+    let load = "send-only --replicas 3 --clients 480 --targets round-robin --rtt 300ms";
+    let (stderr, measures) = bench_with_1024_files(load).await;
+    for part in [
+        "warning: with a limit of 1024 open files",
+        "at most 219 clients",
+    ] {
+        assert!(stderr.contains(part), "{stderr}");
     }
-    assert!(!out.exists(), "no results");
+    assert_eq!(measures.value(Measurement::LowFileLimit), Some(1024.0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bench_accepts_many_clients_that_seldom_wait_for_a_write() {
+async fn many_clients_that_seldom_wait_for_a_write_get_no_warning() {
     for load in ["read-heavy --reads 99%", "send-only --rate 300"] {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let bench = format!(
-            "bench {load} --replicas 3 --clients 300 --targets round-robin --rtt 10ms \
-             --warmup 100ms --duration 300ms --out out"
-        );
-        let _slot = slot().await;
-        let mut command = Command::new("sh");
-        command.args(["-c", "ulimit -n 1024 && exec \"$@\"", "sh", BINARY]);
-        command.args(bench.split(' ')).current_dir(&directory);
-        let output = Running::start(&mut command).ended().await;
-        let has_run = directory.path().join("out/runs.csv").exists();
-        assert!(has_run, "{load}: {}", output.stderr);
+        let load = format!("{load} --replicas 3 --clients 300 --targets round-robin --rtt 10ms");
+        let (stderr, measures) = bench_with_1024_files(&load).await;
+        assert!(!stderr.contains("open files"), "{load}: {stderr}");
+        assert_eq!(measures.value(Measurement::LowFileLimit), None, "{load}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_estimate_for_forwarding_does_not_cap_an_open_loop() {
+    // By the estimate, the follower can forward for only 219 connections.
+    let load = "send-only --rate 10 --replicas 3 --network world --placement virginia-tokyo-ohio \
+                --leader-site virginia --client-site tokyo --targets any";
+    let (_, measures) = bench_with_1024_files(load).await;
+    let allowed = measures.value(Measurement::ConnectionsAllowed);
+    assert!(allowed > Some(300.0), "{allowed:?} connections");
+}
+
+/// Makes one short run under a limit of 1,024 open files. Returns stderr and the measured columns.
+async fn bench_with_1024_files(load: &str) -> (String, Measures) {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let bench = format!("bench {load} --trials 1 --warmup 100ms --duration 300ms --out out");
+    let _slot = slot().await;
+    let mut command = Command::new("sh");
+    command.args(["-c", "ulimit -n 1024 && exec \"$@\"", "sh", BINARY]);
+    command.args(bench.split(' ')).current_dir(&directory);
+    let stderr = Running::start(&mut command).ended().await.stderr;
+    let results = ResultDir::open(&directory.path().join("out"));
+    let results = results.unwrap_or_else(|error| panic!("{error}: {stderr}"));
+    let mut measures = Measures::default();
+    let read = results.for_each(|_, line: RunLine| measures = line.measures);
+    read.expect("runs.csv exists");
+    (stderr, measures)
 }
 
 #[tokio::test(flavor = "multi_thread")]

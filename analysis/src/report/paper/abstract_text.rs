@@ -63,9 +63,8 @@ pub(super) fn paragraphs(
         .iter()
         .flatten()
         .any(|conclusion| !conclusion.caveats.is_empty());
-    let has_invalid_runs = covered
-        .iter()
-        .any(|group| group.valid_runs.len() < group.runs.len());
+    let mut covered_runs = covered.iter().flat_map(|group| &group.runs);
+    let has_invalid_runs = covered_runs.any(|run| !run.valid());
     let has_version_caveats = versions.is_some_and(|versions| !versions.caveats().is_empty());
     let has_caveats = has_conclusion_caveats
         || has_invalid_runs

@@ -198,6 +198,8 @@ pub(crate) enum Flag {
     InvalidReferenceRuns,
     #[strum(to_string = "invalid runs with errors included")]
     RunsWithErrors,
+    #[strum(to_string = "runs with schedule lag included")]
+    ScheduleLag,
     #[strum(to_string = "overloaded")]
     Overloaded,
     #[strum(to_string = "may be distorted")]
@@ -206,6 +208,8 @@ pub(crate) enum Flag {
     LiftedFault,
     #[strum(to_string = "an audit failed")]
     FailedAudit,
+    #[strum(to_string = "not audited")]
+    NotAudited,
     #[strum(to_string = "the search found no rate")]
     NoRate,
     #[strum(to_string = "the mean omits failed operations")]

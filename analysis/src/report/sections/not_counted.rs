@@ -7,6 +7,7 @@ use super::warnings;
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
+use crate::lists::text_if;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
@@ -14,8 +15,8 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
-These runs do not measure the system reliably. Other tables use only their elections and, where marked, the throughput \
-and error rate of runs with errors.";
+These runs are invalid. Unless the last column says that a run is included, other tables use only its elections and, \
+where marked, the throughput and error rate of a run with errors.";
 
 const COLUMNS: [Column; 6] = [
     Column::text("run", "run"),
@@ -40,13 +41,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             (Some(row), None) => latency(recorded_percentile(row, per_mille.into())),
             (None, None) => Cell::Unknown,
         };
+        let inclusion = text_if(run.is_included(), "Included in the results. ");
         table.row(vec![
             Cell::text(&run.name),
             Cell::text(reason.trim_start_matches(INVALID)).marked(),
             Cell::number(Some(run.ok_per_s())),
             percentile(P50),
             percentile(P99),
-            Cell::text(advice(context, run)),
+            Cell::text(inclusion + &advice(context, run)),
         ]);
     }
     table
@@ -57,6 +59,9 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
     let line = run.line();
     let arrival = line.arrival.known().unwrap_or(CLOSED);
     let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
+    if run.audit_impossible() && line.is_load() {
+        return "Keep all replicas up until the audit is over, or use --no-audit.".to_owned();
+    }
     if run.audit_impossible() {
         return "Repeat the run. For a suite: bench --resume DIR --repeat-unaudited.".to_owned();
     }

@@ -134,7 +134,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             };
             let system = Cell::text(system).marked_if(runs.is_empty());
             table.row(row(&name, replicas, system, measured_cells(group, runs)));
-            let left_out = group.runs.iter().filter(|run| !run.valid());
+            let left_out = group.runs.iter().filter(|run| !run.is_included());
             let notes =
                 left_out.map(|run| format!("{}: {}", run.name, invalid_reason_in_words(run)));
             table.notes.extend(notes.map(Text::warning));

@@ -106,7 +106,7 @@ fn shares_disk(run: &Run) -> bool {
 /// Reports the largest fraction of the CPU time that the generator used.
 fn generator_cpu_share(runs: &[Run]) -> Option<String> {
     let is_local_cluster =
-        |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
+        |run: &&Run| run.is_included() && !is_null_system(run.config()) && is_local(run);
     let shares = runs.iter().filter(is_local_cluster).filter_map(|run| {
         let generator_s = run.generator_cpu_time().amount;
         let cluster_s = run.cpu_time(Replicas::All)?.amount;

@@ -1,7 +1,7 @@
 //! The warnings of a report, which say that a result may be wrong or that an SLO was missed.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{ArrivalModel, LogStorage, RunVerdict};
+use telegraft_formats::results::{ArrivalModel, LogStorage, Measurement, RunVerdict};
 use telegraft_formats::settings::Setting;
 
 use super::results::{delivery, slos};
@@ -12,12 +12,14 @@ use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
 use crate::input::run::{Run, hits_leader};
 use crate::lists::{distinct, listed};
+use crate::number::count;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{
     has_many_invalid, invalid_reason_in_words, is_flawed, was_interrupted,
 };
 use crate::report::wording::context::Context;
+use crate::report::wording::minor_flaws;
 use crate::report::wording::phrases::{self, some_of};
 
 /// Finding the leader delays every fault a little. A longer delay than this gets a warning.
@@ -54,6 +56,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     }
     // An overload explains most other warnings.
     warnings.extend(overloads(context, audience));
+    warnings.extend(low_file_limit(runs, audience));
     warnings.extend(lost_quorum(runs));
     warnings.extend(late_faults(context, audience));
     warnings.extend(unplanned_elections(runs, audience));
@@ -165,6 +168,21 @@ pub(super) fn advice(
     }
 }
 
+/// Warns of retries in runs whose followers may have lacked file descriptors.
+fn low_file_limit(runs: &[Run], audience: Audience) -> Option<String> {
+    let with_retries = runs.iter().filter(|run| run.total(|row| row.retries) > 0);
+    let limits: Vec<f64> = with_retries
+        .filter_map(|run| run.line().measures.value(Measurement::LowFileLimit))
+        .collect();
+    let lowest = limits.iter().copied().reduce(f64::min)?;
+    Some(format!(
+        "In {}, clients had to retry, and the limit of {} open files may have been too low for the followers to forward all writes.{}",
+        some_of(limits.len(), runs.len(), "run"),
+        count(lowest as u64),
+        audience.advice("Raise the hard limit (ulimit -Hn), and measure again.")
+    ))
+}
+
 fn interruptions(runs: &[Run]) -> Option<String> {
     let count = runs.iter().filter(|run| was_interrupted(run)).count();
     let predicate = match count {
@@ -215,6 +233,8 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
         let missed = some_of(missed, context.groups.len(), "configuration");
         warnings.push(phrases::capitalized(&missed) + " missed an SLO.");
     }
+    let runs: Vec<&Run> = context.data.runs.iter().collect();
+    warnings.extend(minor_flaws::warnings(&runs, audience));
     warnings.extend(disturbed::warnings(context, audience));
     warnings
 }

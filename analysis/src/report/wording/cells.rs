@@ -26,9 +26,9 @@ pub(crate) fn was_interrupted(run: &Run) -> bool {
     run.line().verdict == RunVerdict::Interrupted && run.is_complete() && run.audit_ok_or_skipped()
 }
 
-/// Whether a run is invalid for another reason than an interruption.
+/// Whether the results leave a run out, for another reason than an interruption.
 pub(crate) fn is_flawed(run: &Run) -> bool {
-    !run.valid() && !was_interrupted(run)
+    !run.is_included() && !was_interrupted(run)
 }
 
 /// Whether many of a group's trials are flawed.
@@ -37,11 +37,16 @@ pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
     has_many_excluded(invalid.count(), group.runs.len())
 }
 
-/// Returns a group's system, with a mark if many of its trials are invalid.
+/// Whether a group's results leave out many trials, or include an invalid one.
+pub(crate) fn needs_mark(group: &Group<'_>) -> bool {
+    has_many_invalid(group) || !group.minor_flaws().is_empty()
+}
+
+/// Returns a group's system, with a mark if it [needs one](needs_mark).
 pub(crate) fn system(group: &Group<'_>) -> Cell {
     let replicas = group.config().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
-    cell.marked_if(has_many_invalid(group))
+    cell.marked_if(needs_mark(group))
 }
 
 /// Returns the cells that say what a row is about: workload, operation and system.
@@ -80,7 +85,7 @@ pub(crate) fn invalid_reason_in_words(run: &Run) -> String {
     words.to_owned()
 }
 
-/// Returns a cell with the number of valid trials, out of all trials.
+/// Returns a cell with the number of included trials, out of all trials.
 pub(crate) fn trials(group: &Group<'_>) -> Cell {
     trials_of(group.valid_runs.len(), group)
 }

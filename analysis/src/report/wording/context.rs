@@ -3,8 +3,10 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
+use super::audience::Audience;
 use super::cells::{invalid_reason_in_words, is_flawed};
 use super::conditions::Conditions;
+use super::minor_flaws;
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
 use super::{caveats, trials};
@@ -262,7 +264,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of
-    /// the groups' valid runs, or of all their runs if none is valid. A note names their invalid
+    /// the groups' included runs, or of all their runs if there is none. A note names their invalid
     /// runs.
     pub(crate) fn table(
         &self,
@@ -272,7 +274,7 @@ impl<'a> Context<'a> {
         columns: &[Column],
     ) -> Table {
         let all_runs = || groups.iter().flat_map(|group| group.runs.iter().copied());
-        let mut runs: Vec<&Run> = all_runs().filter(|run| run.valid()).collect();
+        let mut runs: Vec<&Run> = all_runs().filter(|run| run.is_included()).collect();
         if runs.is_empty() {
             runs = all_runs().collect();
         }
@@ -382,13 +384,20 @@ pub(crate) fn keep_first_directory<T>(
     items
 }
 
-/// Returns a note on the groups' invalid runs, with the reasons. It explains the marks in a table.
+/// Returns the notes on the groups' invalid runs, with the reasons. They explain the marks in a table.
 pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
-    let runs = groups.iter().flat_map(|group| &group.runs);
-    let invalid = runs.filter(|run| is_flawed(run));
+    let groups = distinct(groups.iter().copied());
+    let runs: Vec<&Run> = groups.iter().flat_map(|group| group.runs.clone()).collect();
+    let mut notes = minor_flaws::warnings(&runs, Audience::Examiner);
+    notes.extend(excluded_runs_note(&runs));
+    notes.into_iter().map(Text::warning).collect()
+}
+
+fn excluded_runs_note(runs: &[&Run]) -> Option<String> {
+    let invalid = runs.iter().filter(|run| is_flawed(run));
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
     if invalid.is_empty() {
-        return Vec::new();
+        return None;
     }
     let mut parts = Vec::new();
     if invalid.len() <= MAX_NAMED_RUNS {
@@ -401,6 +410,5 @@ pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
             parts.push(format!("{} ({reason})", pluralize(runs, "run")));
         }
     }
-    let note = format!("Excluded as invalid: {}.", parts.join(", "));
-    vec![Text::warning(note)]
+    Some(format!("Excluded as invalid: {}.", parts.join(", ")))
 }

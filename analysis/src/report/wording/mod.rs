@@ -7,6 +7,7 @@
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
+//! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
 //! | `effects.rs` | the table of a sweep's effects |
 //! | `election_timeouts.rs` | the note beside compared outages |
 //! | `colours.rs` | colours of plots |
@@ -23,6 +24,7 @@ pub(crate) mod effects;
 pub(crate) mod election_timeouts;
 pub(crate) mod english;
 pub(crate) mod hosts;
+pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
 pub(crate) mod site;
 pub(crate) mod trials;

@@ -92,7 +92,9 @@ enum Bottleneck {
 pub fn overload(line: &RunLine) -> Option<Cause> {
     let is_overloaded =
         line.measures.value(Measurement::Overloaded)? > 0.0 && line.scheduled() > 0.0;
-    if !is_overloaded {
+    // Operations also fail if replicas are down, whatever the load.
+    let may_be_outage = line.has_unreachable_replica() && (line.ok as f64) < line.scheduled();
+    if !is_overloaded || may_be_outage {
         return None;
     }
     let used = line.measures.value(Measurement::ConnectionsUsed);
@@ -176,7 +178,7 @@ pub fn processors_used(row: &RunRow) -> Option<f64> {
 /// Returns the cause of long waits for a connection, if the run had such waits.
 fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     let wait_us = line.queue_p99_us.filter(|us| *us >= LONG_WAIT_US)?;
-    if is_load_unjudged(line) {
+    if is_load_unjudged(line) || line.has_unreachable_replica() {
         return None;
     }
     if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {

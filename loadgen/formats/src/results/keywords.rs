@@ -421,6 +421,10 @@ impl RunVerdict {
 impl AuditResult {
     /// The prefix of the column `audit` if no audit could be made. The reason follows it.
     pub const IMPOSSIBLE: &str = "not possible: ";
+
+    /// How that reason begins if a replica was unreachable.
+    #[doc(hidden)]
+    pub const UNREACHABLE: &str = "a replica did not report its status";
 }
 
 impl SloResult {

@@ -9,6 +9,7 @@ use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
 use telegraft_cluster::http::Consistency;
 
 use super::UnknownName;
+use crate::suite::DEFAULT_MAX_ERRORS;
 use crate::workload::Kind;
 use crate::workload::bounds::NEEDED_CONNECTIONS;
 use crate::workload::trace::Selection;
@@ -113,6 +114,18 @@ impl Workload {
 
 #[doc(hidden)]
 impl Workload {
+    /// Returns the largest share of the operations that may fail in a valid run.
+    pub fn error_limit(&self) -> f64 {
+        // With faults or overload, operations are expected to fail.
+        let expects_errors = !self.faults.is_empty() || self.overload;
+        let default = if expects_errors {
+            1.0
+        } else {
+            DEFAULT_MAX_ERRORS
+        };
+        self.max_errors.unwrap_or(default)
+    }
+
     /// Returns the number of connections, unless the run takes as many as it needs.
     pub fn fixed_connections(&self) -> Option<usize> {
         match self.arrival {

@@ -92,6 +92,16 @@ enum AuditError {
         /// What each replica has applied, or why its status request failed.
         replicas: String,
     },
+    /// Some replica does not respond. Reports recognize this reason by its beginning.
+    #[error("{} within {} s: {replicas}", AuditResult::UNREACHABLE, limit.as_secs())]
+    Unreachable {
+        /// The last index of the log.
+        index: u64,
+        /// How long the audit waited.
+        limit: Duration,
+        /// What each replica has applied, or why its status request failed.
+        replicas: String,
+    },
     /// A finding may be due to a late entry, and the replicas cannot be read again.
     #[error(
         "the log grew during the audit, and the replicas did not catch up, so this is unconfirmed: {0}"
@@ -142,7 +152,10 @@ async fn try_audit(
         // ⚠ Only evidence of such an entry discards the findings.
         caught_up = match wait_for_catch_up(index).await {
             Ok(later) if later.index > index => later,
-            Err(AuditError::Behind { index: later, .. }) if later > index => {
+            Err(
+                AuditError::Behind { index: later, .. }
+                | AuditError::Unreachable { index: later, .. },
+            ) if later > index => {
                 return Err(AuditError::Unconfirmed(
                     Verdict::Violated(round.findings).text(),
                 ));
@@ -314,7 +327,8 @@ async fn wait_for_catch_up(
             .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let is_caught_up = responses.iter().all(Result::is_ok)
+        let all_responded = responses.iter().all(Result::is_ok);
+        let is_caught_up = all_responded
             && !readable.is_empty()
             && readable.iter().all(|applied| applied.index == index);
         // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
@@ -327,10 +341,19 @@ async fn wait_for_catch_up(
         }
         previously_caught_up_at = if is_caught_up { Some(index) } else { None };
         if Instant::now() >= deadline {
-            return Err(AuditError::Behind {
-                index,
-                limit,
-                replicas: describe_progress(urls, &responses),
+            let replicas = describe_progress(urls, &responses);
+            return Err(if all_responded {
+                AuditError::Behind {
+                    index,
+                    limit,
+                    replicas,
+                }
+            } else {
+                AuditError::Unreachable {
+                    index,
+                    limit,
+                    replicas,
+                }
             });
         }
         if !is_caught_up {

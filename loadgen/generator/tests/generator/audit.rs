@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use telegraft_formats::results::RunRow;
 use telegraft_formats::systems::{Promise, System, SystemFile};
 use telegraft_formats::workload::Share;
 use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
@@ -255,6 +256,19 @@ async fn a_missing_digest_does_not_hide_a_lost_write() {
     })
     .await;
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+}
+
+#[tokio::test]
+async fn an_unreachable_replica_is_named_as_the_reason() {
+    let server = ScriptedServer::start(|_| Reply::Reset).await;
+    let urls = [server.url.clone()];
+    let driver = driver::of(System::Telegraft);
+    let verdict = audit(driver, expected(), &urls, 1, std::time::Duration::ZERO).await;
+    let row = RunRow {
+        audit: verdict.result(),
+        ..RunRow::default()
+    };
+    assert!(row.has_unreachable_replica(), "{verdict:?}");
 }
 
 /// Two replicas of a user's own system.

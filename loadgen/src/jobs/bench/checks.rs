@@ -68,6 +68,7 @@ pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobErr
     let workloads = runs.iter().map(|run| &run.settings.workload);
     recordings::check_record(job.record.as_deref(), workloads)?;
     check_hosts(job, runs)?;
+    let mut warnings = BTreeSet::new();
     for PlannedRun { id, settings, .. } in runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
@@ -76,11 +77,14 @@ pub(super) fn validate_runs(job: &Job, runs: &[PlannedRun]) -> Result<(), JobErr
             descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
         file_limit_check.map_err(JobError::in_run(id))?;
         if job.hosts.is_none() {
-            forwarding::check(settings).map_err(JobError::in_run(id))?;
+            warnings.extend(forwarding::warning(settings));
         }
     }
     if job.record.is_some() && runs.len() != 1 {
         return Err(JobError::Record { runs: runs.len() });
+    }
+    for warning in warnings {
+        say!("warning: {warning}");
     }
     Ok(())
 }

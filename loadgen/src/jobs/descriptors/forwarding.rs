@@ -1,7 +1,7 @@
-//! Checks that the replicas have the file descriptors to forward a load's writes.
+//! Estimates whether the replicas have the file descriptors to forward a load's writes.
 //!
 //! A follower that lacks them refuses writes, and its clients move to other replicas. The run would
-//! then measure another load than it names.
+//! then measure another load than it names. The estimate assumes the worst case, so it only warns.
 
 use telegraft_cluster::descriptors::{self, Budget};
 use telegraft_cluster::http::MAX_SOCKET_FORWARDS;
@@ -15,31 +15,43 @@ use super::writes_in_flight::WritesInFlight;
 /// The connections to a replica for scrapes and status requests.
 const MONITOR_CONNECTIONS: usize = 4;
 
-/// Refuses a fixed number of clients whose writes the replicas on this machine cannot all forward.
-///
-/// # Errors
-/// The limit of open files, and what to change.
-pub(in crate::jobs) fn check(settings: &RunSettings) -> Result<(), String> {
-    let Some(clients) = settings.workload.fixed_connections() else {
-        return Ok(());
-    };
-    let limit = descriptors::raise();
-    let advice = match max_clients(settings, clients) {
-        fitting if fitting == clients => return Ok(()),
-        0 => String::new(),
-        fitting => format!(", or use at most {fitting} clients (--clients)"),
-    };
-    Err(format!(
-        "with a limit of {limit} open files, the followers cannot forward the writes of {clients} clients at once. Raise the hard limit (ulimit -Hn){advice}"
-    ))
+/// A limit of open files that may be too low for the writes of a load's clients.
+pub(in crate::jobs) struct Shortage {
+    pub(in crate::jobs) file_limit: u64,
+    /// The most clients that fit by the estimate.
+    max_clients: usize,
 }
 
-/// Returns for how many of the `wanted` clients the replicas on this machine can forward writes.
-pub(in crate::jobs) fn max_clients(settings: &RunSettings, wanted: usize) -> usize {
-    match Load::of(settings) {
-        Some(load) => load.max_clients(descriptors::raise(), wanted),
-        None => wanted,
+impl Shortage {
+    /// Returns none if the replicas on this machine can forward the writes of all `clients`.
+    pub(in crate::jobs) fn of(settings: &RunSettings, clients: usize) -> Option<Shortage> {
+        let file_limit = descriptors::raise();
+        let max_clients = Load::of(settings)?.max_clients(file_limit, clients);
+        if max_clients == clients {
+            return None;
+        }
+        Some(Shortage {
+            file_limit,
+            max_clients,
+        })
     }
+}
+
+/// Returns a warning if the limit of open files may be too low for a fixed number of clients.
+pub(in crate::jobs) fn warning(settings: &RunSettings) -> Option<String> {
+    let clients = settings.workload.fixed_connections()?;
+    let Shortage {
+        file_limit,
+        max_clients,
+    } = Shortage::of(settings, clients)?;
+    let advice = match max_clients {
+        0 => String::new(),
+        _ => format!(", or use at most {max_clients} clients (--clients)"),
+    };
+    Some(format!(
+        "with a limit of {file_limit} open files, the followers may be unable to forward the writes of {clients} clients at once. \
+         If the run has retries, raise the hard limit (ulimit -Hn){advice}"
+    ))
 }
 
 pub(in crate::jobs) fn may_write(workload: &Workload) -> bool {

@@ -336,9 +336,11 @@ impl SearchConfiguration {
         };
         suite.replicas = vec![replicas.max(1)];
         let probe = PlannedRun::single(&suite.name, &suite, job.system, replicas);
-        if cluster.is_none() && job.hosts.is_none() {
-            descriptors::forwarding::check(&probe.settings)
-                .map_err(JobError::in_run(&suite.name))?;
+        if cluster.is_none()
+            && job.hosts.is_none()
+            && let Some(warning) = descriptors::forwarding::warning(&probe.settings)
+        {
+            say!("warning: {warning}");
         }
         let links = PeerLinks::proxied_if(probe.needs_proxies(), Links::Direct);
         let checking =

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 pub(crate) use target::{pilot_on_target, run_on_target};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::say;
-use telegraft_formats::results::BuildInfo;
+use telegraft_formats::results::{BuildInfo, RunRow};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{JobOptions, Overrides, Suite};
 use telegraft_formats::systems::{Promise, System};
@@ -104,7 +104,7 @@ pub struct Outcome {
 /// When the workload or an override is wrong.
 pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suite::SuiteError> {
     let mut suite = suite::load_alone(name, overrides)?;
-    suite.name = format!("load-{}", suite.name);
+    suite.name = format!("{}{}", RunRow::LOAD_PREFIX, suite.name);
     suite.description.clear();
     for note in suite.fill_rooms() {
         say!("{note}");
@@ -268,6 +268,10 @@ async fn load(
     let mut slo_outcome = SloOutcome::Passed;
     if let Some(result) = result.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(result.notes);
+        if result.line.has_unreachable_replica() {
+            let note = "If you stop replicas on purpose, skip the audit with --no-audit.";
+            outcome.notes.push(note.to_owned());
+        }
         if run.count().is_some() {
             let note = unmeasured_note(
                 pilot_messages,

@@ -21,8 +21,8 @@ use telegraft_generator::engine::world::World;
 use tokio::time::{Instant, sleep_until};
 
 use super::generators::Clock;
-use super::{Run, RunError, START_DELAY};
-use crate::jobs::descriptors;
+use super::{Measured, Run, RunError, START_DELAY};
+use crate::jobs::descriptors::{self, forwarding};
 
 /// How long the first connections may take to open. They are not opened earlier either, because a
 /// server may close idle ones.
@@ -127,10 +127,6 @@ impl Run {
                     !round_trip.is_zero(),
                 ));
             }
-            if self.cluster.is_fresh() && self.cluster.hosts().is_empty() {
-                max_connections =
-                    descriptors::forwarding::max_clients(self.settings(), max_connections);
-            }
             let client_numbers =
                 (workload.connections()..).filter(|number| shard.has(*number as u64));
             let client_numbers = client_numbers
@@ -163,6 +159,17 @@ impl Run {
             operation_limit: None,
             clocks: Vec::new(),
         })
+    }
+
+    /// Returns the limit of open files, if it may be too low for the followers on this machine to
+    /// forward the writes of the run's connections.
+    pub(super) fn low_file_limit(&self, measured: &Measured) -> Option<u64> {
+        if !self.cluster.is_fresh() || !self.cluster.hosts().is_empty() {
+            return None;
+        }
+        let peak = measured.totals.timing.most_open;
+        let connections = self.workload().fixed_connections().unwrap_or(peak);
+        Some(forwarding::Shortage::of(self.settings(), connections)?.file_limit)
     }
 
     /// Whether the run's clients share connections, so that they do not need an open file each.

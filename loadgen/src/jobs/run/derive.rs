@@ -263,6 +263,10 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         (Measurement::Leader, facts.leader.map(|id| id as f64)),
         (Measurement::CpusExceeded, facts.cpus_exceeded),
         (
+            Measurement::LowFileLimit,
+            facts.low_file_limit.map(|limit| limit as f64),
+        ),
+        (
             Measurement::PreheatS,
             shared_cluster.map(|shared_cluster| shared_cluster.preheat.as_secs_f64()),
         ),

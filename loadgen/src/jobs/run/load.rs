@@ -110,6 +110,7 @@ impl Run {
         loaded.facts.injected = injected;
         loaded.facts.flushes_per_write = prepared.flushes_per_write;
         loaded.facts.flushes = flushes;
+        loaded.facts.low_file_limit = self.low_file_limit(&loaded.measured);
         Ok(loaded)
     }
 

@@ -177,6 +177,8 @@ pub struct ClusterFacts {
     pub(super) status: Option<StatusTime>,
     /// The fraction by which a replica exceeded its CPU limit; none without a limit.
     pub(super) cpus_exceeded: Option<f64>,
+    /// The limit of open files, if it may have been too low for forwarding.
+    pub(super) low_file_limit: Option<u64>,
     /// The leader at the start of the run. It is recorded only for a user's program on hosts.
     pub(crate) leader: Option<u64>,
     /// The elections after the load.

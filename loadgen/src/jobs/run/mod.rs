@@ -186,12 +186,7 @@ impl Run {
         let mut derived = derive::derive(self, &audited, self.stop.is_stopped());
         write::write(self, &audited, &derived)?;
         let line = derived.lines.pop().expect("the last is for all operations");
-        let note = summary::invalid_note(
-            self.workload(),
-            &audited.measured,
-            &derived.judgement,
-            &line,
-        );
+        let note = summary::invalid_note(self, &audited.measured, &derived.judgement, &line);
         Ok(RunResult {
             audited,
             judgement: derived.judgement,

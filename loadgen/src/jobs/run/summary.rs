@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::cause::{Cause, why_invalid};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
-use telegraft_formats::workload::Workload;
+use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
 
 use super::outage::Outage;
@@ -75,15 +75,20 @@ fn flaw_to_report(judgement: &Judgement) -> Option<Flaw> {
 }
 
 /// For an invalid run, returns the reason, its numbers, and what to change. The report
-/// does not show these numbers.
+/// does not show these numbers. It does show those of a run with a short schedule lag, and has one
+/// warning for all such runs.
 pub(super) fn invalid_note(
-    workload: &Workload,
+    run: &Run,
     measured: &Measured,
     judgement: &Judgement,
     line: &RunLine,
 ) -> Option<String> {
     let flaw = flaw_to_report(judgement)?;
+    let has_one_generator =
+        measured.totals.generators.len() == 1 && run.options.share == Share::WHOLE;
+    let workload = run.workload();
     let (problem, metrics_sentence) = match flaw {
+        Flaw::ScheduleMissed if has_one_generator && line.has_short_schedule_lag() => return None,
         Flaw::NothingDue => ("measured nothing", String::new()),
         _ => (
             "is invalid",

@@ -16,9 +16,6 @@ use telegraft_generator::engine::steady::{self, Unsteady};
 
 use super::{Audited, ClusterFacts, Measured, Run};
 
-/// The largest share of operations that may fail, if the workload sets no other. With more
-/// failures, the run does not measure its workload.
-const MAX_ERRORS: f64 = 0.01;
 /// The largest 99th percentile of how late operations start, in microseconds. Response times
 /// include this delay, which the generator causes.
 const MAX_LAG_US: u64 = 5_000;
@@ -394,13 +391,7 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
     if all.ok == 0 {
         return Some("nothing succeeded".to_owned());
     }
-    // With faults or overload, operations are expected to fail.
-    let default = if workload.faults.is_empty() && !workload.overload {
-        MAX_ERRORS
-    } else {
-        1.0
-    };
-    let limit = workload.max_errors.unwrap_or(default);
+    let limit = workload.error_limit();
     let share = all.missed() as f64 / all.due() as f64;
     if share > limit {
         Some(format!(

@@ -33,11 +33,11 @@ impl Results<'_> {
         entries.retain(|entry| entry.search.is_none() == has_runs);
         let groups = distinct(entries.iter().map(|entry| &*entry.group));
         let runs = groups.iter().flat_map(|group| group.runs.iter().copied());
-        let (valid, invalid): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.valid());
+        let (included, excluded): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.is_included());
 
         let mut notes = Vec::new();
         let trials_caption = if has_runs {
-            notes.extend(invalid_note(&invalid));
+            notes.extend(invalid_note(&excluded));
             trials::in_caption(&groups)
         } else {
             let slos = entries
@@ -65,7 +65,11 @@ impl Results<'_> {
             notes.push(review.verdict.clone());
         }
 
-        let described_runs = if valid.is_empty() { &invalid } else { &valid };
+        let described_runs = if included.is_empty() {
+            &excluded
+        } else {
+            &included
+        };
         let faults = set_up::implied_faults(&groups);
         Annotations {
             caption: Text::default(),

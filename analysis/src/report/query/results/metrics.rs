@@ -10,9 +10,11 @@ use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
 use crate::input::data::Source;
 use crate::input::op::{ALL, Op, SEND};
+use crate::input::run::MinorFlaw;
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
+use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::was_interrupted;
 use crate::stats::Estimate;
 
@@ -123,12 +125,14 @@ impl<'a> Entry<'a> {
         }
     }
 
-    fn failed_audit(&self) -> Option<Flag> {
-        let has_failed = self.group.runs.iter().any(|run| !run.audit_ok_or_skipped());
-        if !has_failed {
-            return None;
+    fn audit_flag(&self) -> Option<Flag> {
+        if Audit::from_group(&self.group) == Audit::Failed {
+            Some(Flag::FailedAudit)
+        } else if self.group.runs.iter().any(|run| run.audit_impossible()) {
+            Some(Flag::NotAudited)
+        } else {
+            None
         }
-        Some(Flag::FailedAudit)
     }
 
     fn read_search(&self, search: &Capacity<'_>) -> Reading {
@@ -140,7 +144,7 @@ impl<'a> Entry<'a> {
             }),
             flags: present([
                 search.rate_per_s().is_none().then_some(Flag::NoRate),
-                self.failed_audit(),
+                self.audit_flag(),
                 search.cap().map(|_| Flag::LowerBound),
                 search.is_unstable().then_some(Flag::Unstable),
             ]),
@@ -179,18 +183,21 @@ impl<'a> Entry<'a> {
         let finished = group.runs.iter().filter(|run| !was_interrupted(run));
         let lacks_runs = group.valid_runs.len() < finished.count().max(1);
         let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
+        let has_schedule_lag =
+            depends_on_load && group.minor_flaws().contains(&MinorFlaw::ScheduleLag);
         Some(Reading {
             estimate: measured.pooled.known(),
             flags: present([
                 (measured.pooled == PooledValue::BeyondTimeout).then_some(Flag::BeyondTimeout),
                 measured.is_lower_bound.then_some(Flag::LowerBound),
                 measured.has_few_samples.then_some(Flag::FewSamples),
-                self.failed_audit(),
+                self.audit_flag(),
                 is_lifted.then_some(Flag::LiftedFault),
                 omits_failures.then_some(Flag::FailedOperations),
                 lacks_histograms.then_some(Flag::MissingHistograms),
                 lacks_runs.then_some(Flag::InvalidRuns),
                 has_errors.then_some(Flag::RunsWithErrors),
+                has_schedule_lag.then_some(Flag::ScheduleLag),
                 (depends_on_load && group.is_overloaded()).then_some(Flag::Overloaded),
             ]),
         })

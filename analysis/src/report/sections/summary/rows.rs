@@ -298,9 +298,15 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
 }
 
 /// Marks a row that was overloaded or disturbed, or whose results come from only a part of its
-/// trials.
+/// trials, or from invalid ones.
 fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
-    let valid = format!("{}/{} valid", group.valid_runs.len(), group.runs.len());
+    let flaws = group.minor_flaws();
+    let word = if flaws.is_empty() {
+        "valid"
+    } else {
+        "included"
+    };
+    let included = format!("{}/{} {word}", group.valid_runs.len(), group.runs.len());
     let is_partial = cells::has_many_invalid(group) && group.runs.len() > 1;
     let parts = [
         text_if(group.is_overloaded(), "overloaded"),
@@ -308,7 +314,8 @@ fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
             any_lifted_during_outage(group),
             "fault lifted by the run's end",
         ),
-        text_if(is_partial, valid),
+        text_if(is_partial, included),
+        join_non_empty(flaws.iter().map(ToString::to_string), ", "),
         text_if(is_distorted && !group.valid_runs.is_empty(), DISTORTED),
     ];
     let text = join_non_empty(parts, ", ");

@@ -51,6 +51,7 @@ pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Measured(Measurement::TraceRooms),
     Column::Measured(Measurement::AcknowledgedBytes),
     Column::Measured(Measurement::Steadiness),
+    Column::Measured(Measurement::LowFileLimit),
 ];
 
 impl Column {

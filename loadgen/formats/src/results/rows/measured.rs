@@ -56,6 +56,9 @@ pub enum Measurement {
     AcknowledgedBytes,
     /// The code of a [`Steadiness`](super::Steadiness).
     Steadiness,
+    /// The limit of open files, if it may be too low for the followers to forward the writes of all
+    /// the run's connections.
+    LowFileLimit,
 }
 
 /// Combines the values of two generators that shared a load.
@@ -87,6 +90,7 @@ impl Measurement {
             Measurement::TraceRooms => ("trace_rooms", HIGHEST),
             Measurement::AcknowledgedBytes => ("acknowledged_bytes", SUM),
             Measurement::Steadiness => ("steadiness", HIGHEST),
+            Measurement::LowFileLimit => ("low_file_limit", HIGHEST),
         }
     }
 

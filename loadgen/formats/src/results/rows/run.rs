@@ -225,6 +225,26 @@ impl RunRow {
         counts.map(|count| count as f64).iter().sum()
     }
 
+    /// Whether the audit could not reach a replica. In a merged run, one shard's audit suffices.
+    pub fn has_unreachable_replica(&self) -> bool {
+        self.audit.as_str().contains(AuditResult::UNREACHABLE)
+    }
+
+    /// Whether the schedule lag is short enough for reports to include the run. Response times
+    /// include the lag, and a virtual machine under load often pauses for 10 ms.
+    pub fn has_short_schedule_lag(&self) -> bool {
+        const MAX_LAG_US: u64 = 100_000;
+        self.schedule_lag_p99_us.is_some_and(|us| us <= MAX_LAG_US)
+    }
+
+    /// Whether `telegraft load` wrote this row. `bench` always knows its cluster's durability.
+    pub fn is_load(&self) -> bool {
+        self.suite.starts_with(RunRow::LOAD_PREFIX) && self.durability == LogStorage::Unknown
+    }
+
+    /// The prefix of the column `suite` in runs of `telegraft load`.
+    pub const LOAD_PREFIX: &str = "load-";
+
     /// Whether all the system's reads are local, whatever consistency a suite asks for.
     pub fn has_only_local_reads(&self) -> bool {
         self.promises().has(Promise::Stores) && !self.promises().has(Promise::FreshReads)

@@ -1,0 +1,33 @@
+//! The sentences on invalid runs that the results include.
+
+use super::audience::Audience;
+use super::cells::ms;
+use super::phrases::some_of;
+use crate::input::run::{MinorFlaw, Run};
+use crate::number::sig3;
+
+/// Returns a warning for each kind of flaw among `runs`.
+pub(crate) fn warnings(runs: &[&Run], audience: Audience) -> Vec<String> {
+    let with = |flaw| {
+        runs.iter()
+            .filter(move |run| run.minor_flaw() == Some(flaw))
+    };
+    let count = |flaw| some_of(with(flaw).count(), runs.len(), "run");
+    let mut warnings = Vec::new();
+    let lags_us = with(MinorFlaw::ScheduleLag).filter_map(|run| run.line().schedule_lag_p99_us);
+    if let Some(longest_us) = lags_us.max() {
+        warnings.push(format!(
+            "In {}, the load generator's schedule lag reached {} ms at p99. The results include such runs, and their latency includes the lag.",
+            count(MinorFlaw::ScheduleLag),
+            sig3(ms(longest_us))
+        ));
+    }
+    if with(MinorFlaw::NotAudited).next().is_some() {
+        warnings.push(format!(
+            "In {}, the audit could not reach a replica. The results include such runs, which are not audited.{}",
+            count(MinorFlaw::NotAudited),
+            audience.advice("To stop replicas during a load, use --no-audit.")
+        ));
+    }
+    warnings
+}
