@@ -234,7 +234,7 @@ impl Comparison {
                     self.warnings.extend(late_runs_warning(&data, &side_suffix));
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
-                        if shortfall.is_unfinished && lacks_precision(&data) {
+                        if shortfall.is_unfinished {
                             self.gaps.push(shortfall.text.clone());
                         }
                         self.warnings.push(shortfall.text);
@@ -278,11 +278,6 @@ impl Comparison {
         self.problems
             .extend(problems.map(|problem| (side, problem)));
     }
-}
-
-/// Whether the results miss their precision also without the invalid runs that a report includes.
-fn lacks_precision(data: &Data) -> bool {
-    !shortfalls(&data.with_only(|run| run.minor_flaw().is_none())).is_empty()
 }
 
 /// Warns that a comparison leaves out late runs. Their verdict depends on their own p99, so it hits

@@ -84,6 +84,12 @@ impl<'a> Group<'a> {
         }
     }
 
+    /// Leaves the invalid runs out of the group's results.
+    pub(crate) fn keep_only_valid_runs(&mut self) {
+        self.valid_runs.retain(|run| run.valid());
+        self.cache = Cache::default();
+    }
+
     /// Returns the configuration: one of the rows, of which only the settings may be read.
     pub(crate) fn config(&self) -> &'a RunLine {
         self.runs[0].config()
@@ -123,9 +129,8 @@ impl<'a> Group<'a> {
     /// Whether the group is an open loop that fell behind or had too many errors in at least half
     /// of its trials, and not just because of a fault.
     pub(crate) fn is_overloaded(&self) -> bool {
-        // Replicas that are down serve nothing, whatever the load.
-        let may_be_outage = |run: &&Run| run.line().has_unreachable_replica() && !run.is_included();
-        if !self.is_open() || self.runs.iter().all(may_be_outage) {
+        let was_down = |run: &&Run| run.line().has_unreachable_majority();
+        if !self.is_open() || self.runs.iter().all(was_down) {
             return false;
         }
         if self.has_faults() {

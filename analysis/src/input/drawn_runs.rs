@@ -42,16 +42,16 @@ fn first_trials(runs: &[&Run]) -> Vec<Vec<usize>> {
         chosen.push(
             shards
                 .iter()
-                .map(|trials| first_valid_or_first(runs, trials))
+                .map(|trials| first_included_or_first(runs, trials))
                 .collect(),
         );
     }
     chosen
 }
 
-fn first_valid_or_first(runs: &[&Run], trials: &[usize]) -> usize {
-    let valid = trials.iter().find(|index| runs[**index].valid());
-    *valid.unwrap_or(&trials[0])
+fn first_included_or_first(runs: &[&Run], trials: &[usize]) -> usize {
+    let included = trials.iter().find(|index| runs[**index].is_included());
+    *included.unwrap_or(&trials[0])
 }
 
 /// Returns each run with faults as the indexes of its shards.

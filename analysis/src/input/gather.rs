@@ -131,6 +131,7 @@ impl Data {
                 .rfind(|testbed| testbed.runs.contains(&run.config().run_id));
             let testbed = resumed_on.or(source.testbed.as_ref());
             run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
+            run.is_probe = source.is_search();
             let mut probes = source.probes.iter();
             run.met_slo =
                 probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);

@@ -88,7 +88,9 @@ pub(crate) struct Run {
     pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
     pub(crate) missing_ops: Vec<Op>,
-    /// Whether it is a probe of `find-max` that met the SLO. Such a probe is valid even if the
+    /// Whether it is a probe of `find-max`.
+    pub(crate) is_probe: bool,
+    /// Whether it is a probe that met the SLO. Such a probe is valid even if the
     /// generator was late, because that only adds to the response times.
     pub(crate) met_slo: bool,
 }

@@ -91,12 +91,18 @@ fn load_without_a_replica(change: fn(&mut RunRow)) -> TempDir {
         row.suite = "load-write-heavy".to_owned();
         row.durability = "unknown".into();
         row.verdict = "invalid:audit".into();
-        row.audit = [AuditResult::IMPOSSIBLE, AuditResult::UNREACHABLE]
+        row.audit = [AuditResult::IMPOSSIBLE, AuditResult::UNREACHABLE_MINORITY]
             .concat()
             .into();
         row.audited_replicas = None;
         change(row);
     })
+}
+
+fn lose_majority(row: &mut RunRow) {
+    row.audit = [AuditResult::IMPOSSIBLE, AuditResult::UNREACHABLE_MAJORITY]
+        .concat()
+        .into();
 }
 
 #[test]
@@ -111,12 +117,13 @@ fn a_load_that_lost_a_replica_shows_its_values_as_not_audited() {
         "{text}"
     );
     let summary = printed(&draft(dir.path()));
-    assert_order(&summary, &["2,750", "⚠ not audited", "--no-audit"]);
+    assert_order(&summary, &["2,750", "⚠ not audited"]);
 }
 
 #[test]
 fn other_runs_without_an_audit_are_left_out() {
-    let changes: [fn(&mut RunRow); 6] = [
+    let changes: [fn(&mut RunRow); 7] = [
+        lose_majority,
         |row| row.suite = "find-max-write-heavy".to_owned(),
         |row| row.durability = "fsync".into(),
         |row| row.audit = "not possible: the replicas keep applying new entries".into(),
@@ -132,7 +139,10 @@ fn other_runs_without_an_audit_are_left_out() {
 
 #[test]
 fn a_dead_cluster_is_not_called_overloaded() {
-    let dir = load_without_a_replica(|row| row.failed = 600);
+    let dir = load_without_a_replica(|row| {
+        lose_majority(row);
+        row.failed = 600;
+    });
     set_column(&dir, "overloaded", "1");
     let text = printed(&draft(dir.path())) + &table_row(&dir).to_string();
     assert!(

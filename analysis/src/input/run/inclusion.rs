@@ -15,7 +15,7 @@ pub(crate) enum MinorFlaw {
     /// The generator started operations a little late. Response times include that lag.
     #[strum(to_string = "schedule lag")]
     ScheduleLag,
-    /// The cluster served a `load`, but the audit could not reach a replica.
+    /// A majority served a `load`, but the audit could not reach another replica.
     #[strum(to_string = "not audited")]
     NotAudited,
 }
@@ -29,7 +29,7 @@ impl Run {
     /// Returns the flaw of a run that is invalid, but included.
     pub(crate) fn minor_flaw(&self) -> Option<MinorFlaw> {
         match self.sole_verdict()? {
-            RunVerdict::ScheduleMissed if !self.valid() && self.was_only_a_little_late() => {
+            RunVerdict::ScheduleMissed if !self.is_probe && self.was_only_a_little_late() => {
                 Some(MinorFlaw::ScheduleLag)
             }
             RunVerdict::AuditFailed if self.lacks_only_its_audit() => Some(MinorFlaw::NotAudited),
@@ -43,7 +43,8 @@ impl Run {
         has_one_generator && self.audit_ok_or_skipped() && self.line().has_short_schedule_lag()
     }
 
-    /// The audit's verdict comes first and hides all others, so this checks for them.
+    /// The audit's verdict comes first and hides all others, so this checks the errors and the
+    /// generator too.
     fn lacks_only_its_audit(&self) -> bool {
         let line = self.line();
         let share_of_errors = self.total(missed) as f64 / self.total(scheduled) as f64;
@@ -55,6 +56,7 @@ impl Run {
             && (line.schedule_lag_p99_us.is_none() || line.has_short_schedule_lag());
         line.is_load()
             && line.has_unreachable_replica()
+            && !line.has_unreachable_majority()
             && self.audit_impossible()
             && has_few_errors
             && generator_kept_up

@@ -79,7 +79,7 @@ const METHOD: [&str; 3] = [
     "Latency is *response time*, measured from an operation's scheduled start. In a closed loop, each client \
      waits for a response before its next request. In an open \
      loop, requests are scheduled independently of responses, which avoids coordinated omission.",
-    "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all valid trials, including slow ones. \
+    "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all trials, including slow ones, unless a note excludes one as invalid. \
      In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
      logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
      pooled value. Measured rates and times are rounded to 3 significant digits.",

@@ -92,6 +92,9 @@ fn percentile_series(
         let drawn = valid.saturating_sub(pooled.left_out);
         label += &format!(" ({drawn} of {valid} trials)");
     }
+    for flaw in group.minor_flaws() {
+        label += &format!(" ({flaw})");
+    }
     Some(plots::percentiles::Series {
         label,
         colour: colours::of_system(context, group),

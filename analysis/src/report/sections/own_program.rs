@@ -137,7 +137,7 @@ fn single_client_hint(context: &Context<'_>, group: &Group<'_>) -> Option<String
     let status = sig3(status_us / 1e3);
     let range_note = text_if(
         range != status,
-        format!(" ({range} ms over all valid runs of this cluster size)"),
+        format!(" ({range} ms over all included runs of this cluster size)"),
     );
     Some(format!(
         "With 1 client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {status} ms{}{}.",

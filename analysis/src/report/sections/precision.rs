@@ -17,12 +17,19 @@ use crate::report::wording::phrases::{main_op, pluralize};
 /// fraction. It is infinite if a row has no interval, and `None` if no trial is valid.
 pub fn precision_reached(directory: &Path) -> Option<f64> {
     let data = Data::read(&[directory.to_owned()]).ok()?;
-    max_half_width(&Context::new(&data), 0)
+    max_half_width(&data, 0)
 }
 
 /// Returns the half width of the widest interval among the ratios that the report shows for one
-/// directory. Closed loops use the total rate, and open loops the total median.
-fn max_half_width(context: &Context<'_>, source: usize) -> Option<f64> {
+/// directory. Closed loops use the total rate, and open loops the total median. Only valid runs
+/// count, because `compare` needs this precision and uses no others.
+fn max_half_width(data: &Data, source: usize) -> Option<f64> {
+    let mut context = Context::new(data);
+    context
+        .groups
+        .iter_mut()
+        .for_each(Group::keep_only_valid_runs);
+    let context = &context;
     let mut pairs = replicas::pairs(context);
     let changes = settings::pairs(context);
     pairs.extend(changes.iter().map(|change| (change.group, change.base)));
@@ -85,7 +92,7 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
 
 fn shortfall(data: &Data, source: usize) -> Option<Shortfall> {
     let target = precision_of(data.sources[source].suite.as_ref()?)?;
-    let width = max_half_width(&Context::new(data), source).filter(|width| *width > target)?;
+    let width = max_half_width(data, source).filter(|width| *width > target)?;
     let runs = data.runs_in(source);
     let runs = runs.filter(|run| run.config().verdict != RunVerdict::Interrupted);
     let rounds = runs.map(|run| run.config().trial).max()?;

@@ -233,8 +233,7 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
         let missed = some_of(missed, context.groups.len(), "configuration");
         warnings.push(phrases::capitalized(&missed) + " missed an SLO.");
     }
-    let runs: Vec<&Run> = context.data.runs.iter().collect();
-    warnings.extend(minor_flaws::warnings(&runs, audience));
+    warnings.extend(minor_flaws::warnings(&context.data.runs));
     warnings.extend(disturbed::warnings(context, audience));
     warnings
 }

@@ -3,7 +3,6 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::audience::Audience;
 use super::cells::{invalid_reason_in_words, is_flawed};
 use super::conditions::Conditions;
 use super::minor_flaws;
@@ -386,15 +385,16 @@ pub(crate) fn keep_first_directory<T>(
 
 /// Returns the notes on the groups' invalid runs, with the reasons. They explain the marks in a table.
 pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
-    let groups = distinct(groups.iter().copied());
-    let runs: Vec<&Run> = groups.iter().flat_map(|group| group.runs.clone()).collect();
-    let mut notes = minor_flaws::warnings(&runs, Audience::Examiner);
-    notes.extend(excluded_runs_note(&runs));
-    notes.into_iter().map(Text::warning).collect()
+    let excluded = excluded_runs_note(groups).map(Text::warning);
+    excluded
+        .into_iter()
+        .chain(minor_flaws::note(groups))
+        .collect()
 }
 
-fn excluded_runs_note(runs: &[&Run]) -> Option<String> {
-    let invalid = runs.iter().filter(|run| is_flawed(run));
+fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<String> {
+    let runs = groups.iter().flat_map(|group| &group.runs);
+    let invalid = runs.filter(|run| is_flawed(run));
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
     if invalid.is_empty() {
         return None;

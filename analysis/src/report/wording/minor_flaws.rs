@@ -1,13 +1,25 @@
 //! The sentences on invalid runs that the results include.
 
-use super::audience::Audience;
 use super::cells::ms;
 use super::phrases::some_of;
+use crate::groups::group::Group;
 use crate::input::run::{MinorFlaw, Run};
+use crate::lists::{distinct, listed};
 use crate::number::sig3;
+use crate::report::document::Text;
+
+/// Returns the note that explains the marks in a table of these groups.
+pub(crate) fn note(groups: &[&Group<'_>]) -> Option<Text> {
+    let flaws = distinct(groups.iter().flat_map(|group| group.minor_flaws()));
+    if flaws.is_empty() {
+        return None;
+    }
+    let flaws = listed(flaws, "or");
+    Some(Text::warning(format!("Includes invalid runs ({flaws}).")))
+}
 
 /// Returns a warning for each kind of flaw among `runs`.
-pub(crate) fn warnings(runs: &[&Run], audience: Audience) -> Vec<String> {
+pub(crate) fn warnings(runs: &[Run]) -> Vec<String> {
     let with = |flaw| {
         runs.iter()
             .filter(move |run| run.minor_flaw() == Some(flaw))
@@ -17,16 +29,15 @@ pub(crate) fn warnings(runs: &[&Run], audience: Audience) -> Vec<String> {
     let lags_us = with(MinorFlaw::ScheduleLag).filter_map(|run| run.line().schedule_lag_p99_us);
     if let Some(longest_us) = lags_us.max() {
         warnings.push(format!(
-            "In {}, the load generator's schedule lag reached {} ms at p99. The results include such runs, and their latency includes the lag.",
+            "In {}, the load generator's schedule lag was up to {} ms at p99. The results include such runs, and their latency includes the lag.",
             count(MinorFlaw::ScheduleLag),
             sig3(ms(longest_us))
         ));
     }
     if with(MinorFlaw::NotAudited).next().is_some() {
         warnings.push(format!(
-            "In {}, the audit could not reach a replica. The results include such runs, which are not audited.{}",
-            count(MinorFlaw::NotAudited),
-            audience.advice("To stop replicas during a load, use --no-audit.")
+            "In {}, the audit could not reach a replica. The results include such runs, which are not audited.",
+            count(MinorFlaw::NotAudited)
         ));
     }
     warnings

@@ -92,9 +92,7 @@ enum Bottleneck {
 pub fn overload(line: &RunLine) -> Option<Cause> {
     let is_overloaded =
         line.measures.value(Measurement::Overloaded)? > 0.0 && line.scheduled() > 0.0;
-    // Operations also fail if replicas are down, whatever the load.
-    let may_be_outage = line.has_unreachable_replica() && (line.ok as f64) < line.scheduled();
-    if !is_overloaded || may_be_outage {
+    if !is_overloaded || line.has_unreachable_majority() {
         return None;
     }
     let used = line.measures.value(Measurement::ConnectionsUsed);

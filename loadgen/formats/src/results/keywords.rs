@@ -422,9 +422,13 @@ impl AuditResult {
     /// The prefix of the column `audit` if no audit could be made. The reason follows it.
     pub const IMPOSSIBLE: &str = "not possible: ";
 
-    /// How that reason begins if a replica was unreachable.
+    /// How that reason begins if a replica was unreachable, but a majority responded.
     #[doc(hidden)]
-    pub const UNREACHABLE: &str = "a replica did not report its status";
+    pub const UNREACHABLE_MINORITY: &str = "a replica did not report its status";
+
+    /// How that reason begins if no majority responded.
+    #[doc(hidden)]
+    pub const UNREACHABLE_MAJORITY: &str = "no majority of the replicas reported its status";
 }
 
 impl SloResult {

@@ -79,26 +79,15 @@ enum AuditError {
         /// What went wrong.
         error: ReadBackError,
     },
-    /// Some replica does not catch up.
-    #[error(
-        "the replicas have not applied everything up to index {index} within {} s: {replicas}",
-        limit.as_secs()
-    )]
+    /// Some replica does not catch up, or does not respond.
+    #[error("{} within {} s: {replicas}", reachable.reason(*index), limit.as_secs())]
     Behind {
         /// The last index of the log.
         index: u64,
         /// How long the audit waited.
         limit: Duration,
-        /// What each replica has applied, or why its status request failed.
-        replicas: String,
-    },
-    /// Some replica does not respond. Reports recognize this reason by its beginning.
-    #[error("{} within {} s: {replicas}", AuditResult::UNREACHABLE, limit.as_secs())]
-    Unreachable {
-        /// The last index of the log.
-        index: u64,
-        /// How long the audit waited.
-        limit: Duration,
+        /// Which replicas responded in the end.
+        reachable: Reachable,
         /// What each replica has applied, or why its status request failed.
         replicas: String,
     },
@@ -113,6 +102,35 @@ enum AuditError {
     /// A task of the audit panicked.
     #[error("the audit failed: {0}")]
     Panicked(#[from] JoinError),
+}
+
+/// Which replicas respond to a status request.
+#[derive(Clone, Copy, Debug)]
+enum Reachable {
+    All,
+    Majority,
+    NoMajority,
+}
+
+impl Reachable {
+    fn of(responses: &[AppliedResponse]) -> Reachable {
+        match responses.iter().flatten().count() {
+            count if count == responses.len() => Reachable::All,
+            count if count * 2 > responses.len() => Reachable::Majority,
+            _ => Reachable::NoMajority,
+        }
+    }
+
+    /// Says why the wait for `index` failed. Reports recognize unreachable replicas by this text.
+    fn reason(self, index: u64) -> String {
+        match self {
+            Reachable::All => {
+                format!("the replicas have not applied everything up to index {index}")
+            }
+            Reachable::Majority => AuditResult::UNREACHABLE_MINORITY.to_owned(),
+            Reachable::NoMajority => AuditResult::UNREACHABLE_MAJORITY.to_owned(),
+        }
+    }
 }
 
 /// Audits the replicas at `urls`. `last_index` is the highest log index that a client saw
@@ -152,10 +170,7 @@ async fn try_audit(
         // ⚠ Only evidence of such an entry discards the findings.
         caught_up = match wait_for_catch_up(index).await {
             Ok(later) if later.index > index => later,
-            Err(
-                AuditError::Behind { index: later, .. }
-                | AuditError::Unreachable { index: later, .. },
-            ) if later > index => {
+            Err(AuditError::Behind { index: later, .. }) if later > index => {
                 return Err(AuditError::Unconfirmed(
                     Verdict::Violated(round.findings).text(),
                 ));
@@ -327,8 +342,7 @@ async fn wait_for_catch_up(
             .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let all_responded = responses.iter().all(Result::is_ok);
-        let is_caught_up = all_responded
+        let is_caught_up = responses.iter().all(Result::is_ok)
             && !readable.is_empty()
             && readable.iter().all(|applied| applied.index == index);
         // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
@@ -341,19 +355,11 @@ async fn wait_for_catch_up(
         }
         previously_caught_up_at = if is_caught_up { Some(index) } else { None };
         if Instant::now() >= deadline {
-            let replicas = describe_progress(urls, &responses);
-            return Err(if all_responded {
-                AuditError::Behind {
-                    index,
-                    limit,
-                    replicas,
-                }
-            } else {
-                AuditError::Unreachable {
-                    index,
-                    limit,
-                    replicas,
-                }
+            return Err(AuditError::Behind {
+                index,
+                limit,
+                reachable: Reachable::of(&responses),
+                replicas: describe_progress(urls, &responses),
             });
         }
         if !is_caught_up {

@@ -259,16 +259,24 @@ async fn a_missing_digest_does_not_hide_a_lost_write() {
 }
 
 #[tokio::test]
-async fn an_unreachable_replica_is_named_as_the_reason() {
-    let server = ScriptedServer::start(|_| Reply::Reset).await;
-    let urls = [server.url.clone()];
-    let driver = driver::of(System::Telegraft);
-    let verdict = audit(driver, expected(), &urls, 1, std::time::Duration::ZERO).await;
-    let row = RunRow {
-        audit: verdict.result(),
-        ..RunRow::default()
-    };
-    assert!(row.has_unreachable_replica(), "{verdict:?}");
+async fn unreachable_replicas_are_named_as_the_reason() {
+    let dead = ScriptedServer::start(|_| Reply::Reset).await;
+    let mut replica = Replica::new(2);
+    let alive = ScriptedServer::start(move |request| replica.respond(request)).await;
+    for (servers, is_majority) in [
+        ([&dead, &alive, &alive], false),
+        ([&dead, &dead, &alive], true),
+    ] {
+        let urls = servers.map(|server| server.url.clone());
+        let driver = driver::of(System::Telegraft);
+        let verdict = audit(driver, expected(), &urls, 1, std::time::Duration::ZERO).await;
+        let row = RunRow {
+            audit: verdict.result(),
+            ..RunRow::default()
+        };
+        assert!(row.has_unreachable_replica(), "{verdict:?}");
+        assert_eq!(row.has_unreachable_majority(), is_majority, "{verdict:?}");
+    }
 }
 
 /// Two replicas of a user's own system.

@@ -404,7 +404,7 @@ impl StressClient {
             if matches!(mode, SendMode::Unkeyed | SendMode::Probe) || retry_may_duplicate {
                 break Some(Err(attempt.failed));
             }
-            if let Err(failed) = retry.pause(attempt.failed).await {
+            if let Err(failed) = attempt.pause(&mut retry).await {
                 break Some(Err(failed));
             }
             if !has_key {

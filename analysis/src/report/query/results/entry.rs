@@ -115,8 +115,8 @@ impl Split {
         });
         if self.is_over_time {
             for runs in &mut subgroups {
-                // As in a report, the first valid trial stands for the others.
-                runs.sort_by_key(|run| (!run.valid(), !run.is_included()));
+                // As in a report, the first included trial stands for the others.
+                runs.sort_by_key(|run| !run.is_included());
                 runs.truncate(1);
             }
         }

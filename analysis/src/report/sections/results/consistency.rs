@@ -108,7 +108,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 const CAPTION: &str = "\
 *Lag*: entries by which a replica's log is shorter than the leader's. *Stale*: committed entries that it has \
-not applied yet. *p50* and *max* are over the samples of all valid trials and of all replicas but the current leader. \
+not applied yet. *p50* and *max* are over the samples of all included trials and of all replicas but the current leader. \
 *Leader changes* are the elections won in the measured time, also by the same replica, summed over those trials.";
 
 const COLUMNS: [Column; 9] = [
@@ -151,7 +151,7 @@ fn caption(groups: &[&Group<'_>]) -> String {
     caption
 }
 
-/// The samples of all valid trials of a configuration.
+/// The samples of all included trials of a configuration.
 #[derive(Default)]
 struct PooledLag {
     lag_entries: Vec<u64>,

@@ -14,7 +14,7 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Send latency during maintenance tasks, in the first valid trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \
+Send latency during maintenance tasks, in the first included trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \
 relative to the windows without a task, before the cluster grew. A run with a write outage has no ratios. Log entries and duration are those of a task's first occurrence.";
 
 fn columns() -> [Column; 10] {
@@ -301,7 +301,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             group.system()
         );
         if group.valid_runs.len() > 1 {
-            text += ", in the first valid trial";
+            text += ", in the first included trial";
         }
         let mut times = Vec::new();
         for (task, phrase) in [

@@ -3,7 +3,7 @@
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::input::slo::pooled_slo_misses;
-use crate::lists::distinct;
+use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -63,10 +63,17 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             verdict.misses.join("; ")
         )
     });
+    let shows_invalid_runs = met
+        .iter()
+        .any(|verdict| !verdict.group.minor_flaws().is_empty());
+    let basis = text_if(
+        shows_invalid_runs,
+        " in the valid trials, but the tables also include invalid ones",
+    );
     let met = match met.len() {
         0 => None,
-        1 => Some("1 configuration met its SLOs.".to_owned()),
-        met => Some(format!("{met} configurations met their SLOs.")),
+        1 => Some(format!("1 configuration met its SLOs{basis}.")),
+        met => Some(format!("{met} configurations met their SLOs{basis}.")),
     };
     sentences
         .map(Text::warning)

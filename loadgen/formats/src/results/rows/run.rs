@@ -225,9 +225,19 @@ impl RunRow {
         counts.map(|count| count as f64).iter().sum()
     }
 
-    /// Whether the audit could not reach a replica. In a merged run, one shard's audit suffices.
+    /// Whether the audit could not reach a replica. A merged run has the texts of all its shards.
     pub fn has_unreachable_replica(&self) -> bool {
-        self.audit.as_str().contains(AuditResult::UNREACHABLE)
+        self.audit
+            .as_str()
+            .contains(AuditResult::UNREACHABLE_MINORITY)
+            || self.has_unreachable_majority()
+    }
+
+    /// Whether the audit could not reach a majority. Such a cluster serves nothing, whatever the load.
+    pub fn has_unreachable_majority(&self) -> bool {
+        self.audit
+            .as_str()
+            .contains(AuditResult::UNREACHABLE_MAJORITY)
     }
 
     /// Whether the schedule lag is short enough for reports to include the run. Response times

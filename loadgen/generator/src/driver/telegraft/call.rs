@@ -52,6 +52,17 @@ impl FailedTry {
             body,
         }
     }
+
+    /// Like [`Retry::pause`], but recognizes a rejection for overload by the response.
+    #[doc(hidden)]
+    pub async fn pause(self, retry: &mut Retry) -> Result<(), Failed> {
+        let failure = if is_overloaded(&self.body) {
+            Failure::Overload
+        } else {
+            self.failed.trouble.into()
+        };
+        retry.pause_after(failure, self.failed).await
+    }
 }
 
 impl From<Trouble> for FailedTry {
@@ -222,29 +233,21 @@ impl Caller {
         self.operations += 1;
         loop {
             *last_replica = replica;
-            let FailedTry {
-                failed,
-                names_leader: is_leader_known,
-                body,
-            } = match self.attempt(request, replica, &retry, tries).await {
+            let attempt = match self.attempt(request, replica, &retry, tries).await {
                 Ok(body) => return Ok(body),
                 Err(failed_attempt) => failed_attempt,
             };
             // A write without a body opens a session or adds a member, and is safe to repeat. Any
             // other write without a key is not.
             let is_repeatable = request.body.is_none() || request.key.is_some();
-            let is_outcome_unknown = failed.maybe;
+            let is_leader_known = attempt.names_leader;
+            let is_outcome_unknown = attempt.failed.maybe;
             if is_outcome_unknown && !is_repeatable {
                 // The next operation must not go to the same replica.
                 self.routes.after_failure(replica, is_leader_known);
-                return Err(failed);
+                return Err(attempt.failed);
             }
-            let failure = if is_overloaded(&body) {
-                Failure::Overload
-            } else {
-                failed.trouble.into()
-            };
-            retry.pause_after(failure, failed).await?;
+            attempt.pause(&mut retry).await?;
             replica = self.routes.after_failure(replica, is_leader_known);
         }
     }
