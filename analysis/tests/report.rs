@@ -11,6 +11,7 @@
 
 mod actors;
 mod agreement;
+mod blanks;
 mod brevity;
 mod definitions;
 mod faults;

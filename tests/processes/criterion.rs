@@ -182,3 +182,19 @@ fn interrupted_benchmarks_are_skipped_with_a_warning() {
     done.says("3 benchmarks in 2 groups");
     done.says("alone and queue/pop");
 }
+
+#[test]
+fn sizes_with_units_are_sorted_by_their_bytes() {
+    let sizes = ["64B", "100", "2KB", "4KiB", "64 KiB", "1MiB", "1.5MiB"];
+    let dir = TempDir::new().expect("a directory");
+    for size in sizes {
+        benchmark(&dir, &["copy", "slice", size], 100.0, Value::Null);
+    }
+    let table = file(
+        &run(dir, &["criterion"]),
+        "criterion-report/tables/part-copy.csv",
+    );
+    let names = table.lines().filter_map(|line| line.strip_prefix("slice/"));
+    let listed: Vec<&str> = names.filter_map(|row| row.split(',').next()).collect();
+    assert_eq!(listed, sizes);
+}

@@ -44,6 +44,8 @@ pub(super) struct Trial {
     pub(super) number: u32,
     /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
+    /// Whether the trial ran on an existing cluster, as with `telegraft load`.
+    pub(super) is_external: bool,
     /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or
     /// long waits are intended.
     pub(super) waits: Option<Waits>,
@@ -174,6 +176,7 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
         directory: round.source,
         number: round.trial,
         is_invalid: !run.valid(),
+        is_external: run.is_external(),
         waits: Waits::from_run(run, data),
     }
 }

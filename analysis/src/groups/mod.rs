@@ -8,6 +8,7 @@
 //! | `group.rs` | the trials of one configuration |
 //! | `measurement.rs` | a cell: one metric of one configuration |
 //! | `cpu.rs` | its CPU times, if their clock resolves them |
+//! | `withheld.rs` | why a cell has no value, although its raw data exist |
 //! | `differences.rs` | the settings in which two configurations differ |
 //! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations differ in it |
 //! | `leading.rs` | the metric that each kind of experiment is about |
@@ -35,3 +36,4 @@ pub(crate) mod search;
 pub(crate) mod settings;
 pub(crate) mod stalls;
 pub(crate) mod steady_state;
+pub(crate) mod withheld;

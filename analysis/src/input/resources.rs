@@ -117,8 +117,7 @@ impl Run {
     /// or if the cluster still held the messages of earlier runs.
     pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {
         let cluster = self.cluster.as_ref()?;
-        let turn = self.config().measures.value(Measurement::ClusterTurn);
-        if !cluster.covers_run(cluster.scraped_s) || turn > Some(1.0) {
+        if !cluster.covers_run(cluster.scraped_s) || self.is_on_reused_cluster() {
             return None;
         }
         if replicas == Replicas::All {
@@ -130,6 +129,10 @@ impl Run {
         }
         let peaks = self.usages(replicas).filter_map(|usage| usage.peak_bytes);
         mean(&peaks.map(|bytes| bytes as f64).collect::<Vec<_>>())
+    }
+
+    pub(crate) fn is_on_reused_cluster(&self) -> bool {
+        self.config().measures.value(Measurement::ClusterTurn) > Some(1.0)
     }
 
     /// Returns how many replicas had a process at the end of the measured time.
@@ -230,13 +233,13 @@ impl Run {
         }
     }
 
-    fn replica_totals(&self) -> impl Iterator<Item = &ReplicaTotals> {
+    pub(crate) fn replica_totals(&self) -> impl Iterator<Item = &ReplicaTotals> {
         self.cluster
             .iter()
             .flat_map(|cluster| cluster.replicas.values())
     }
 
-    fn usages(&self, replicas: Replicas) -> impl Iterator<Item = &Usage> {
+    pub(crate) fn usages(&self, replicas: Replicas) -> impl Iterator<Item = &Usage> {
         self.replica_totals().map(move |replica| match replicas {
             Replicas::All => &replica.in_any_role,
             Replicas::Leader => &replica.as_leader,

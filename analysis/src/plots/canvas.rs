@@ -1,6 +1,6 @@
 //! A drawing area for text and shapes, measured in pixels of the plot.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use super::drawing::{self, Anchor, Drawing, Element, Label, Position, ShapeStyle, TENTHS};
 use super::style::{Marker, Paint, Role};
@@ -16,6 +16,8 @@ const TOOLTIP_RADIUS: f64 = 7.0;
 /// A plot in progress. Coordinates are pixels from the upper left corner.
 pub(super) struct Canvas {
     elements: RefCell<Vec<Element>>,
+    pub(super) panels: Cell<usize>,
+    pub(super) panels_without_data: Cell<usize>,
     pub(super) width: f64,
     pub(super) height: f64,
 }
@@ -42,6 +44,8 @@ impl Canvas {
     pub(super) fn sized(width: f64, height: f64) -> Canvas {
         let canvas = Canvas {
             elements: RefCell::default(),
+            panels: Cell::new(0),
+            panels_without_data: Cell::new(0),
             width,
             height,
         };
@@ -203,7 +207,9 @@ impl Canvas {
 
     /// Returns everything that was drawn, in order.
     pub(super) fn finish(self, producer: &'static str) -> Drawing {
+        let without_data = self.panels_without_data.get();
         Drawing {
+            is_blank: without_data > 0 && without_data == self.panels.get(),
             elements: self.elements.into_inner(),
             width: self.width,
             height: self.height,

@@ -18,6 +18,8 @@ pub(crate) struct Drawing {
     pub(super) elements: Vec<Element>,
     pub(super) width: f64,
     pub(crate) height: f64,
+    /// Whether every panel says that it has no data.
+    pub(crate) is_blank: bool,
     /// The width and the height of the SVG with their unit, if the user chose them.
     pub(super) svg_size: Option<[String; 2]>,
     /// The command that the file names as its producer.

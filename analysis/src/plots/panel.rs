@@ -88,6 +88,7 @@ pub(super) struct Panel<'a> {
 
 impl<'a> Panel<'a> {
     pub(super) fn new(canvas: &'a Canvas, frame: Frame, x: Scale, y: Scale) -> Panel<'a> {
+        canvas.panels.update(|count| count + 1);
         Panel {
             canvas,
             frame,
@@ -282,6 +283,7 @@ impl<'a> Panel<'a> {
 
     /// Writes that there is no data.
     pub(super) fn draw_no_data(&self) {
+        self.canvas.panels_without_data.update(|count| count + 1);
         let x = f64::midpoint(self.frame.left, self.frame.right);
         let y = f64::midpoint(self.frame.top, self.frame.bottom);
         self.canvas.text((x, y), "no data", Anchor::Middle);

@@ -97,8 +97,10 @@ impl StageMeans {
     }
 }
 
-/// Draws the plot, with a bar for each configuration.
+/// Draws the plot, with a bar for each configuration that has a value.
 pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
+    let mut configurations = configurations.to_vec();
+    configurations.retain(|configuration| configuration.stages().iter().any(Option::is_some));
     let ends = configurations.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
         let log_write_end_ms = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
@@ -136,7 +138,7 @@ pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
         Anchor::End,
     );
     let mut lane_top = top;
-    for configuration in configurations {
+    for configuration in &configurations {
         draw_lane(&panel, configuration, lane_top);
         lane_top += configuration.height();
     }
@@ -148,7 +150,7 @@ pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
          overlaps replication, and is drawn below the commit."
             .to_owned(),
     ];
-    heading.plot(canvas, alt(configurations), &caption)
+    heading.plot(canvas, alt(&configurations), &caption)
 }
 
 fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
@@ -236,11 +238,7 @@ fn describe(configuration: &StageMeans) -> String {
         .zip(stages)
         .filter_map(|(name, ms)| Some(format!("{name} {} ms", three_digits(ms?))))
         .collect();
-    if described.is_empty() {
-        format!("{}: no stage data", configuration.label)
-    } else {
-        format!("{}: {}", configuration.label, described.join(", "))
-    }
+    format!("{}: {}", configuration.label, described.join(", "))
 }
 
 fn alt(configurations: &[StageMeans]) -> String {

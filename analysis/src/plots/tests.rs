@@ -194,6 +194,7 @@ fn empty_plots_say_so() {
     ] {
         check(&plot);
         assert!(plot.svg.contains(">no data<") && plot.alt.contains("no data"));
+        assert!(plot.drawing.is_blank, "{}", plot.alt);
     }
 }
 

@@ -131,18 +131,31 @@ impl Curves {
     }
 }
 
-/// Plots the throughput above the p99.
+/// Names what [`draw`] shows. Merged shards have no p99 for single seconds.
+pub(crate) fn subject(series: &[Series]) -> &'static str {
+    if has_p99(series) {
+        "Throughput and p99"
+    } else {
+        "Throughput"
+    }
+}
+
+fn has_p99(series: &[Series]) -> bool {
+    let mut seconds = series.iter().flat_map(|series| &series.seconds);
+    seconds.any(|second| second.p99 != Latency::Unknown)
+}
+
+/// Plots the throughput, and below it the p99 if that is known.
 pub(crate) fn draw(input: &TimelinePlot) -> Plot {
-    let axes = Axes {
+    let throughput = "throughput (successful ops/s)".to_owned();
+    let mut axes = Axes {
         x: SECONDS.to_owned(),
-        panels: vec![
-            (
-                Quantity::Throughput,
-                "throughput (successful ops/s)".to_owned(),
-            ),
-            (Quantity::P99, "p99 latency (ms)".to_owned()),
-        ],
+        panels: vec![(Quantity::Throughput, throughput)],
     };
+    if has_p99(input.shown()) {
+        axes.panels
+            .push((Quantity::P99, "p99 latency (ms)".to_owned()));
+    }
     draw_custom(input, &axes, &Custom::default())
 }
 
@@ -343,5 +356,6 @@ fn alt(shown: &[Series], total: usize, marks: &Marks) -> String {
     let left_out = not_drawn(total - shown.len());
     let described = list(&described, 6);
     let marks = marks.alt();
-    format!("Throughput and p99 during a run. {described}.{marks}{left_out}")
+    let subject = subject(shown);
+    format!("{subject} during a run. {described}.{marks}{left_out}")
 }

@@ -4,6 +4,7 @@ use std::fs;
 
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::stats::NOISE;
+use telegraft_formats::results::LogStorage;
 
 use crate::directory;
 use crate::fixture::{AFTER, BEFORE, Fixture, SENDS};
@@ -260,4 +261,18 @@ fn directory_names_are_escaped_in_every_format() {
     comparison.write(&page).unwrap();
     let page = fs::read_to_string(page).unwrap();
     assert!(page.contains("\n\\*new\\* \\[31m has 2× higher"), "{page}");
+}
+
+#[test]
+fn results_of_load_get_no_advice_on_an_option_of_bench() {
+    let load = [Fixture {
+        trials: 1,
+        edit_row: |row| row.durability = LogStorage::Unknown.into(),
+        ..SENDS
+    }];
+    assert_eq!(
+        sentence(&load, &load),
+        "before and after have too few trials for a significance test: run `load` 3 or more times \
+         for each side, and join their directories with commas."
+    );
 }

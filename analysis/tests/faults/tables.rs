@@ -154,7 +154,7 @@ fn overlapping_faults_have_their_own_outages_and_phases() {
 }
 
 #[test]
-fn the_paper_has_the_timeline_the_faults_and_the_phases_with_percentiles() {
+fn the_paper_has_the_timeline_the_faults_and_the_phases() {
     let dir = results(&[OVERLAPPING]);
     let generated = paper(dir.path());
     assert!(generated("latency-figure").contains("fig:timeline"));
@@ -162,8 +162,33 @@ fn the_paper_has_the_timeline_the_faults_and_the_phases_with_percentiles() {
     for shown in ["tab:failover", "kill follower at 4s", "tab:phases"] {
         assert!(tables.contains(shown), "{shown}: {tables}");
     }
-    fs::remove_file(dir.path().join("latency/variant-0-t1.hlog")).unwrap();
-    assert!(!paper(dir.path())("latency-table").contains("tab:phases"));
+}
+
+#[test]
+fn only_the_files_have_the_phases_of_an_open_loop_without_percentiles() {
+    for (arrival, has_percentiles, is_shown) in [
+        ("open", true, true),
+        ("open", false, false),
+        ("closed", false, true),
+    ] {
+        let dir = results(&[OVERLAPPING]);
+        set_run_column(dir.path(), "variant-0-t1", "arrival", arrival);
+        if !has_percentiles {
+            fs::remove_file(dir.path().join("latency/variant-0-t1.hlog")).unwrap();
+        }
+        let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+        draft.write(dir.path()).unwrap();
+        let latex = paper(dir.path())("latency-table").replace('~', " ");
+        let phase = "0s: no fault";
+        let report = draft.report();
+        let summary = draft.styled_summary("");
+        for text in [&report.markdown, &report.terminal, &summary, &latex] {
+            assert_eq!(text.contains(phase), is_shown, "{arrival}: {text}");
+        }
+        assert!(latex.contains("tab:phases"), "{latex}");
+        let file = fs::read_to_string(dir.path().join("tables/phases.csv")).unwrap();
+        assert!(file.contains(phase), "{file}");
+    }
 }
 
 #[test]

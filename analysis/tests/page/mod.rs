@@ -170,6 +170,8 @@ fn no_warning_and_no_file_is_lost() {
             }
         }
         written.retain(|file| !file.contains(".md") && file != "tables/values.tex");
+        // These old results have no value for any phase, so the page omits that table.
+        written.retain(|file| name != "well" || !file.starts_with("tables/phases."));
         written.sort_unstable();
         assert_eq!(linked, written, "{name}");
     }

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 use telegraft_formats::results::RunRow;
-use telegraft_test_support::copy_results;
+use telegraft_test_support::{copy_results, set_cells};
 use tempfile::TempDir;
 
 use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts};
@@ -246,6 +246,64 @@ fn a_metric_not_measured_on_every_replica_has_no_value() {
     for row in rows {
         for key in ["memory_mb", "messages_per_op", "catch_up_ms"] {
             assert_eq!(row.get(key), Some(&Value::Null), "{row}");
+        }
+    }
+}
+
+#[test]
+fn a_plot_of_a_withheld_metric_is_written_and_says_why() {
+    // Replica 3 was killed after one second, and the scrapes ended before the run did.
+    let dir = results_with_rows(
+        "cluster.csv",
+        "second,replica,role,raft_messages_per_s,anon_bytes",
+        &[
+            "0,1,leader,200,1000",
+            "0,2,follower,100,1000",
+            "0,3,follower,100,1000",
+            "1,1,leader,200,1000",
+            "1,2,follower,100,1000",
+            "1,3,unreachable,,",
+        ],
+    );
+    let crash = filtered(dir.path(), "workload=kill-leader");
+    for (x, y, reason) in [
+        ("replicas", "messages-per-op", "a replica missed a scrape"),
+        ("replicas", "memory", "the scrapes missed the end"),
+        ("memory", "p99", "the scrapes missed the end"),
+    ] {
+        let plot = crash.plot(&axes(x, y)).unwrap();
+        let expected = format!("is unknown for 1 configuration, because {reason}");
+        let messages = plot.messages.concat();
+        assert!(messages.contains(&expected), "{messages}");
+        assert!(String::from_utf8(plot.bytes).unwrap().contains(">no data<"));
+    }
+    // These were never measured.
+    assert!(crash.plot(&axes("replicas", "fsyncs-per-op")).is_err());
+    let unscraped = filtered(dir.path(), "workload=read-only");
+    assert!(unscraped.plot(&axes("replicas", "memory")).is_err());
+}
+
+/// Each send of the fixture adds 200 bytes to the log, and five share an fdatasync.
+#[test]
+fn the_costs_of_a_message_allow_five_percent_of_other_writes() {
+    // The trials have 5,400 to 5,580 sends.
+    for (joins, is_known) in [("40", true), ("280", true), ("300", false)] {
+        let dir = tempfile::tempdir().unwrap();
+        copy_results(&data("well"), dir.path());
+        let path = dir.path().join("runs.csv");
+        let is_read = |row: &csv::StringRecord| {
+            row[1].starts_with("telegraft-1-write-heavy") && row.iter().any(|cell| cell == "read")
+        };
+        set_cells(&path, "ok", joins, |_, row| is_read(row));
+        set_cells(&path, "op", "join", |_, row| is_read(row));
+        let row = &report_tables(dir.path())["efficiency"]["rows"][0];
+        assert_eq!(row["system"], "telegraft ×1");
+        if is_known {
+            assert_near(&row["log_bytes_per_message"], 200.0);
+            assert_near(&row["messages_per_fdatasync"], 5.0);
+        } else {
+            assert_eq!(row["log_bytes_per_message"], Value::Null);
+            assert_eq!(row["messages_per_fdatasync"], Value::Null);
         }
     }
 }

@@ -76,7 +76,7 @@ fn four_shards_have_the_same_report_as_one_generator() {
 
     let text = &sharded.report.markdown;
     let from = "1: generator-1, 2: generator-2, 3: generator-3, 4: generator-4";
-    let line = format!("| {RUN} | 4 of 4 | {from} | – |");
+    let line = format!("| {RUN} | 4 of 4 | {from} |\n");
     assert!(text.contains(&line), "{text}");
     assert!(!text.contains("What is missing"), "{text}");
 

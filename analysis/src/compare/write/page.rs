@@ -65,9 +65,8 @@ impl Comparison {
         lead.list(texts(self.legend()));
         let warnings = self.all_warnings().into_iter();
         lead.warnings(warnings.map(Text::warning).collect());
-        if !self.is_empty() {
-            lead.blocks.push(Block::Table(self.table()));
-        }
+        let table = self.table().for_readers().without_blanks();
+        lead.blocks.extend(table.map(Block::Table));
         let title = match self.compared {
             Compared::Sides => "Comparison with the baseline".to_owned(),
             Compared::Trend => "Trend over several measurements".to_owned(),
@@ -96,8 +95,7 @@ impl Comparison {
 
     /// Builds the table of all rows.
     fn table(&self) -> Table {
-        // The columns get no keys, because with keys the table would leave out single operations,
-        // as a report does.
+        // No file has this table, so its columns need no keys.
         let text_column = |header| Column::text("", header);
         let mut columns = ["workload", "system", "op", "metric", "trials"]
             .map(text_column)
@@ -119,7 +117,7 @@ impl Comparison {
         for line in self.lines() {
             table.row(self.cells(&line));
         }
-        table.without_empty_columns()
+        table
     }
 
     fn verdict_text(&self, row: &MetricRow) -> Option<String> {

@@ -226,8 +226,15 @@ impl Comparison {
 
     /// Says how to get enough trials.
     fn more_trials_advice(&self) -> String {
+        let sides = self.pairs.iter().flat_map(|pair| &pair.sides);
+        let mut short_sides =
+            sides.filter(|side| side.iter().filter(|trial| !trial.is_invalid).count() < MIN_TRIALS);
         if self.has_other_tool {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
+        } else if short_sides.any(|side| side.iter().any(|trial| trial.is_external)) {
+            format!(
+                "run `load` {MIN_TRIALS} or more times for each side, and join their directories with commas"
+            )
         } else {
             let min_trials = match self.compared {
                 Compared::Halves => MIN_TRIALS * 2,

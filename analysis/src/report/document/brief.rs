@@ -1,6 +1,6 @@
 //! Shortens a table for the report. `tables/`, JSON and write-ups keep the full table.
 
-use super::table::{Cell, ColumnKind, Table, are_unknown};
+use super::table::{Cell, ColumnKind, Table};
 use crate::input::op::ALL;
 
 impl Table {
@@ -19,10 +19,9 @@ impl Table {
         }
         table.keep_total_rows();
         table.for_readers().without_columns(|column, cells| {
-            let is_empty_interval = column.kind == ColumnKind::Interval && are_unknown(cells);
             let has_only_totals =
                 column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL));
-            column.file_only || is_empty_interval || has_only_totals
+            column.file_only || has_only_totals
         })
     }
 

@@ -16,7 +16,7 @@ pub(super) const MAX_UNFOLDED_ROWS: usize = 15;
 pub(crate) const OPEN_PLOTS: usize = 2;
 
 impl Document {
-    /// Returns the document as its pages show it.
+    /// Returns the document as its pages show it. Its tables must be brief already.
     pub(crate) fn arranged(&self) -> Document {
         let mut page = self.clone();
         // The main table's caption repeats the facts, for the files in which the table stands
@@ -109,7 +109,7 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
 /// Leaves a block where it is, but folds a long table, a table's caption and a plot's notes.
 fn fold_in_place(block: Block) -> Vec<Block> {
     match block {
-        Block::Table(table) if table.brief().rows.len() > MAX_UNFOLDED_ROWS => {
+        Block::Table(table) if table.rows.len() > MAX_UNFOLDED_ROWS => {
             folded_table(table).into_iter().collect()
         }
         block => {
@@ -123,7 +123,7 @@ fn fold_in_place(block: Block) -> Vec<Block> {
 
 /// Folds a table. The title of the fold tells whether it hides a warning mark.
 fn folded_table(table: Table) -> Option<Block> {
-    let rows = table.brief().rows;
+    let rows = &table.rows;
     let is_marked =
         rows.iter().flatten().any(Cell::is_marked) || table.notes.iter().any(Text::is_marked);
     let mark = if is_marked { &format!(" {MARK}") } else { "" };

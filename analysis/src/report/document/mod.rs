@@ -1,5 +1,6 @@
 //! The structure of a report, independent of its output format.
 
+mod blanks;
 mod brief;
 mod column_key;
 mod layout;
@@ -7,6 +8,7 @@ mod table;
 pub(crate) mod text;
 mod titles;
 
+pub(crate) use blanks::Role;
 pub(crate) use column_key::key_with;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use table::{

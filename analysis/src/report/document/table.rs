@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use telegraft_formats::results::Percentile;
 
+use super::blanks::Role;
 use super::text::Text;
 use crate::number::Number;
 
@@ -47,6 +48,7 @@ pub(crate) struct Column {
     /// The unit of the numbers; empty if they have none.
     pub(crate) unit: &'static str,
     pub(crate) kind: ColumnKind,
+    pub(crate) role: Role,
     /// Whether terminals, which have little room, omit the column.
     pub(crate) page_only: bool,
     /// Whether the report omits the column too.
@@ -124,6 +126,7 @@ impl Column {
             header,
             unit,
             kind,
+            role: Role::ByPosition,
             page_only: false,
             file_only: false,
             data_only: false,
@@ -210,6 +213,11 @@ impl Column {
         Column::owned_number(key, prefix.to_owned() + &percentile.name(), "ms")
     }
 
+    pub(crate) const fn with_role(mut self, role: Role) -> Self {
+        self.role = role;
+        self
+    }
+
     /// Omits the column in terminals.
     pub(crate) const fn page_only(mut self) -> Self {
         self.page_only = true;
@@ -271,8 +279,7 @@ impl Cell {
         Cell::Marked(Box::new(self))
     }
 
-    /// Returns the cell if `is_wanted`, and else an unknown one. Most tables drop a column of such
-    /// cells.
+    /// Returns the cell if `is_wanted`, and else an unknown one.
     pub(crate) fn only_if(self, is_wanted: bool) -> Self {
         if is_wanted { self } else { Cell::Unknown }
     }
@@ -414,7 +421,8 @@ impl Table {
         table
     }
 
-    /// Removes the columns without any known value.
+    /// Removes the columns without any known value from all formats. ⚠ That decides the positions
+    /// of the CSV columns. To hide a column from readers, [`Table::without_blanks`] is enough.
     pub(crate) fn without_empty_columns(self) -> Self {
         self.without_columns(|_, cells| are_unknown(cells))
     }

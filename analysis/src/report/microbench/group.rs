@@ -2,6 +2,8 @@
 
 use std::collections::HashSet;
 
+use telegraft_formats::workload::units::parse_size;
+
 use crate::input::criterion::{Benchmark, Throughput};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, all_digits, spread};
@@ -121,13 +123,35 @@ pub(super) fn name(benchmark: &Benchmark) -> String {
     }
 }
 
-/// Splits a name into texts and numbers, so that `64` sorts before `128`.
+/// Splits a name into texts and numbers, so that `64` sorts before `128`, and `4KiB` before `1MiB`.
 fn natural_order(name: &str) -> Vec<(Option<u128>, String)> {
-    let letters: Vec<char> = name.chars().collect();
-    let runs = letters.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
-    runs.map(|run| run.iter().collect::<String>())
-        .map(|text| (text.parse().ok(), text))
-        .collect()
+    let mut parts = Vec::new();
+    let mut rest = name;
+    while let Some(first) = rest.chars().next() {
+        let (number, text) = if let Some((bytes, text)) = leading_size(rest) {
+            (Some(bytes.into()), text)
+        } else {
+            let end = rest.find(|c: char| c.is_ascii_digit() != first.is_ascii_digit());
+            let text = &rest[..end.unwrap_or(rest.len())];
+            (text.parse().ok(), text)
+        };
+        parts.push((number, text.to_owned()));
+        rest = &rest[text.len()..];
+    }
+    parts
+}
+
+/// Returns the bytes and the text of the size that a name begins with, such as `1.5 MiB`.
+fn leading_size(name: &str) -> Option<(u64, &str)> {
+    let unit = name.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == ' ');
+    let rest = unit.trim_start_matches(|c: char| c.is_ascii_alphabetic());
+    if rest.len() == unit.len() || name.starts_with(' ') {
+        return None;
+    }
+    let text = &name[..name.len() - rest.len()];
+    // Many authors spell the kilobyte with a capital letter.
+    let bytes = parse_size(&text.replace("KB", "kB")).ok()?;
+    Some((bytes, text))
 }
 
 pub(super) struct Group<'b> {

@@ -48,7 +48,7 @@ fn write_block(block: &Block, plot_prefix: &str) -> String {
         Block::List(items) | Block::Warnings(items) => items.iter().map(item).collect(),
         Block::Links(links) => links.iter().map(link).collect(),
         Block::Facts(facts) => facts.iter().map(fact).collect(),
-        Block::Table(table) => table.brief().markdown_with_caption() + &command(&table.command),
+        Block::Table(table) => table.markdown_with_caption() + &command(&table.command),
         Block::FileOnlyTable(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plot_prefix),
         Block::Picture(picture) => {

@@ -5,8 +5,9 @@ use crate::report::document::{Block, Document, Figure, Section, Text};
 /// Arranges a document for HTML and Markdown. A plot that repeats an earlier one is replaced by
 /// its file name.
 pub(super) fn arrange(document: &Document) -> Document {
-    let figures = document.figures();
-    let mut page = document.clone();
+    let shown = document.without_blanks();
+    let figures = shown.figures();
+    let mut page = shown.clone();
     for section in &mut page.sections {
         replace_repeated_plots(section, &figures);
     }

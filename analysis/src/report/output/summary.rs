@@ -1,12 +1,13 @@
 //! Writes a summary for a terminal.
 
 use anstyle::{AnsiColor, Style};
-use telegraft_formats::results::LatencyUs;
 use telegraft_formats::systems::System;
 
 use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
-use crate::report::document::{Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN};
+use crate::report::document::{
+    Block, Cell, Column, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN,
+};
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
 use crate::report::sections::topics::Headline;
 use crate::report::wording::audit::Audit;
@@ -60,7 +61,11 @@ impl Summary {
             Some(results) => with_notes(results),
             None => styled_table(&main) + &self.row_notes(),
         };
-        let extra_tables: Vec<String> = layout.secondary_tables.iter().map(titled_table).collect();
+        let extra_tables: Vec<String> = layout
+            .secondary_tables
+            .iter()
+            .filter_map(titled_table)
+            .collect();
         let omitted_table_warnings: String = layout
             .omitted_table_warnings
             .iter()
@@ -187,14 +192,15 @@ fn note(text: &str) -> String {
     painted(NOTE, &wrap(text, ""))
 }
 
-fn titled_table(table: &Table) -> String {
+fn titled_table(table: &Table) -> Option<String> {
+    let table = table.for_terminal()?;
     let notes: Vec<String> = table.notes.iter().map(Text::terminal).collect();
-    format!(
+    Some(format!(
         "{}:\n{}{}",
         table.title(),
-        styled_table(table),
+        styled_table(&table),
         note(&notes.join(" "))
-    )
+    ))
 }
 
 /// Gives each note its own lines, because each explains another mark.
@@ -251,6 +257,9 @@ fn table(rows: &[Row]) -> Table {
                 .collect(),
         );
     }
+    let Some(mut table) = table.for_terminal() else {
+        return Table::new("summary", Text::default(), &[]);
+    };
     let has_audit_problem = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
     // Two columns are dispensable: the verdict covers the audits that passed, and no answer quotes
     // the ceiling.
@@ -322,20 +331,20 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
 }
 
 fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
-    let mut columns = Vec::new();
-    if rows.iter().any(|row| row.delivery_p50 != LatencyUs::None) {
-        let delivery_p50 = |row: &Row| latency(row.delivery_p50).shown();
-        columns.push(TextColumn::numbers("delivery p50 ms", rows, delivery_p50));
-    }
-    columns.push(TextColumn::numbers("ops/s", rows, rate));
-    if rows.iter().any(|row| row.of_ceiling.is_some()) {
-        columns.push(TextColumn::numbers("ceiling", rows, |row| {
-            let fraction = row.of_ceiling;
-            fraction.map_or(UNKNOWN.to_owned(), |fraction| {
-                format!("{} %", percent_of_ceiling(fraction))
-            })
-        }));
-    }
+    let delivery_p50 = |row: &Row| latency(row.delivery_p50).shown();
+    let mut throughput = TextColumn::numbers("ops/s", rows, rate);
+    // Only a configuration without a valid run has no throughput.
+    throughput.column.role = Role::Outcome;
+    let ceiling = |row: &Row| {
+        row.of_ceiling.map_or(UNKNOWN.to_owned(), |fraction| {
+            format!("{} %", percent_of_ceiling(fraction))
+        })
+    };
+    let mut columns = vec![
+        TextColumn::numbers("delivery p50 ms", rows, delivery_p50),
+        throughput,
+        TextColumn::numbers("ceiling", rows, ceiling),
+    ];
     let percentiles = rows.iter().take(1).flat_map(|row| &row.percentiles);
     for (index, (percentile, _)) in percentiles.enumerate() {
         let cell = |row: &Row| row.percentile(index).shown();
@@ -348,10 +357,8 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     columns.push(TextColumn::names("audit", rows, |row| {
         row.audit.cell().shown()
     }));
-    if rows.iter().any(|row| row.interrupted.is_some()) {
-        let cell = |row: &Row| row.interruption().shown();
-        columns.push(TextColumn::names("interrupted", rows, cell));
-    }
+    let interruption = |row: &Row| row.interruption().shown();
+    columns.push(TextColumn::names("interrupted", rows, interruption));
     columns
 }
 

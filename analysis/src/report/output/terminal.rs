@@ -1,7 +1,7 @@
 //! Writes reports for the terminal: the most important tables and findings.
 
 use crate::report::document::text::{one_line, wrap};
-use crate::report::document::{Document, MARK, TableId, Text};
+use crate::report::document::{Document, MARK, Table, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
@@ -60,7 +60,8 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     push_paragraph(bullets(
         stress::main_findings(context).iter().map(Text::terminal),
     ));
-    for table in SHOWN.iter().filter_map(|id| document.table(*id)) {
+    let tables = SHOWN.iter().filter_map(|id| document.table(*id));
+    for table in tables.filter_map(Table::for_terminal) {
         push_paragraph(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::marked_sentences(context);

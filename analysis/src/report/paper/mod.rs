@@ -438,12 +438,14 @@ fn answer(section: &PaperSection, context: &Context<'_>) -> String {
         return with_advice("*These results do not answer this question.*");
     }
     let figures: Vec<_> = figures(section)
+        .filter(|(_, figure)| !figure.is_blank())
         .map(|(name, _)| format!("\\ref{{fig:{name}}}"))
         .collect();
     let tables = section
         .tables
         .iter()
         .map(|table| format!("\\ref{{tab:{}}}", table.name));
+    let float_count = figures.len() + section.tables.len();
     let named = |noun: &str, labels: Vec<String>| match labels.as_slice() {
         [] => None,
         [one] => Some(format!("{noun}~{one}")),
@@ -451,7 +453,7 @@ fn answer(section: &PaperSection, context: &Context<'_>) -> String {
     };
     let floats =
         present([named("Figure", figures), named("Table", tables.collect())]).join(" and ");
-    let references = match self::figures(section).count() + section.tables.len() {
+    let references = match float_count {
         0 => String::new(),
         1 => format!(" {floats} shows the measurements."),
         _ => format!(" {floats} show the measurements."),
@@ -488,15 +490,18 @@ fn tables(section: &PaperSection) -> String {
         .iter()
         .map(Table::latex_on_wide_page)
         .collect();
-    if let Some(first) = sources.first_mut() {
-        for name in &section.replaced_tables {
-            // Outside a float, a label would get the number of the section.
-            *first += &format!(
-                "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\thetable}}\\label{{tab:{name}}}}}\n"
-            );
-        }
-    }
+    let names = section.replaced_tables.iter();
+    let labels = names.map(|name| label_without_float("table", &format!("tab:{name}")));
+    sources.insert(sources.len().min(1), labels.collect());
     sources.concat()
+}
+
+/// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
+/// current number of the `counter`, and not that of the section.
+fn label_without_float(counter: &str, label: &str) -> String {
+    format!(
+        "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{counter}}}\\label{{{label}}}}}\n"
+    )
 }
 
 /// Returns the figures of a section, with the names of their files and labels. The timeline has a
@@ -510,6 +515,9 @@ fn figures(section: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
 }
 
 fn float(name: &str, figure: &Figure) -> String {
+    if figure.is_blank() {
+        return label_without_float("figure", &format!("fig:{name}"));
+    }
     // A stress run has three rows for each replica.
     let width = if figure.name.starts_with("stress-") {
         0.72

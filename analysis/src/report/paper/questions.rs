@@ -43,7 +43,7 @@ pub(super) struct PaperSection {
     /// A run with faults over time. It follows the other figures.
     pub(super) timeline: Option<Figure>,
     pub(super) tables: Vec<Table>,
-    /// The names of omitted tables. Their labels refer to the first table, which has their values.
+    /// The names of omitted tables. Their labels refer to the first table.
     pub(super) replaced_tables: Vec<String>,
     /// The macro that tells `main.tex` that there is an answer. The five main questions are there
     /// in any case.
@@ -51,7 +51,7 @@ pub(super) struct PaperSection {
 }
 
 impl PaperSection {
-    /// Typesets the tables. Drops the empty ones, and the floats of a section without an answer.
+    /// Typesets the tables. Drops the blank ones, and the floats of a section without an answer.
     pub(super) fn finish(&mut self) {
         if self.answer.is_empty() {
             self.figures.clear();
@@ -60,6 +60,8 @@ impl PaperSection {
         }
         self.tables.retain(|table| !table.is_empty());
         self.tables.iter_mut().for_each(typeset);
+        let blank = self.tables.extract_if(.., |table| table.is_blank());
+        self.replaced_tables.extend(blank.map(|table| table.name));
     }
 
     /// Returns the command that measures the answer. Returns `None` if no command does so for

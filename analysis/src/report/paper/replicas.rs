@@ -9,7 +9,7 @@ use crate::groups::pairing::difference_despite_quorum;
 use crate::input::run::{P50, P99};
 use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
-use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replica_costs::change;
 use crate::report::sections::results::replicas::{
     comparisons_across_loads, curves, lost_quorum_note, sizes_of, withheld_without_quorum,
@@ -20,8 +20,10 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op, share_of_sends};
 
 const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: throughput compared \
-    with the smallest cluster. Both come from paired trials. *Messages*: Raft messages of all replicas \
-    per operation; a dash means that they were not counted.";
+    with the smallest cluster. Both come from paired trials.";
+
+const MESSAGES_CAPTION: &str = " *Messages*: Raft messages of all replicas per operation; a dash \
+    means that they were not counted.";
 
 const LEADER_CAPTION: &str = " *Leader*: the leader's CPU time per operation.";
 
@@ -88,10 +90,15 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let has_leader = groups
         .iter()
         .any(|group| leader_cpu_us_per_op(group).is_some());
+    let messages = |group: &Group<'_>| group.measure(main_op(group), Metric::MessagesPerOp);
+    let has_messages = groups
+        .iter()
+        .any(|group| messages(group).pooled.known().is_some());
     let has_cpu_limits = groups.iter().any(|group| group.config().cpus().is_some());
     // A sweep's paper has its latencies in the table of results.
     let omits_latency = has_cpu_limits && !context.is_sweep();
     let caption = CAPTION.to_owned()
+        + &text_if(has_messages, MESSAGES_CAPTION)
         + &text_if(has_leader, LEADER_CAPTION)
         + &text_if(omits_latency, CPU_LIMIT_CAPTION);
     let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
@@ -107,7 +114,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             .iter()
             .find(|other| differ_only_in_replicas(group, other));
         let [_, _, total] = compared(group, smallest.copied());
-        let [messages, _] = cells::measurement(&group.measure(op, Metric::MessagesPerOp));
+        let [messages, _] = cells::measurement(&messages(group));
         let [rate, _] = cells::estimate(group.throughput(op));
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
         let is_unlimited = config.cpus().is_none();
@@ -127,5 +134,5 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             messages,
         ]);
     }
-    table.without_columns(|column, cells| column.key != "messages_per_op" && are_unknown(cells))
+    table
 }

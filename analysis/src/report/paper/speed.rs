@@ -152,5 +152,5 @@ pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option
     table
         .notes
         .extend(cells::missing_histograms_note(lacks_histograms));
-    Some(table.without_empty_columns())
+    Some(table)
 }

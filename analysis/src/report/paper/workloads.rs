@@ -98,7 +98,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             table.notes.push(Text::plain(note));
         }
     }
-    table.without_empty_columns()
+    table
 }
 
 /// A replay has the population of its recording, which earlier versions did not store.

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::Filter;
 use crate::groups::metric::Metric;
+use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::lists::grouped_by;
@@ -57,6 +58,11 @@ pub(crate) trait Dataset {
     /// Groups the rows that differ only in the outcome of their requests.
     fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
         rows.iter().map(|row| vec![*row]).collect()
+    }
+
+    /// Says why a row that lacks a metric has no value, if it has the raw data.
+    fn why_withheld(&self, _row: Row, _metric: &MetricInfo) -> Option<Withheld> {
+        None
     }
 
     /// Says why the input lacks a metric, if the user can change that.

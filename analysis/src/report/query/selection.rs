@@ -9,6 +9,7 @@ use super::dataset::{
 use super::reference::References;
 use super::{Filter, Query, QueryError};
 use crate::groups::key::Key;
+use crate::groups::withheld::Withheld;
 use crate::lists::grouped_by;
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
@@ -201,6 +202,30 @@ impl<'a> Selection<'a> {
             .is_some_and(|reading| !reading.is_lacking())
     }
 
+    /// Says why a row has no value, if it has the raw data.
+    pub(super) fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {
+        if self.has_value(row, metric) {
+            return None;
+        }
+        self.dataset.why_withheld(row, metric)
+    }
+
+    /// Returns a sentence for each reason why rows have no value.
+    fn withheld_sentences(&self, metric: &MetricInfo) -> Vec<String> {
+        let rows = self.rows.iter();
+        let reasons = rows.filter_map(|row| self.why_withheld(*row, metric));
+        let sentence = |same: Vec<Withheld>| {
+            format!(
+                "The metric {} is unknown for {}, because {}.",
+                metric.name,
+                pluralize(same.len(), "configuration"),
+                same[0]
+            )
+        };
+        let by_reason = grouped_by(reasons, |reason| *reason);
+        by_reason.into_iter().map(sentence).collect()
+    }
+
     fn any_row_has(&self, metric: &MetricInfo) -> bool {
         self.rows.iter().any(|row| self.has_value(*row, metric))
     }
@@ -243,12 +268,15 @@ impl<'a> Selection<'a> {
                 .dataset
                 .metric(name)
                 .ok_or_else(|| self.unknown_metric(name))?;
-            if !self.any_row_has(&metric) {
-                self.left_out
-                    .push(format!("The selected results do not have {}.", metric.name));
-            }
             metrics.retain(|earlier| earlier.key != metric.key);
             metrics.push(metric);
+        }
+        for metric in &metrics {
+            let mut sentences = self.withheld_sentences(metric);
+            if sentences.is_empty() && !names.is_empty() && !self.any_row_has(metric) {
+                sentences.push(format!("The selected results do not have {}.", metric.name));
+            }
+            self.left_out.extend(sentences);
         }
         let mut rows = self.rows.clone();
         rows.retain(|row| {

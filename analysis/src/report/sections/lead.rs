@@ -201,7 +201,7 @@ fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
 fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
     sections.iter_mut().find_map(|section| {
         let is_wanted = |block: &mut Block| match block {
-            Block::Figure(figure) => figure.name.starts_with(name),
+            Block::Figure(figure) => figure.name.starts_with(name) && !figure.is_blank(),
             _ => false,
         };
         let Block::Figure(figure) = section.blocks.extract_if(.., is_wanted).next()? else {

@@ -74,12 +74,14 @@ fn timelines<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Figure> {
             continue;
         };
         let series = timeline.operations.keys().filter_map(|op| series(run, op));
+        let series: Vec<_> = series.collect();
+        let subject = plots::timeline::subject(&series);
         let input = plots::timeline::TimelinePlot {
             heading: heading(
                 format!("timeline-{}", run.name),
-                format!("Throughput and p99 over time: {}", run_name(run).shown()),
+                format!("{subject} over time: {}", run_name(run).shown()),
             ),
-            series: series.collect(),
+            series,
             marks: marks(run),
         };
         let caption = "One run, from the start of the measurement window.";

@@ -105,7 +105,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
     if !has_measurements {
         table.rows.clear();
     }
-    // Users' documents may name the generator's CPU, so it stays even with only dashes.
+    // Users' documents may name the generator's CPU, so the files keep it.
     table.without_columns(|column, cells| are_unknown(cells) && column.key != "generator_cpu_cores")
 }
 

@@ -232,7 +232,7 @@ fn empty_figure(heading: &Heading, caption: &str) -> Figure {
         ..sweep::Sweep::default()
     };
     Figure {
-        caption: Text::plain(caption),
+        caption: Text::warning(caption),
         ..Figure::from_plot(sweep::draw(&empty), "")
     }
 }

@@ -437,7 +437,7 @@ pub(super) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
 /// Adds a table. A section without findings also gets a sentence that refers to the table.
 fn add_table_as_answer(section: &mut Section, table: Table) {
     if let Some(id) = table.id()
-        && !table.is_empty()
+        && !table.is_blank()
         && section.sentences().next().is_none()
     {
         section.list(vec![Text::plain(table_reference(id))]);

@@ -166,7 +166,7 @@ fn block(block: &Block) -> String {
             "<div class=\"warnings\" role=\"note\" aria-label=\"Warnings\">\n{}</div>\n",
             list(items.iter().map(warning))
         ),
-        Block::Table(table) => table::table(&table.brief()),
+        Block::Table(table) => table::table(table),
         Block::FileOnlyTable(table) => {
             let text = marked_up(&table.reference());
             let files = table::files(table);

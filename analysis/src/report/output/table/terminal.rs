@@ -5,7 +5,7 @@ use comfy_table::{
 };
 
 use crate::report::document::text::{WIDTH, one_line, wrap};
-use crate::report::document::{Cell, ColumnKind, Table};
+use crate::report::document::{ColumnKind, Table};
 
 /// The width that tables must fit.
 pub(crate) const TERMINAL_WIDTH: usize = 110;
@@ -24,6 +24,12 @@ const STYLE: TableStyle =
     TableStyle::new().header_separator(LineStyle::none().fill('─').junction('─'));
 
 impl Table {
+    /// Returns the columns and rows that a terminal shows, if there are any.
+    pub(crate) fn for_terminal(&self) -> Option<Table> {
+        let table = self.clone().without_columns(|column, _| column.page_only);
+        table.without_blanks()
+    }
+
     /// Returns the table without caption, notes and columns for which there is no room.
     pub(crate) fn terminal(&self) -> String {
         self.lines(TERMINAL_WIDTH, 0).join("\n") + "\n"
@@ -60,10 +66,9 @@ impl Table {
     /// Returns the header lines and the row lines for a narrow terminal. Columns that do not
     /// fit go into further parts, which repeat the names of the rows.
     pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
-        if self.is_empty() {
+        let Some(mut first) = self.for_terminal() else {
             return Vec::new();
-        }
-        let mut first = self.clone().without_columns(|column, _| column.page_only);
+        };
         let mut rest = first.clone();
         // In a table of texts alone, the first column names the rows.
         let label_columns = first
@@ -86,11 +91,6 @@ impl Table {
         let mut lines = first.lines(WIDTH + 1, label_columns).into_iter();
         let headers = lines.by_ref().take_while(|line| !is_rule(line)).collect();
         let mut parts = vec![[headers, lines.collect()]];
-        rest.rows.retain(|row| {
-            row[label_columns..]
-                .iter()
-                .any(|cell| *cell != Cell::Unknown)
-        });
         if rest.columns.len() > label_columns {
             parts.extend(rest.narrow_parts());
         }

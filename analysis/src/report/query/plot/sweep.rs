@@ -452,7 +452,7 @@ impl<'a> Plotter<'a> {
 }
 
 /// Finds the metrics of an axis, or the main one. Drops the rows that lack them all, because a plot
-/// cannot show a missing value.
+/// cannot show a missing value. If all values are withheld, a command draws an empty plot.
 fn axis_metrics(
     selection: &mut Selection<'_>,
     names: &[String],
@@ -465,10 +465,19 @@ fn axis_metrics(
             .iter()
             .any(|metric| unfiltered.has_value(*row, metric))
     };
-    if !unfiltered.rows.iter().any(has_value) {
+    let is_withheld = |row: &Row| {
+        metrics
+            .iter()
+            .any(|metric| unfiltered.why_withheld(*row, metric).is_some())
+    };
+    let reason = format!("without {}", metrics[0].name);
+    if unfiltered.rows.iter().any(has_value) {
+        selection.keep(has_value, &reason);
+    } else if unfiltered.rows.iter().any(is_withheld) && !selection.is_for_report {
+        selection.keep(is_withheld, &reason);
+    } else {
         return Err(unfiltered.unknown_metric(&metrics[0].name));
     }
-    selection.keep(has_value, &format!("without {}", metrics[0].name));
     Ok(metrics)
 }
 

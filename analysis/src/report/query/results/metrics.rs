@@ -9,9 +9,8 @@ use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
 use crate::input::data::Source;
-use crate::input::op::{ALL, Op, SEND};
-use crate::input::run::MinorFlaw;
-use crate::input::run::PER_MILLE;
+use crate::input::op::Op;
+use crate::input::run::{MinorFlaw, PER_MILLE};
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
 use crate::report::wording::audit::Audit;
@@ -207,13 +206,9 @@ impl<'a> Entry<'a> {
 /// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of
 /// the other chosen metrics.
 fn keeps_row_without(metric: Metric, group: &Group<'_>, op: &Op) -> bool {
-    let has_row = |op| group.runs.iter().any(|run| run.row(op).is_some());
     match metric {
         Metric::Cpu(_) | Metric::Memory(_) | Metric::MessagesPerOp => true,
-        Metric::MessageBytesPerS => (op == ALL || op == SEND) && has_row(SEND),
-        Metric::AchievedPerS => has_row(op),
         Metric::CatchUp => group.has_faults(),
-        Metric::Outage => group.has(metric),
-        _ => false,
+        _ => group.why_withheld(op, metric).is_some(),
     }
 }

@@ -19,6 +19,7 @@ use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::report::wording::cells::ms;
@@ -107,6 +108,14 @@ impl Dataset for Results<'_> {
             reading.flags.push(Flag::Distorted);
         }
         Some(reading)
+    }
+
+    fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {
+        let entry = &self.entries[row];
+        if entry.search.is_some() {
+            return None;
+        }
+        entry.group.why_withheld(entry.op, entry.metric(metric)?)
     }
 
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {

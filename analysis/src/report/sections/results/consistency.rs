@@ -9,7 +9,7 @@ use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, text_if};
-use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
 use crate::report::wording::audit::{
     Audit, finding, replicas_audited_in_part, systems_audited_in_part,
 };
@@ -114,7 +114,7 @@ not applied yet. *p50* and *max* are over the samples of all included trials and
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::text("audited", "audits ok"),
+    Column::text("audited", "audits ok").with_role(Role::Outcome),
     Column::number("leader_changes", "leader changes", ""),
     Column::number("lag_p50_entries", "lag p50", "entries"),
     Column::number("lag_max_entries", "lag max", "entries"),
@@ -217,7 +217,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         ));
         return table;
     }
-    // Users' documents may name the columns on followers, so they stay even with only dashes.
+    // Users' documents may name the columns on followers, so the files keep them.
     let with_followers = || scraped().filter(|run| run.config().replicas > 1);
     table.without_columns(|column, cells| {
         let is_kept = match &*column.key {

@@ -19,9 +19,12 @@ use crate::stats::MIN_TRIALS;
 /// If more than this fraction of the sends have no known outcome, the log's messages are unknown.
 const MAX_UNKNOWN_SENDS: f64 = 0.01;
 
+/// If more than this fraction of the writes are not sends, their entries distort a message's cost.
+const MAX_OTHER_WRITES: f64 = 0.05;
+
 const CAPTION: &str = "\
 *Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
-operation. *Log per message*: growth of one replica's log, if it gets only acknowledged messages. *Memory*: the peak of the sum over \
+operation. *Log per message*: growth of one replica's log, if at least 95 % of its writes are messages. *Memory*: the peak of the sum over \
 the replicas, without trials on a reused cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
 
 const FAULTS_NOTE: &str = "\
@@ -81,7 +84,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 }
 
 /// Whether the group's runs have the raw data of a column. Users' documents may name the column
-/// then, so it stays even if it has only dashes.
+/// then, so the files keep it even if it has only dashes.
 fn has_source(group: &Group<'_>, key: &str) -> bool {
     let count = |has_it: fn(&Run) -> bool| {
         let runs = group.valid_runs.iter();
@@ -104,21 +107,26 @@ fn has_source(group: &Group<'_>, key: &str) -> bool {
 
 /// Returns the growth of a replica's `counter` for each message.
 fn per_message(run: &Run, counter: fn(&ReplicaTotals) -> &Counter) -> Option<f64> {
-    if !logs_only_acknowledged_messages(run) {
+    if !logs_mostly_acknowledged_messages(run) {
         return None;
     }
     run.cost_per_replica(counter, SEND)?.per_operation()
 }
 
-/// Whether the log's entries are the successful sends. Without a quorum, the leader appends entries
+/// Whether the log's entries are nearly all successful sends. Without a quorum, the leader appends entries
 /// that it cannot commit.
-fn logs_only_acknowledged_messages(run: &Run) -> bool {
+fn logs_mostly_acknowledged_messages(run: &Run) -> bool {
     let Some(sends) = run.row(SEND) else {
         return false;
     };
-    let has_other_writes = run.operations().any(|row| {
+    let other_rows = run.operations().filter(|row| {
         matches!(row.op.known(), Some(Operation::Kind(kind)) if kind.is_write() && kind != Kind::Send)
     });
+    // A write that the chat refuses is in the log too.
+    let other_writes: f64 = other_rows.map(|row| row.scheduled()).sum();
+    let messages = sends.ok as f64;
     let unknown = sends.unknown as f64 + sends.unfinished as f64;
-    !has_other_writes && !run.lost_quorum() && unknown <= MAX_UNKNOWN_SENDS * sends.ok as f64
+    other_writes <= MAX_OTHER_WRITES * (messages + other_writes)
+        && !run.lost_quorum()
+        && unknown <= MAX_UNKNOWN_SENDS * messages
 }

@@ -10,7 +10,7 @@ use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
-use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::election_timeouts;
@@ -53,8 +53,8 @@ const COLUMNS: [Column; 12] = [
     Column::number("failover_ms", "mean", "ms"),
     Column::confidence_interval("failover_95_ms", "ms"),
     Column::interval("failover_trials_ms", "min–max", "ms"),
-    Column::interval("election_timeout_ms", "election timeout", "ms"),
-    Column::number("attempt_limit_ms", "retry timeout", "ms"),
+    Column::interval("election_timeout_ms", "election timeout", "ms").with_role(Role::Condition),
+    Column::number("attempt_limit_ms", "retry timeout", "ms").with_role(Role::Condition),
     Column::text("trials", "trials"),
     Column::number("unended", "unrecovered", ""),
     Column::number("new_leader_ms", "new leader", "ms"),

@@ -14,7 +14,7 @@ use crate::input::positions::CatchUp;
 use crate::input::run::{P50, P99, Run};
 use crate::lists::{counted, grouped_by, text_if};
 use crate::number::{Number, mean};
-use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, ColumnKind, Role, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
@@ -49,7 +49,7 @@ const FAULT_COLUMNS: [Column; 11] = [
     Column::number("gap_ms", "longest gap", "ms"),
     Column::number("new_leader_ms", "new leader", "ms"),
     Column::number("catch_up_ms", "catch-up", "ms"),
-    Column::interval("election_timeout_ms", "election timeout", "ms"),
+    Column::interval("election_timeout_ms", "election timeout", "ms").with_role(Role::Condition),
     Column::text("trials", "trials").page_only(),
 ];
 
@@ -65,7 +65,7 @@ const PHASE_COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::text("phase", "phase from"),
-    Column::number("length_s", "length", "s"),
+    Column::number("length_s", "length", "s").with_role(Role::Condition),
     Column::number("ops_per_s", "ops/s", ""),
     Column::confidence_interval("ops_per_s_95", ""),
     Column::number("p50_ms", "p50", "ms"),
@@ -186,10 +186,19 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     let groups = with_faults(context).concat();
     let caption = format!("{PHASES_CAPTION} {WHOLE_SECONDS} {BY_COMPLETION}");
     let mut table = context.table(TableId::Phases, &caption, &groups, &PHASE_COLUMNS);
-    for group in groups {
+    for &group in &groups {
         let phases = group.valid_runs.iter().flat_map(|run| &run.phases);
         for trials in grouped_by(phases, |phase| phase.planned_start_ms) {
             table.row(phase_row(group, &trials));
+        }
+    }
+    // An open loop works off its backlog, so its throughput alone hides even a long outage.
+    let has_percentiles = table
+        .position("p50_ms")
+        .is_some_and(|at| table.rows.iter().any(|row| !row[at].is_blank()));
+    if !has_percentiles && groups.iter().all(|group| group.is_open()) {
+        for column in &mut table.columns {
+            column.role = Role::Condition;
         }
     }
     table
@@ -266,7 +275,7 @@ pub(crate) fn for_terminal(context: &Context<'_>) -> Option<Vec<Table>> {
     Some(vec![faults, phases])
 }
 
-/// Returns the tables for a paper. The phases are left out if none is long enough for percentiles.
+/// Returns the tables for a paper.
 pub(crate) fn for_paper(context: &Context<'_>) -> Vec<Table> {
     let outages = if has_all_gaps(&with_faults(context).concat()) {
         let faults = shortened(&faults_table(context));
@@ -279,12 +288,7 @@ pub(crate) fn for_paper(context: &Context<'_>) -> Vec<Table> {
     } else {
         failover::table(context).brief()
     };
-    let phases = shortened(&phases_table(context));
-    let mut tables = vec![outages];
-    if phases.position("p50_ms").is_some() {
-        tables.push(phases);
-    }
-    tables
+    vec![outages, phases_table(context).brief()]
 }
 
 /// Whether each configuration has the gap of its first fault. Old results with several faults have
@@ -300,15 +304,11 @@ fn has_all_gaps(groups: &[&Group<'_>]) -> bool {
         .all(|group| !group.valid_runs.is_empty() && group.valid_runs.iter().all(has_gap))
 }
 
-/// Drops the empty columns, and the gaps if they only repeat the outages.
+/// Drops the gaps if they only repeat the outages.
 pub(crate) fn shortened(table: &Table) -> Table {
     let table = table.brief();
     let columns = table.position("outage_ms").zip(table.position("gap_ms"));
     let repeats_outage =
         columns.is_some_and(|(outage, gap)| table.rows.iter().all(|row| row[outage] == row[gap]));
-    table.without_columns(|column, cells| match column.key.as_ref() {
-        "gap_ms" => repeats_outage,
-        "outage_ms" => false,
-        _ => are_unknown(cells),
-    })
+    table.without_columns(|column, _| column.key == "gap_ms" && repeats_outage)
 }

@@ -132,6 +132,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             cells::range(&p99),
         ]);
     }
-    // The other columns stay even with only dashes, because users' documents may name them.
+    // The files keep the other columns, because users' documents may name them.
     table.without_columns(|column, _| column.key == "commit_p99_ms" && !has_ranges)
 }

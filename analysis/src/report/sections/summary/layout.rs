@@ -180,7 +180,7 @@ fn with_leading_interval(table: &Table) -> Table {
     table
 }
 
-/// Returns the tables on a question that have rows.
+/// Returns the tables on a question that have values.
 fn tables_on(question: Question, context: &Context<'_>) -> Vec<Table> {
     let mut tables = Vec::new();
     for (table_question, make_table, shown) in SECONDARY_TABLES {
@@ -195,9 +195,7 @@ fn tables_on(question: Question, context: &Context<'_>) -> Vec<Table> {
                 AllBut(keys) => column.page_only || keys.contains(&column.key.as_ref()),
             };
         }
-        if !table.is_empty() {
-            tables.push(table);
-        }
+        tables.extend(table.for_terminal());
     }
     tables
 }

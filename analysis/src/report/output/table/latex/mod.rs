@@ -71,9 +71,11 @@ impl Table {
         typeset.source
     }
 
-    /// Like [`Table::latex`], with all columns, for a page with one column and small margins.
+    /// Like [`Table::latex`], for the paper: with all columns that have a value, on a page with one
+    /// column and small margins.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        self.typeset(Space::WidePage).source
+        let shown = self.clone().without_blanks();
+        shown.map_or(String::new(), |table| table.typeset(Space::WidePage).source)
     }
 
     /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.

@@ -240,7 +240,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             p99_ci,
         ]);
     }
-    // Users' documents may name these columns, so they stay even with only dashes.
+    // Users' documents may name these columns, so the files keep them.
     table.without_columns(|column, cells| {
         let is_kept = column.key == "batch" || (column.key == "lag_entries" && has_followers);
         are_unknown(cells) && !is_kept
@@ -266,7 +266,7 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
         );
         table.row(row);
     }
-    table.without_empty_columns()
+    table
 }
 
 /// Gives the verdict on each hypothesis. Without any, it only names the table.

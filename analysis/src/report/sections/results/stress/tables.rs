@@ -9,7 +9,7 @@ use super::answer::{self, conditions};
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
-use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::document::{Cell, Column, Role, Table, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
@@ -60,7 +60,7 @@ pub(super) fn run_name(stress: &Stress) -> Cell {
 pub(super) fn runs(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("run", "run"),
-        Column::text("answer", "verdict"),
+        Column::text("answer", "verdict").with_role(Role::Outcome),
         Column::number("violations", "violations", ""),
         Column::text("replicas", "replicas").page_only(),
         Column::text("seed", "seed").page_only(),
