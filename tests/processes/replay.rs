@@ -1,6 +1,5 @@
 //! Tests that runs are recorded and that recordings are replayed.
 
-use std::collections::BTreeSet;
 use std::fs;
 
 use telegraft_formats::results::{Measurement, RunLine};
@@ -62,12 +61,9 @@ async fn a_recording_is_replayed_operation_by_operation() {
         replayed.runs(),
         ["telegraft-1-day-t1", "telegraft-3-day-t1"]
     );
-    let users: BTreeSet<_> = lines.iter().map(|line| line.split(',').nth(1)).collect();
+    // The set-up has all users, also those without operations.
     let check_users = |_, row: RunLine| {
-        assert_eq!(
-            row.measures.value(Measurement::TraceUsers),
-            Some(users.len() as f64)
-        );
+        assert_eq!(row.measures.value(Measurement::TraceUsers), Some(12.0));
     };
     replayed
         .dir
@@ -166,7 +162,7 @@ async fn recordings_may_contain_any_names_of_users_and_rooms() {
         "\"line\nbreak\"",
         "😀👩‍👩‍👧",
         "  spaces  ",
-        "=1+1",
+        ",'=1+1,",
     ] {
         assert!(copied.contains(name), "{name:?} is not in {copied}");
     }
@@ -276,6 +272,8 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
     let refusal = output.exits_with(2).stderr;
     assert!(refusal.contains("They span 55.1 days"), "{refusal}");
     assert!(refusal.contains("--busiest 10m"), "{refusal}");
+    // The 1,323 hours would need a speed above the limit.
+    assert!(!refusal.contains("--speed"), "{refusal}");
 
     let more = [
         "--busiest",
@@ -290,7 +288,7 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
         &out,
     ];
     let output = run(&[&bench[..], &more].concat()).await.exits_by_schedule();
-    assert!(output.stdout.contains("699-byte"), "{}", output.stdout);
+    assert!(output.stdout.contains("699 bytes"), "{}", output.stdout);
     assert!(!output.stderr.contains("warning: "), "{}", output.stderr);
 
     let suite = dir.path().join("out/suite.toml");
@@ -337,11 +335,11 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
             "an extra room was added for 1 row without a room, first in line 2",
         ),
         (
-            "date,user,room,text\n2026-03-01 12:00,ada,a,hi\n",
+            "offset,user,room,text\n2026-03-01 12:00,ada,a,hi\n2026-03-01 12:00,bob,a,hi\n",
             "the times are whole minutes, so all operations of a minute are scheduled at once",
         ),
         (
-            "ts,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n",
+            "offset,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n",
             "the times are whole seconds, so all operations of a second are scheduled at once",
         ),
         (
@@ -392,4 +390,92 @@ async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
     }
     assert_eq!(fs::read_to_string(&export).expect("it exists"), text);
     assert!(!dir.path().join("out").exists());
+}
+
+#[tokio::test]
+async fn the_advised_speed_fits_a_long_replay_into_a_run() {
+    let dir = TempDir::new().expect("a directory");
+    let text = "time,user,room,text\n2026-03-01 00:00:01,a,r,hi\n2026-03-02 12:30:00,b,r,hi\n";
+    let export = file(dir.path(), "export.csv", text);
+    let explain = ["load", "--replay", &export, "--explain", "--speed"];
+    let refused = run(&[&explain[..], &["36"]].concat()).await;
+    refused.exits_with(2).says(&["With --speed 37,"]);
+    run(&[&explain[..], &["37"]].concat()).await.exits_with(0);
+}
+
+/// Only inbox reads, so the operations name no room.
+const POLLS: &str = r#"
+message_bytes = 77
+arrival = { model = "open", rate = 40, spacing = "constant" }
+population = { users = 6, rooms = 3, rooms_per_user = 2, prefill = 5 }
+operations.inbox = {}
+"#;
+
+const ONE_RUN: [&str; 6] = ["--systems", "telegraft", "--replicas", "1", "--trials", "1"];
+
+/// Lets a resume of the results in `out` make a second trial.
+fn add_trial(out: &str) {
+    let suite = format!("{out}/suite.toml");
+    let resolved = fs::read_to_string(&suite).expect("it exists");
+    fs::write(&suite, resolved.replace("trials = 1", "trials = 2")).expect("it is written");
+}
+
+#[tokio::test]
+async fn a_replay_begins_with_the_recorded_set_up() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let workload = file(dir.path(), "polls.toml", POLLS);
+    let set_up = file(dir.path(), "day.csv.setup.json", "stale");
+    let [day, copy, first, with, without] =
+        ["day.csv", "copy.csv", "first", "with", "without"].map(|name| path_in(dir.path(), name));
+    let times = ["--warmup", "0s", "--duration", "300ms"];
+    let record = ["bench", &workload, "--record", &day, "--out", &first];
+    run(&[&record[..], &times].concat())
+        .await
+        .exits_by_schedule();
+    let recorded = fs::read_to_string(&set_up).expect("it exists");
+    let json: serde_json::Value = serde_json::from_str(&recorded).expect("it is JSON");
+    assert_eq!([&json["prefill"], &json["prefill_bytes"]], [5, 77]);
+    assert_eq!(json["rooms"][0]["members"], serde_json::json!([0, 1, 3, 4]));
+
+    // A recording of the replay shows the state in which that began.
+    let replay = [&["bench", "--replay", &day][..], &ONE_RUN].concat();
+    run(&[&replay[..], &["--record", &copy, "--out", &with]].concat())
+        .await
+        .exits_by_schedule();
+    let again = fs::read_to_string(format!("{copy}.setup.json")).expect("it exists");
+    assert_eq!(again, recorded);
+
+    fs::remove_file(&set_up).expect("it exists");
+    add_trial(&with);
+    let refused = run(&["bench", "--resume", &with]).await;
+    refused.exits_with(1).says(&["setup.json has changed"]);
+    run(&[&replay[..], &["--out", &without]].concat())
+        .await
+        .exits_by_schedule();
+    let hashes = [with, without].map(|out| Results::open(out).only().config_hash.clone());
+    assert_ne!(hashes[0], hashes[1]);
+}
+
+#[tokio::test]
+async fn spread_times_are_reported_and_never_resume_bursts() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let text = "ts,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n";
+    let export = file(dir.path(), "export.csv", text);
+    let out = path_in(dir.path(), "out");
+    let replay = ["bench", "--replay", &export, "--speed", "5", "--out", &out];
+    let output = run(&[&replay[..], &ONE_RUN].concat()).await;
+    let stderr = output.exits_by_schedule().stderr;
+    assert!(!stderr.contains("at once"), "{stderr}");
+    let report = Results::open(&out).text("report.md");
+    assert!(report.contains("timestamps spread"), "{report}");
+
+    // Earlier versions stored only the file and its hash.
+    let list = format!("{out}/recordings.json");
+    let stored = fs::read_to_string(&list).expect("it exists");
+    fs::write(&list, stored.replace("spread_in", "unknown")).expect("it is written");
+    add_trial(&out);
+    let refused = run(&["bench", "--resume", &out]).await;
+    refused.exits_with(2).says(&["this version spreads them"]);
 }

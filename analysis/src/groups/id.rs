@@ -61,6 +61,7 @@ pub(crate) fn in_version_row(setting: Setting, row: &RunLine) -> Option<String> 
     let amount = setting.amount(row);
     Some(match setting {
         Setting::Rate => in_macro(setting, row),
+        Setting::MessageBytes => format!("{value}-byte messages"),
         Setting::Durability if is_word(&value, "fsync") => "syncs".to_owned(),
         Setting::Durability if is_off(&value) => "no syncs".to_owned(),
         Setting::Durability if is_word(&value, "tmpfs") => "logs in memory".to_owned(),

@@ -92,9 +92,19 @@ pub(crate) struct Source {
 pub(crate) struct Recording {
     pub(crate) file: PathBuf,
     pub(crate) xxh3: String,
+    pub(crate) set_up_xxh3: Option<String>,
+    /// The workloads in which the file's equal times were spread.
+    #[serde(default)]
+    spread_in: Vec<String>,
 }
 
 impl Source {
+    /// Whether the replay of a workload spread equal times. Earlier versions never did.
+    pub(crate) fn has_spread_times(&self, workload: &str) -> bool {
+        let mut names = self.recordings.iter().flat_map(|file| &file.spread_in);
+        names.any(|name| name == workload)
+    }
+
     /// Whether `find-max` wrote the directory.
     pub(crate) fn is_search(&self) -> bool {
         !self.probes.is_empty()

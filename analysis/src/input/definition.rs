@@ -41,6 +41,10 @@ pub(crate) enum Field {
     Key(String),
     /// The content of a replayed file.
     Recording,
+    /// The content of its set-up file.
+    SetUp,
+    /// Whether its equal times were spread.
+    Timestamps,
     WarmUp,
     Duration,
 }
@@ -50,6 +54,8 @@ impl Field {
         match self {
             Field::Key(key) => key,
             Field::Recording => "recording",
+            Field::SetUp => "set-up",
+            Field::Timestamps => "timestamps",
             Field::WarmUp => "warmup",
             Field::Duration => "duration",
         }
@@ -76,7 +82,7 @@ impl Definition {
         let mut values = BTreeMap::new();
         if let Some(workload) = workload {
             values.extend(workload_values(workload, run));
-            values.extend(recording_hash(workload, source).map(|hash| (Field::Recording, hash)));
+            values.extend(replay_values(workload, source));
         }
         // A search chooses the length of its probes itself.
         if !source.is_search() {
@@ -170,13 +176,25 @@ fn replay_speed(workload: &Workload) -> Option<f64> {
     }
 }
 
-fn recording_hash(workload: &Workload, source: &Source) -> Option<String> {
+fn replay_values(workload: &Workload, source: &Source) -> Vec<(Field, String)> {
     let Arrival::Trace { file, .. } = &workload.arrival else {
-        return None;
+        return Vec::new();
     };
+    let short = |hash: &String| hash.chars().take(HASH_DIGITS).collect::<String>();
     let mut recordings = source.recordings.iter();
-    let recording = recordings.find(|recording| recording.file == *file)?;
-    Some(recording.xxh3.chars().take(HASH_DIGITS).collect())
+    let recording = recordings.find(|recording| recording.file == *file);
+    let set_up = recording.and_then(|recording| recording.set_up_xxh3.as_ref());
+    let timestamps = if source.has_spread_times(&workload.name) {
+        "spread"
+    } else {
+        "exact"
+    };
+    let mut values = vec![
+        (Field::SetUp, set_up.map_or("none".to_owned(), short)),
+        (Field::Timestamps, timestamps.to_owned()),
+    ];
+    values.extend(recording.map(|recording| (Field::Recording, short(&recording.xxh3))));
+    values
 }
 
 /// Returns `None` if no run was ended by its time limit.

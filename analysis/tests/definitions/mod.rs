@@ -1,6 +1,7 @@
 //! Results whose stored definitions differ: in their faults, or in anything else.
 
 mod any_field;
+mod loads;
 mod trial_lengths;
 
 use std::fs;

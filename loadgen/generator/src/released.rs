@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_formats::workload::trace::Trace;
-use telegraft_formats::workload::{Listening, Workload};
+use telegraft_formats::workload::{Arrival, Listening, Workload};
 use tokio::time::Instant;
 
 use crate::driver::{Driver, Endpoint, Limits, SetUpParams};
@@ -16,7 +16,7 @@ use crate::engine::recorder::{Recorder, Second, Window};
 use crate::engine::world::World;
 use crate::engine::{Load, LoadError, Threads};
 use crate::plan::draw::Draws;
-use crate::plan::{Scenario, ScenarioError, Timeline};
+use crate::plan::{Scenario, ScenarioError, Timeline, read_and_warn};
 
 /// The former name of [`SetUpParams`].
 #[deprecated(note = "use `SetUpParams`")]
@@ -62,7 +62,11 @@ impl Scenario {
     /// # Errors
     /// What is wrong with the recording, and in which line.
     pub fn read_trace(workload: &Workload) -> Result<Option<Arc<Trace>>, ScenarioError> {
-        Ok(Scenario::read_and_describe(workload)?.map(|(replay, _)| replay.trace))
+        let Arrival::Trace { file, .. } = &workload.arrival else {
+            return Ok(None);
+        };
+        let (trace, _) = read_and_warn(file, workload)?;
+        Ok(Some(Arc::new(trace)))
     }
 }
 

@@ -39,7 +39,7 @@ pub enum JobError {
     /// A recording is longer than a run may be.
     #[error(
         "the recording takes {:.2} hours, but a run measures one hour at most: replay its busiest window with --busiest \
-         10m, its start with --duration, or all of it with a higher --speed",
+         10m, or its start with --duration",
         .0.as_secs_f64() / 3600.0
     )]
     LongRecording(Duration),

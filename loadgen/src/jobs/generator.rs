@@ -15,6 +15,7 @@ use telegraft_formats::results::{BuildInfo, ResultDir, ResultsError, Testbed};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Arrival;
+use telegraft_formats::workload::trace::SetUp;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::findings::Findings;
 use tokio::runtime::Handle;
@@ -151,7 +152,7 @@ impl JobContext {
 }
 
 /// Points the suite's recordings to their paths on the generator's host. Returns the local and the
-/// remote path of each file.
+/// remote path of each recording and of its set-up.
 fn use_remote_recording_paths(suite: &mut Suite) -> Vec<RecordingUpload> {
     let mut uploads: Vec<RecordingUpload> = Vec::new();
     let also_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
@@ -171,6 +172,15 @@ fn use_remote_recording_paths(suite: &mut Suite) -> Vec<RecordingUpload> {
             }
         }
     }
+    let mut set_ups: Vec<RecordingUpload> = uploads
+        .iter()
+        .map(|recording| RecordingUpload {
+            local_path: SetUp::path_for(&recording.local_path),
+            remote_path: recording.remote_path.with_added_extension(SetUp::EXTENSION),
+        })
+        .collect();
+    set_ups.retain(|set_up| set_up.local_path.exists());
+    uploads.extend(set_ups);
     uploads
 }
 

@@ -32,9 +32,9 @@ use telegraft_cluster::say;
 use telegraft_formats::results::{BuildInfo, Probed, ResultDir, ResultsError};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
-use telegraft_formats::workload::bounds::MAX_DURATION;
+use telegraft_formats::workload::bounds::{MAX_DURATION, SPEED};
 use telegraft_formats::workload::units::rounded_duration_text;
-use telegraft_formats::workload::{Workload, counted};
+use telegraft_formats::workload::{Arrival, Workload, counted};
 use telegraft_generator::plan::Scenario;
 
 /// The parent of all result directories that the user did not name.
@@ -107,11 +107,25 @@ pub fn lengths(
         duration = overrides.duration.unwrap_or(left);
     }
     if duration > MAX_DURATION {
-        return Err(JobError::LongRecording(duration));
+        return Err(long_recording(scenario, duration));
     }
     let lengths = RunDurations { warmup, duration };
     warn_if_cut_off(scenario.workload(), scenario.length(), lengths);
     Ok(lengths)
+}
+
+/// Returns the error for a replay that would measure `duration`, which is too long. Prints the
+/// speed at which it would fit, if that speed is allowed.
+fn long_recording(scenario: &Scenario, duration: Duration) -> JobError {
+    if let Arrival::Trace { speed, .. } = scenario.workload().arrival
+        && let Some(length) = scenario.length()
+    {
+        let needed = (speed * length.div_duration_f64(MAX_DURATION)).floor() + 1.0;
+        if SPEED.contains(&needed) {
+            say!("With --speed {needed}, the whole replay would fit into one run.");
+        }
+    }
+    JobError::LongRecording(duration)
 }
 
 /// Warns if a run ends before the stages of its workload, or before its recording of the length

@@ -1,6 +1,7 @@
 //! Guards the recordings of a job: `--record` must destroy nothing, and a resumed suite must replay
 //! the same files.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,10 +11,11 @@ use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_formats::suite::SuiteError;
+use telegraft_formats::workload::trace::SetUp;
 use telegraft_formats::workload::{Arrival, Workload};
 use telegraft_generator::plan::Replay;
 
-use super::ResumeError;
+use super::{JobError, ResumeError};
 
 /// The file in a result directory that has the hashes of the replayed files.
 const FILE: &str = "recordings.json";
@@ -25,8 +27,8 @@ fn replayed_file(workload: &Workload) -> Option<&Path> {
     }
 }
 
-/// Refuses to record over a file that one of the workloads replays, over a workload, suite or
-/// system file, and over anything but a regular file.
+/// Refuses to write a recording or its set-up over a file that one of the workloads replays, over a
+/// workload, suite or system file, and over anything but a regular file.
 pub(super) fn check_record<'a>(
     record: Option<&Path>,
     workloads: impl IntoIterator<Item = &'a Workload>,
@@ -34,56 +36,80 @@ pub(super) fn check_record<'a>(
     let Some(record) = record else {
         return Ok(());
     };
-    let Ok(existing) = fs::metadata(record) else {
-        return Ok(());
-    };
-    let is_same = |file: &&Path| {
+    let recordings: BTreeSet<&Path> = workloads.into_iter().filter_map(replayed_file).collect();
+    let replayed: Vec<PathBuf> = recordings.into_iter().flat_map(with_set_up).collect();
+    let mut written = with_set_up(record).into_iter();
+    match written.find_map(|file| protected_content(&file, &replayed)) {
+        None => Ok(()),
+        Some(what) => Err(SuiteError::Override(format!(
+            "--record {} would replace {what}: name another file",
+            record.display()
+        ))),
+    }
+}
+
+fn with_set_up(recording: &Path) -> [PathBuf; 2] {
+    [recording.to_owned(), SetUp::path_for(recording)]
+}
+
+/// Describes what is at `path`, if `--record` must not replace it.
+fn protected_content(path: &Path, replayed: &[PathBuf]) -> Option<String> {
+    let existing = fs::metadata(path).ok()?;
+    let is_same = |file: &&PathBuf| {
         fs::metadata(file)
             .is_ok_and(|other| (other.dev(), other.ino()) == (existing.dev(), existing.ino()))
     };
-    let mut replayed = workloads.into_iter().filter_map(replayed_file);
-    let why = match replayed.find(is_same) {
-        Some(file) => format!("{}, which this run replays", file.display()),
-        None if record
-            .extension()
-            .is_some_and(|extension| extension == "toml") =>
-        {
-            "a configuration file".to_owned()
-        }
-        None if existing.is_file() => return Ok(()),
-        None => "something that is not a regular file".to_owned(),
-    };
-    Err(SuiteError::Override(format!(
-        "--record {} would replace {why}: name another file",
-        record.display()
-    )))
+    if let Some(file) = replayed.iter().find(is_same) {
+        Some(format!("{}, which this run replays", file.display()))
+    } else if path
+        .extension()
+        .is_some_and(|extension| extension == "toml")
+    {
+        Some("a configuration file".to_owned())
+    } else if existing.is_file() {
+        None
+    } else {
+        Some(format!("{}, which is not a regular file", path.display()))
+    }
 }
 
 /// The files that a suite replays.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Replayed(Vec<HashedFile>);
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 struct HashedFile {
     file: String,
     xxh3: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_up_xxh3: Option<String>,
+    /// The workloads in which the file's times were spread. Each has its own columns and window.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    spread_in: BTreeSet<String>,
 }
 
 impl Replayed {
     pub(super) fn from_runs<'a>(
         runs: impl Iterator<Item = (&'a Workload, Option<&'a Replay>)>,
     ) -> Self {
-        let mut files = Vec::new();
+        let mut files: Vec<HashedFile> = Vec::new();
         for (workload, replay) in runs {
             let (Some(file), Some(replay)) = (replayed_file(workload), replay) else {
                 continue;
             };
-            let hashed = HashedFile {
-                file: file.display().to_string(),
-                xxh3: format!("{:016x}", replay.trace.hash),
-            };
-            if !files.contains(&hashed) {
-                files.push(hashed);
+            let file = file.display().to_string();
+            let known = files.iter().position(|known| known.file == file);
+            let index = known.unwrap_or(files.len());
+            if known.is_none() {
+                files.push(HashedFile {
+                    file,
+                    xxh3: format!("{:016x}", replay.trace.hash),
+                    set_up_xxh3: replay.set_up_hash().map(|hash| format!("{hash:016x}")),
+                    spread_in: BTreeSet::new(),
+                });
+            }
+            if replay.is_spread() {
+                files[index].spread_in.insert(workload.name.clone());
             }
         }
         Replayed(files)
@@ -97,25 +123,68 @@ impl Replayed {
         results.write_json(FILE, self)
     }
 
-    /// Checks that the suite in `directory` was begun with the same contents. The files may have
-    /// moved.
-    pub(super) fn check(&self, directory: &Path) -> Result<(), ResumeError> {
-        if fs::metadata(directory.join(FILE))
-            .is_err_and(|error| error.kind() == ErrorKind::NotFound)
-        {
-            for HashedFile { file, .. } in &self.0 {
+    /// Checks that the suite in `directory` was begun with the same contents, set-ups and
+    /// schedules. The files may have moved.
+    pub(super) fn check(&self, directory: &Path) -> Result<(), JobError> {
+        let resume_error = |reason| JobError::Resume {
+            directory: directory.to_owned(),
+            reason,
+        };
+        let before = Replayed::read(directory).map_err(|error| resume_error(error.into()))?;
+        for current in &self.0 {
+            let file = &current.file;
+            if before.is_empty() {
                 say!(
                     "warning: the results do not say whether {file} has changed since the suite began"
                 );
             }
-            return Ok(());
+            if let Some(changed) = current.changed_path(&before) {
+                return Err(resume_error(ResumeError::RecordingChanged(changed)));
+            }
+            let was_spread = |name| {
+                before
+                    .iter()
+                    .any(|earlier| earlier.spread_in.contains(name))
+            };
+            if !current.spread_in.iter().all(was_spread) {
+                return Err(JobError::Suite(SuiteError::Override(format!(
+                    "cannot resume {}: it replayed the equal times of {file} as bursts, and this version spreads them, \
+                     so the runs would not be comparable. Start a new suite",
+                    directory.display()
+                ))));
+            }
         }
-        let Replayed(before) = ResultDir::open(directory)?.read_json(FILE)?;
-        let is_new =
-            |current: &&HashedFile| before.iter().all(|earlier| earlier.xxh3 != current.xxh3);
-        match self.0.iter().find(is_new) {
-            Some(changed) => Err(ResumeError::RecordingChanged(PathBuf::from(&changed.file))),
-            None => Ok(()),
+        Ok(())
+    }
+
+    /// Returns no files if the results are older than their list.
+    fn read(directory: &Path) -> Result<Vec<HashedFile>, ResultsError> {
+        match fs::metadata(directory.join(FILE)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+            _ => ResultDir::open(directory)?.read_json(FILE),
+        }
+    }
+}
+
+impl HashedFile {
+    /// Returns the path of the recording or of its set-up, if it differs from those `before`.
+    /// Results that list no files had no set-up.
+    fn changed_path(&self, before: &[HashedFile]) -> Option<PathBuf> {
+        let path = PathBuf::from(&self.file);
+        let mut set_ups: Vec<Option<&String>> = before
+            .iter()
+            .filter(|earlier| earlier.xxh3 == self.xxh3)
+            .map(|earlier| earlier.set_up_xxh3.as_ref())
+            .collect();
+        if before.is_empty() {
+            set_ups.push(None);
+        }
+        if set_ups.is_empty() {
+            Some(path)
+        } else if set_ups.contains(&self.set_up_xxh3.as_ref()) {
+            None
+        } else {
+            Some(SetUp::path_for(&path))
         }
     }
 }

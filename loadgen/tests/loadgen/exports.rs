@@ -561,6 +561,7 @@ fn explain_describes_the_columns_rows_and_window_of_an_export() {
   They span 55.1 days, from 2026-01-05 09:00:00 UTC to 2026-03-01 12:15:00 UTC.
   Only its busiest window of 10m is replayed. That has 3 operations of 2 users in 2 rooms.
   They span 10.0 minutes, from 2026-03-01 12:00:00 UTC to 2026-03-01 12:09:59 UTC.
+  It has no set-up file, so its rooms start empty.
   The median message has 45 bytes.
   Padded to 32 bytes to fit an id: 1 message.
 "
@@ -581,6 +582,123 @@ fn a_workload_chooses_columns_a_window_and_a_default_size() {
 
     fs::write(&path, suite::resolved_text(&suite, "0badcafe")).unwrap();
     assert_eq!(load(), suite);
+}
+
+/// Returns an export with `per_time` rows at each of the `times`. Each row has a user of its own.
+fn tied_export(column: &str, times: &[u64], per_time: usize) -> String {
+    let mut text = format!("{column},user,room,size\n");
+    for time in times {
+        for nth in 0..per_time {
+            text += &format!("{},{time}-{nth},lobby,40\n", 1_772_366_400 + time);
+        }
+    }
+    text
+}
+
+#[test]
+fn rows_that_share_a_second_or_minute_are_spread_evenly_and_in_order() {
+    for unit_s in [1, 60] {
+        let text = tied_export("time", &[0, unit_s, 3 * unit_s], 1_000);
+        let trace = read(&text).unwrap();
+        assert_eq!(trace, read(&text).unwrap());
+        assert!(trace.steps.is_sorted_by_key(|step| step.due_ns));
+        assert!(trace.steps.iter().map(|step| step.user).eq(0..3_000));
+        let mut per_quarter = [0_u32; 16];
+        for step in &trace.steps {
+            per_quarter[(step.due_ns / (unit_s * 250_000_000)) as usize] += 1;
+        }
+        let per_unit = per_quarter.chunks(4).map(|unit| unit.iter().sum::<u32>());
+        assert!(per_unit.eq([1_000, 1_000, 0, 1_000]), "{per_quarter:?}");
+        // A quarter's count is binomial, with a standard deviation of 14.
+        let is_likely = |count: &u32| *count == 0 || count.abs_diff(250) < 56;
+        assert!(per_quarter.iter().all(is_likely), "{per_quarter:?}");
+    }
+}
+
+#[test]
+fn the_busiest_window_is_chosen_before_its_rows_are_spread() {
+    let mut text = tied_export("time", &[1, 2, 5], 2_000);
+    text += "1772366403,late,lobby,40\n";
+    let (_dir, mut overrides) = write_export(&text, "", Some(2));
+    overrides.speed = Some(4.0);
+    let workload = suite::load_workload("", &overrides).unwrap();
+    let (replay, text) = Scenario::read_and_describe(&workload).unwrap().unwrap();
+    assert!(text.contains("that share one are spread over it"), "{text}");
+    let scenario = Scenario::with_replay(workload, 1, Some(replay)).unwrap();
+    let users = &scenario.trace().unwrap().users;
+    assert_eq!((&*users[0], &*users[3_999]), ("1-0", "2-1999"));
+    let length = Duration::from_millis(500);
+    assert_eq!(scenario.length(), Some(length));
+    let timeline = scenario.timeline(1, Duration::ZERO, length).unwrap();
+    assert_eq!(timeline.count(), 4_000);
+}
+
+#[test]
+fn offsets_and_finer_times_are_not_spread() {
+    let times = ["1772366401", "1772366401", "1772366402"];
+    assert_eq!(due_us("offset", &times), Ok(vec![0, 0, 1_000_000]));
+    assert_eq!(due_us("offset", &["1", "1"]), Ok(vec![1_000_000; 2]));
+    let times = ["1772366401", "1772366401", "1772366402.5"];
+    assert_eq!(due_us("time", &times), Ok(vec![0, 0, 1_500_000]));
+}
+
+/// Reads a recording with this set-up file.
+fn with_set_up(rows: &str, set_up: &str) -> Result<Scenario, String> {
+    let text = format!("offset,user,operation,room,size\n{rows}");
+    let (dir, overrides) = write_export(&text, "", None);
+    fs::write(dir.path().join("export.csv.setup.json"), set_up).unwrap();
+    let workload = suite::load_workload("", &overrides).unwrap();
+    let read = Scenario::read_and_describe(&workload).map_err(|error| error.to_string())?;
+    Ok(Scenario::with_replay(workload, 1, read.map(|(replay, _)| replay)).unwrap())
+}
+
+const SET_UP: &str = r#"{"prefill": 7, "prefill_bytes": 50, "users": ["ada", "bob"],
+    "rooms": [{"name": "idle", "members": [1]}, {"name": "lobby", "members": [0]}]}"#;
+
+#[test]
+fn a_set_up_is_matched_by_names() {
+    let rows = "0,eve,send,attic,40\n1,bob,send,lobby,40\n";
+    let scenario = with_set_up(rows, SET_UP).unwrap();
+    let trace = scenario.trace().unwrap();
+    assert_eq!(sends(trace), ["0 eve attic 40", "1000 bob lobby 40"]);
+    assert_eq!(trace.users, ["ada", "bob", "eve"]);
+    assert_eq!(trace.rooms, ["idle", "lobby", "attic"]);
+    let people = scenario.people();
+    let members = [0, 1, 2].map(|room| people.members_of(room));
+    assert_eq!(members, [&[1][..], &[0, 1], &[2]]);
+    assert_eq!((people.prefill(), scenario.prefill_bytes()), (7, 50));
+}
+
+#[test]
+fn a_damaged_set_up_is_refused_with_its_cause() {
+    for (right, wrong, why) in [
+        ("]}]}", "]}", "EOF while parsing a list at line 2"),
+        ("\"users\"", "\"user\"", "missing field `users`"),
+        ("7", "100001", "prefill is above 100000"),
+        ("50", "5", "prefill_bytes is not from 32"),
+        ("bob", "ada", "lists the user \"ada\" twice"),
+        ("[1]", "[2]", "member 2 of the room \"idle\""),
+    ] {
+        let error = with_set_up("0,ada,inbox,,\n", &SET_UP.replace(right, wrong)).unwrap_err();
+        for part in ["export.csv.setup.json", why, "delete this file"] {
+            assert!(error.contains(part), "{error}");
+        }
+    }
+}
+
+#[test]
+fn recorded_names_stay_text_distinct_and_readable() {
+    let longest = "=".repeat(1_024);
+    let names = ["=1+1", "'=1+1", "@ada", "3-4", "-5", &longest];
+    let rows = names.map(|name| format!("0,{name},{name},40\n"));
+    let trace = read(&format!("offset,user,room,size\n{}", rows.concat())).unwrap();
+    assert_eq!(trace.users, names);
+    let workload = suite::load_workload("chat", &Overrides::default()).unwrap();
+    let written = Scenario::new(workload, 1, Some(trace)).unwrap().names();
+    for (number, name) in (0..).zip(["'=1+1 (2)", "'=1+1", "'@ada", "'3-4", "-5"]) {
+        assert_eq!([written.user(number), written.room(number)], [name; 2]);
+    }
+    assert!(written.user(5).starts_with("'==") && written.user(5).len() <= 1_024);
 }
 
 proptest! {

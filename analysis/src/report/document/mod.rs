@@ -4,6 +4,7 @@ mod blanks;
 mod brief;
 mod column_key;
 mod layout;
+mod rounding;
 mod table;
 pub(crate) mod text;
 mod titles;
@@ -11,6 +12,7 @@ mod titles;
 pub(crate) use blanks::Role;
 pub(crate) use column_key::key_with;
 pub(crate) use layout::OPEN_PLOTS;
+pub(crate) use rounding::Rounded;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
 };

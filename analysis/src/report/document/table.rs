@@ -312,6 +312,16 @@ impl Cell {
         }
     }
 
+    /// Replaces the text. A mark stays, and so do the replicas of a system.
+    fn set_text(&mut self, text: &str) {
+        match self {
+            Cell::Marked(cell) => cell.set_text(text),
+            Cell::System(name, _) => text.clone_into(name),
+            Cell::PartlyMarked { .. } => *self = Cell::text(text).marked(),
+            _ => *self = Cell::text(text),
+        }
+    }
+
     /// Returns the text for readers.
     pub(crate) fn shown(&self) -> String {
         match self {
@@ -409,8 +419,8 @@ impl Table {
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {
                 let mut labels = column.labels.iter();
-                if let Some((_, label)) = labels.find(|(id, _)| *cell == Cell::text(id)) {
-                    *cell = Cell::text(label);
+                if let Some((_, label)) = labels.find(|(id, _)| cell.unmarked().shown() == *id) {
+                    cell.set_text(label);
                 } else if let Cell::Sparse(number) = *cell {
                     *cell = Cell::Number(number).marked();
                     table.notes.retain(|other| *other != note);

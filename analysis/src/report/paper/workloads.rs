@@ -2,14 +2,15 @@
 
 use telegraft_formats::results::{ArrivalModel, Measurement, RunLine};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Arrival, Sizes, Workload};
+use telegraft_formats::workload::{Sizes, Workload};
 
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
-use crate::number::{all_digits, sig3};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, span};
+use crate::number::all_digits;
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::load::replay;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
 
 const CAPTION: &str = "\
@@ -132,24 +133,6 @@ fn fault(group: &Group<'_>) -> Option<String> {
     }
 }
 
-/// For example `replay of day.csv at 2× speed (mean 98.8 ops/s)`.
-fn replay(context: &Context<'_>, group: &Group<'_>) -> String {
-    let mut text = "replay".to_owned();
-    if let Some(workload) = context.workload(group)
-        && let Arrival::Trace { file, speed, .. } = &workload.arrival
-    {
-        if let Some(window) = workload.selection.busiest {
-            text += &format!(" of the busiest {} s", all_digits(window.as_secs_f64()));
-        }
-        text += &format!(" of {}", file.file_name().unwrap_or_default().display());
-        text += &text_if(*speed != 1.0, format!(" at {}× speed", all_digits(*speed)));
-    }
-    if let Some(rate) = group.config().target_rate_per_s {
-        text += &format!(" (mean {} ops/s)", sig3(rate));
-    }
-    text
-}
-
 /// For example `0.25 to 2`. A stress run has no warm-up.
 pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
     let loads = groups.iter().filter(|group| !group.is_stress());
@@ -168,7 +151,7 @@ pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
 /// For example `64 or 256 clients`, or `400 ops/s`.
 fn load(context: &Context<'_>, groups: &[&Group<'_>]) -> String {
     if groups[0].config().arrival == ArrivalModel::Trace {
-        let replays = groups.iter().map(|group| replay(context, group));
+        let replays = groups.iter().filter_map(|group| replay(context, group));
         return listed(distinct(replays), "or");
     }
     let amount = |group: &&Group<'_>| {

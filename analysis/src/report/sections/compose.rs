@@ -14,6 +14,7 @@ use crate::report::document::{Block, Document, Section, Text};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts;
+use crate::report::wording::load::rounded_rates;
 
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
@@ -147,6 +148,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     document.section(threats);
 
     document.section(reproduce::section(context));
+    document.round_for_readers(&rounded_rates(context));
     document
 }
 

@@ -17,6 +17,7 @@ use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::conditions::values_by_directory;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{describe_cpu, memory};
+use crate::report::wording::load;
 use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.
@@ -46,6 +47,9 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
                     .iter()
                     .any(|group| aspect.value(group.config()) == NOTHING);
                 let scope = text_if(is_lacking, " (where applicable)");
+                let mut rows = context.groups.iter().map(Group::config);
+                let row = rows.find(|row| aspect.value(row) == value);
+                let value = row.map_or(value.to_owned(), |row| load::shown(aspect, row));
                 common.push(format!("{} {value}{scope}", aspect.title()));
             }
             Presentation::Omitted => {}

@@ -8,7 +8,7 @@ use super::conditions::Conditions;
 use super::minor_flaws;
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
-use super::{caveats, trials};
+use super::{caveats, load, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
 use crate::groups::id;
@@ -277,9 +277,11 @@ impl<'a> Context<'a> {
         if runs.is_empty() {
             runs = all_runs().collect();
         }
+        let mut notes = invalid_run_notes(groups);
+        notes.extend(load::reads_note(self, groups).map(Text::plain));
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
-            notes: invalid_run_notes(groups),
+            notes,
             system_aliases: groups
                 .iter()
                 .filter_map(|group| group.system_alias())

@@ -1,9 +1,10 @@
 //! Phrases settings for use in sentences. Tables keep the short labels, which write-ups use as
 //! keys.
 
-use telegraft_formats::results::RunLine;
+use telegraft_formats::results::{ArrivalModel, RunLine};
 use telegraft_formats::settings::Setting;
 
+use super::load::replay_rate;
 use super::phrases::capitalized;
 use crate::lists::listed;
 
@@ -39,6 +40,12 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         return format!("{no}{}", switch.noun);
     }
     match (setting, amount.as_str()) {
+        (Setting::Rate, _) if row.arrival == ArrivalModel::Trace => {
+            replay_rate(row).map_or(amount, |rate| format!("a mean of {rate} ops/s"))
+        }
+        (Setting::MessageBytes, _) if row.arrival == ArrivalModel::Trace => {
+            format!("a median message of {amount}")
+        }
         (Setting::Durability, "tmpfs") => "logs on tmpfs".to_owned(),
         (Setting::Build, "baseline" | "current") => format!("the {amount} build"),
         (_, "" | "none" | "default") => setting.phrase(row),

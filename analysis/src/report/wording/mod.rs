@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `context.rs`, `varied.rs` | the configurations, and which settings were varied |
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
+//! | `load.rs` | replays and polls |
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
@@ -24,6 +25,7 @@ pub(crate) mod effects;
 pub(crate) mod election_timeouts;
 pub(crate) mod english;
 pub(crate) mod hosts;
+pub(crate) mod load;
 pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
 pub(crate) mod site;

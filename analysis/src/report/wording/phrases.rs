@@ -7,6 +7,7 @@ use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 use super::cells;
 use super::context::Context;
 pub(crate) use super::english::setting;
+use super::load::polls_beside_reads;
 use super::varied::Varied;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
@@ -81,7 +82,9 @@ pub(crate) fn settings(
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> Vec<String> {
-    settings_with(context, group, already_named, setting)
+    let mut phrases = settings_with(context, group, already_named, setting);
+    phrases.extend(polls_beside_reads(context, group));
+    phrases
 }
 
 /// Like [`settings`], but `spell` names each setting.
@@ -133,7 +136,9 @@ pub(crate) fn load(
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> Vec<String> {
-    load_with(context, group, already_named, setting)
+    let mut phrases = load_with(context, group, already_named, setting);
+    phrases.extend(polls_beside_reads(context, group));
+    phrases
 }
 
 /// Like [`load`], but `spell` names each setting.

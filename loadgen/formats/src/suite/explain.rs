@@ -1,6 +1,7 @@
 //! A description of a workload in sentences, for its author to read before a run.
 
 use std::fmt::{Display, Write as _};
+use std::path::Path;
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
@@ -36,7 +37,7 @@ pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> Str
 }
 
 /// Formats a number: an integer in full, any other with about three significant digits.
-fn number(value: f64) -> String {
+pub(super) fn number(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,
         size if size >= 100.0 => 0,
@@ -227,13 +228,8 @@ impl Explanation {
                 speed,
                 connections,
             } => self.line(format_args!(
-                "  Replay of {}{}; {}.",
-                printable(&file.to_string_lossy()),
-                if *speed == 1.0 {
-                    String::new()
-                } else {
-                    format!(", {} times as fast", number(*speed))
-                },
+                "  {}; {}.",
+                replay_text(file, *speed),
                 connections_text(*connections)
             )),
         }
@@ -440,6 +436,15 @@ pub fn goals(slo: &Slo) -> Vec<String> {
         goals.push(format!("at least {} succeed a second", number(rate)));
     }
     goals
+}
+
+/// For example `Replay of day.csv, 2 times as fast`.
+pub(super) fn replay_text(file: &Path, speed: f64) -> String {
+    let mut text = format!("Replay of {}", printable(&file.to_string_lossy()));
+    if speed != 1.0 {
+        text += &format!(", {} times as fast", number(speed));
+    }
+    text
 }
 
 fn connections_text(connections: usize) -> String {

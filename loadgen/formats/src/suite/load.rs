@@ -15,7 +15,8 @@ use super::listed::{
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
     Conditions, JobOptions, Overrides, Short, Stress, Suite, SuiteError, Sweep, conditions,
-    overrides, own_program, parts, places, read, short, stages, stress, sweep, system_file,
+    descriptions, overrides, own_program, parts, places, read, short, stages, stress, sweep,
+    system_file,
 };
 use crate::settings::{Setting, Topic};
 use crate::systems::System;
@@ -117,16 +118,16 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
         let why = "their CPU limits conflict with --rate, --cpus or --baseline-bin";
         notes.extend(suite.leave_out_parts(|setting| setting == Setting::Cpus, why));
     }
+    if let Some(file) = &overrides.trace {
+        suite.workloads = vec![overrides::replay_workload(file)?];
+    }
     // Scale down only built-in suites, and only if the user has not chosen the workloads.
     let may_adapt = overrides.has_own_program() && is_built_in;
     if may_adapt && is_suite(&table) && overrides.workloads.is_none() {
         notes.extend(own_program::scale_down(&mut suite));
     }
     overrides::apply(&mut suite, overrides)?;
-    if is_given(Setting::Reads) && is_workload(&table) {
-        // The description no longer matches the operation mix.
-        suite.description.clear();
-    }
+    descriptions::update(&mut suite, is_workload(&table), overrides);
     if may_adapt {
         notes.extend(own_program::replace_inboxes(&mut suite));
     }

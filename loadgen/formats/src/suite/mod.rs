@@ -11,6 +11,7 @@ mod added;
 mod built_in;
 mod conditions;
 mod cpus;
+mod descriptions;
 mod design;
 mod document;
 mod draft;

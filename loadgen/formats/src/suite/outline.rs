@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::explain::{number, replay_text};
 use super::{RunSettings, Suite, SuiteError};
 use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::rounded_duration_text;
-use crate::workload::{counted, printable};
+use crate::workload::{Arrival, counted, printable};
 
 /// What determines how long a run takes.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +31,10 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     }
     for sweep in suite.sweeps() {
         text += &format!("  It sweeps {sweep}.\n");
+    }
+    let load_notes: BTreeSet<String> = configurations.iter().filter_map(load_note).collect();
+    for note in load_notes {
+        text += &format!("  {note}.\n");
     }
     let placements = configurations.iter().filter_map(RunSettings::places);
     let mut pairs = BTreeSet::new();
@@ -115,4 +120,18 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         }
     }
     Ok(text)
+}
+
+/// Says what a configuration's name and settings do not say about its load.
+fn load_note(configuration: &RunSettings) -> Option<String> {
+    let workload = &configuration.workload;
+    if let Arrival::Trace { file, speed, .. } = &workload.arrival {
+        return Some(replay_text(file, *speed));
+    }
+    configuration.extra_settings.reads()?;
+    let polls = number(workload.polling?.rate(&workload.population));
+    Some(format!(
+        "The share of reads excludes the {polls} polls/s of {}",
+        workload.name
+    ))
 }

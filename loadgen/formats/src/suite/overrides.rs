@@ -9,7 +9,7 @@ use telegraft_cluster::http::Consistency;
 
 use super::read::faults::check_compatible;
 use super::read::{DEFAULT_MAX_ERRORS, DEFAULT_TRACE_BYTES};
-use super::{Overrides, Suite, SuiteError};
+use super::{Overrides, Suite, SuiteError, descriptions};
 use crate::settings::{self, Setting, Value};
 use crate::workload::bounds::{
     BUSIEST, MAX_DURATION, MAX_FAULTS, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
@@ -114,7 +114,7 @@ fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
     (1..values.len()).any(|index| values[..index].contains(&values[index]))
 }
 
-/// Applies the overrides to a suite. [`check`] must have accepted them.
+/// Applies the overrides to a suite, except `trace`. [`check`] must have accepted them.
 pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), SuiteError> {
     override_with(&mut suite.systems, &overrides.systems);
     override_with(&mut suite.replicas, &overrides.replicas);
@@ -133,17 +133,6 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     }
     if let Some(short) = &mut suite.short {
         override_with(&mut short.trials, &overrides.trials);
-    }
-    if let Some(file) = &overrides.trace {
-        suite.workloads = vec![replay_workload(file)?];
-    }
-    let has_faults = suite
-        .workloads
-        .iter()
-        .any(|workload| !workload.faults.is_empty());
-    if has_faults && !overrides.sweep.faults.is_empty() {
-        // The description may name the faults that are replaced.
-        suite.description.clear();
     }
     let part_workloads = suite.also.iter().flat_map(|part| &part.workloads);
     check_replay_options(suite.workloads.iter().chain(part_workloads), overrides)?;
@@ -217,6 +206,7 @@ fn check_replay_options<'a>(
 
 fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
     for workload in workloads {
+        descriptions::drop_outdated(workload, overrides);
         override_with(&mut workload.consistency, &overrides.consistency);
         override_with(&mut workload.targets, &overrides.targets);
         override_with(&mut workload.transport, &overrides.transport);
@@ -255,13 +245,9 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
 }
 
 fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
-    if workload.faults.is_empty() {
-        // As in a file, the default limit of errors applies only without faults.
-        if workload.max_errors == Some(DEFAULT_MAX_ERRORS) {
-            workload.max_errors = None;
-        }
-    } else {
-        workload.description.clear();
+    // As in a file, the default limit of errors applies only without faults.
+    if workload.faults.is_empty() && workload.max_errors == Some(DEFAULT_MAX_ERRORS) {
+        workload.max_errors = None;
     }
     workload.faults = faults.to_vec();
 }

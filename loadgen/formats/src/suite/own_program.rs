@@ -34,8 +34,6 @@ const SHORTEST_WITH_FAULTS: Duration = Duration::from_secs(4);
 /// Scales a built-in suite down, before the user's options apply. Returns notes on what has
 /// changed.
 pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
-    // The description may name the time that the suite takes with Telegraft.
-    suite.description.clear();
     // A program may need seconds to start, so many short trials would be mostly start-up time.
     // It gets a quarter as many, and longer ones.
     if let Some(short) = &mut suite.short {

@@ -6,6 +6,7 @@
 //! | `reads.rs` | changing the share of reads, for `--reads` |
 //! | `step.rs` | an operation |
 //! | `trace/` | recordings of operations |
+//! | `spreadsheet.rs` | names that spreadsheets must keep as text |
 //! | `units.rs`, `names.rs`, `text.rs` | values, names and files as people write them |
 
 pub mod bounds;
@@ -13,6 +14,8 @@ mod model;
 pub mod names;
 mod reads;
 mod sizes;
+#[doc(hidden)]
+pub mod spreadsheet;
 mod step;
 pub mod text;
 pub mod trace;

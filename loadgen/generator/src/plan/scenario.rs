@@ -3,11 +3,15 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::say;
-use telegraft_formats::workload::trace::{Trace, TraceError, median_send_bytes, read_selected};
+use telegraft_formats::workload::spreadsheet::names_as_text;
+use telegraft_formats::workload::trace::{
+    SetUp, SetUpRoom, Trace, TraceError, Understood, median_send_bytes, read_selected,
+};
 use telegraft_formats::workload::{
     Arrival, Kind, Popularity, Spacing, Stage, Targets, Think, Workload,
 };
@@ -23,9 +27,7 @@ const MAX_ROOM_LIST_ENTRIES: usize = 10_000_000;
 pub struct Scenario {
     workload: Workload,
     people: Arc<People>,
-    trace: Option<Arc<Trace>>,
-    /// See [`Replay::span`]; zero if it is not known.
-    span: Duration,
+    replay: Option<Replay>,
     kinds: Vec<Kind>,
 }
 
@@ -34,8 +36,42 @@ pub struct Scenario {
 pub struct Replay {
     /// The recorded operations.
     pub trace: Arc<Trace>,
-    /// The period that the recording covers. It may end long after the last operation is due.
+    /// The period that the recording covers. It may end long after the last operation is due. Zero
+    /// if it is not known.
     span: Duration,
+    is_spread: bool,
+    /// The state in which the recorded load began. `trace` has its users and rooms, with the same
+    /// numbers.
+    set_up: Option<Arc<SetUp>>,
+}
+
+#[doc(hidden)]
+impl Replay {
+    /// Whether operations that share a coarse timestamp were spread over its interval.
+    pub fn is_spread(&self) -> bool {
+        self.is_spread
+    }
+
+    /// The hash of the recording's set-up file, if it has one.
+    pub fn set_up_hash(&self) -> Option<u64> {
+        self.set_up.as_ref().map(|set_up| set_up.hash)
+    }
+
+    /// Returns the population: users are members of the rooms that they use, and of those that the
+    /// set-up gives them.
+    fn people(&self) -> People {
+        let mut memberships = self.trace.memberships();
+        let mut prefill = 0;
+        if let Some(set_up) = &self.set_up {
+            prefill = set_up.prefill;
+            for (number, room) in (0..).zip(&set_up.rooms) {
+                for member in &room.members {
+                    memberships[*member as usize].push(number);
+                }
+            }
+        }
+        People::from_memberships(memberships, self.trace.rooms.len(), prefill)
+    }
 }
 
 /// Why the operations of a workload cannot be determined.
@@ -67,13 +103,20 @@ pub enum ScenarioError {
 
 /// The names of users and rooms in a recording.
 #[derive(Clone, Debug)]
-pub struct Names(Option<Arc<Trace>>);
+pub struct Names(Option<Arc<ReplayedNames>>);
+
+/// The names in a replayed file, in a form that spreadsheets keep as text.
+#[derive(Debug)]
+struct ReplayedNames {
+    users: Vec<String>,
+    rooms: Vec<String>,
+}
 
 impl Names {
     /// Returns the name of a user.
     pub fn user(&self, user: u32) -> Cow<'_, str> {
         match &self.0 {
-            Some(trace) => Cow::Borrowed(&trace.users[user as usize]),
+            Some(names) => Cow::Borrowed(&names.users[user as usize]),
             None => Cow::Owned(format!("user-{user}")),
         }
     }
@@ -81,7 +124,7 @@ impl Names {
     /// Returns the name of a room.
     pub fn room(&self, room: u32) -> Cow<'_, str> {
         match &self.0 {
-            Some(trace) => Cow::Borrowed(&trace.rooms[room as usize]),
+            Some(names) => Cow::Borrowed(&names.rooms[room as usize]),
             None => Cow::Owned(format!("room-{room}")),
         }
     }
@@ -97,34 +140,13 @@ impl Scenario {
         seed: u64,
         trace: Option<Arc<Trace>>,
     ) -> Result<Self, ScenarioError> {
-        let list_entries = workload.connections() * workload.population.rooms;
-        let has_recency_lists = matches!(workload.population.popularity, Popularity::Latest(_));
-        if has_recency_lists && workload.is_closed() && list_entries > MAX_ROOM_LIST_ENTRIES {
-            return Err(ScenarioError::RoomLists {
-                clients: workload.connections(),
-                rooms: workload.population.rooms,
-                workload: workload.name,
-            });
-        }
-        let (people, kinds) = match &trace {
-            Some(trace) => {
-                let rooms = trace.rooms.len();
-                let kinds: BTreeSet<Kind> = trace.steps.iter().map(|step| step.kind).collect();
-                let people = People::from_memberships(trace.memberships(), rooms, 0);
-                (people, kinds.into_iter().collect())
-            }
-            None => {
-                let people = People::new(&workload.population, seed);
-                (people?, workload.kinds())
-            }
-        };
-        Ok(Scenario {
-            workload,
-            people: Arc::new(people),
+        let replay = trace.map(|trace| Replay {
             trace,
             span: Duration::ZERO,
-            kinds,
-        })
+            is_spread: false,
+            set_up: None,
+        });
+        Scenario::with_replay(workload, seed, replay)
     }
 
     /// The workload.
@@ -144,7 +166,7 @@ impl Scenario {
 
     /// The recording, if the workload replays one.
     pub fn trace(&self) -> Option<&Arc<Trace>> {
-        self.trace.as_ref()
+        self.replay.as_ref().map(|replay| &replay.trace)
     }
 
     /// The kinds of operations.
@@ -154,7 +176,12 @@ impl Scenario {
 
     /// The names of users and rooms for a new recording.
     pub fn names(&self) -> Names {
-        Names(self.trace.clone())
+        Names(self.trace().map(|trace| {
+            Arc::new(ReplayedNames {
+                users: names_as_text(&trace.users),
+                rooms: names_as_text(&trace.rooms),
+            })
+        }))
     }
 
     /// Returns how long the replay takes, which is at least until just after its last operation;
@@ -163,9 +190,13 @@ impl Scenario {
         let Arrival::Trace { speed, .. } = &self.workload.arrival else {
             return None;
         };
-        let last = self.trace.as_ref()?.steps.last()?;
-        let last_due = Duration::from_nanos(last.due_ns).div_f64(*speed);
-        let span = self.span.div_f64(*speed);
+        let replay = self.replay.as_ref()?;
+        let span = replay.span.div_f64(*speed);
+        if replay.is_spread {
+            // Spread times end before the span does, but may be less than a millisecond before.
+            return Some(span);
+        }
+        let last_due = Duration::from_nanos(replay.trace.steps.last()?.due_ns).div_f64(*speed);
         Some(span.max(last_due + Duration::from_millis(1)))
     }
 
@@ -180,7 +211,7 @@ impl Scenario {
         duration: Duration,
     ) -> Result<Timeline, ScenarioError> {
         let end_ns = u64::try_from((warmup + duration).as_nanos()).expect("runs are bounded");
-        let source = match (&self.workload.arrival, &self.trace) {
+        let source = match (&self.workload.arrival, self.trace()) {
             (Arrival::Trace { speed, .. }, Some(trace)) => StepSource::Recorded {
                 trace: Arc::clone(trace),
                 speed: *speed,
@@ -227,7 +258,7 @@ impl Scenario {
     /// Returns the expected number of operations per second that are due; none in a closed loop.
     pub fn offered_per_s(&self, warmup: Duration, duration: Duration) -> Option<f64> {
         let seconds = duration.as_secs_f64();
-        match (&self.workload.arrival, &self.trace) {
+        match (&self.workload.arrival, self.trace()) {
             (Arrival::Open { stages, .. }, _) => {
                 let from = warmup.as_secs_f64();
                 let arrivals = Rate::new(stages, warmup).expected(from, from + seconds);
@@ -254,46 +285,98 @@ impl Scenario {
 
 #[doc(hidden)]
 impl Scenario {
-    /// Reads the recording that a workload replays, if it has one, and describes how the file was
-    /// interpreted.
+    /// Reads the recording that a workload replays, if it has one, with its set-up. Describes how the
+    /// files were interpreted.
     pub fn read_and_describe(
         workload: &Workload,
     ) -> Result<Option<(Replay, String)>, ScenarioError> {
         let Arrival::Trace { file, .. } = &workload.arrival else {
             return Ok(None);
         };
-        let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
-        let (trace, interpretation) = read_selected(file, &workload.selection, send_bytes)?;
-        for warning in interpretation.warnings() {
-            say!("warning: {}: {warning}", file.display());
+        let (mut trace, mut interpretation) = read_and_warn(file, workload)?;
+        let set_up = SetUp::read_for(file)?;
+        if let Some(set_up) = &set_up {
+            set_up.add_names_to(&mut trace);
         }
+        interpretation.record_set_up(set_up.as_ref());
         let text = interpretation.describe(&trace);
         let replay = Replay {
             trace: Arc::new(trace),
             span: interpretation.span(),
+            is_spread: interpretation.spread_over().is_some(),
+            set_up: set_up.map(Arc::new),
         };
         Ok(Some((replay, text)))
     }
 
-    /// Does the same as [`Scenario::new`], for a recording whose span is known.
+    /// Does the same as [`Scenario::new`], for a recording with its span and its set-up.
     pub fn with_replay(
         workload: Workload,
         seed: u64,
         replay: Option<Replay>,
     ) -> Result<Self, ScenarioError> {
-        let Some(Replay { trace, span }) = replay else {
-            return Scenario::new(workload, seed, None);
+        let list_entries = workload.connections() * workload.population.rooms;
+        let has_recency_lists = matches!(workload.population.popularity, Popularity::Latest(_));
+        if has_recency_lists && workload.is_closed() && list_entries > MAX_ROOM_LIST_ENTRIES {
+            return Err(ScenarioError::RoomLists {
+                clients: workload.connections(),
+                rooms: workload.population.rooms,
+                workload: workload.name,
+            });
+        }
+        let (people, kinds) = match &replay {
+            Some(replay) => {
+                let steps = replay.trace.steps.iter();
+                let kinds: BTreeSet<Kind> = steps.map(|step| step.kind).collect();
+                (replay.people(), kinds.into_iter().collect())
+            }
+            None => {
+                let people = People::new(&workload.population, seed);
+                (people?, workload.kinds())
+            }
         };
         Ok(Scenario {
-            span,
-            ..Scenario::new(workload, seed, Some(trace))?
+            workload,
+            people: Arc::new(people),
+            replay,
+            kinds,
         })
     }
 
     /// Returns the median size of the messages in bytes. A replay has the sizes of its recording.
     pub fn message_bytes(&self) -> usize {
-        let recorded = self.trace.as_deref().and_then(median_send_bytes);
+        let recorded = self.trace().and_then(|trace| median_send_bytes(trace));
         recorded.unwrap_or_else(|| self.workload.message_bytes.typical())
+    }
+
+    /// The recording with its set-up, if the workload replays one.
+    pub fn replay(&self) -> Option<&Replay> {
+        self.replay.as_ref()
+    }
+
+    /// Returns the size of the messages with which the rooms are filled before the load.
+    pub fn prefill_bytes(&self) -> usize {
+        match self.replay().and_then(|replay| replay.set_up.as_ref()) {
+            Some(set_up) => set_up.prefill_bytes,
+            None => self.workload.message_bytes.typical(),
+        }
+    }
+
+    /// Returns the state in which the load begins, for a new recording with these `names`.
+    pub fn set_up(&self, names: &Names) -> SetUp {
+        let people = &self.people;
+        let users = (0..).take(people.users());
+        let rooms = (0..).take(people.rooms()).map(|room| SetUpRoom {
+            name: names.room(room).into_owned(),
+            members: people.members_of(room).to_vec(),
+        });
+        SetUp {
+            prefill: people.prefill(),
+            prefill_bytes: self.prefill_bytes(),
+            users: users.map(|user| names.user(user).into_owned()).collect(),
+            rooms: rooms.collect(),
+            hash: 0,
+        }
     }
 
     /// Returns the plans of some clients of a closed workload; none for another workload.
@@ -315,7 +398,7 @@ impl Scenario {
     /// arrivals, it is the expected number at the highest rate.
     pub fn most_due_within(&self, interval: Duration) -> usize {
         let workload = &self.workload;
-        if let (Arrival::Trace { speed, .. }, Some(trace)) = (&workload.arrival, &self.trace) {
+        if let (Arrival::Trace { speed, .. }, Some(trace)) = (&workload.arrival, self.trace()) {
             let steps = &trace.steps;
             let interval_ns = interval.mul_f64(*speed).as_nanos();
             let mut first = 0;
@@ -334,4 +417,17 @@ impl Scenario {
         let per_s = workload.arrival.peak().unwrap_or(0.0) + polls_per_s.unwrap_or(0.0);
         (per_s * interval.as_secs_f64()).ceil() as usize
     }
+}
+
+/// Reads the `file` that a workload replays, without its set-up, and prints its warnings.
+pub(crate) fn read_and_warn(
+    file: &Path,
+    workload: &Workload,
+) -> Result<(Trace, Understood), TraceError> {
+    let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
+    let (trace, interpretation) = read_selected(file, &workload.selection, send_bytes)?;
+    for warning in interpretation.warnings() {
+        say!("warning: {}: {warning}", file.display());
+    }
+    Ok((trace, interpretation))
 }

@@ -6,7 +6,7 @@ use telegraft_formats::suite::Overrides;
 use telegraft_formats::workload::bounds::MAX_DURATION;
 
 use super::plan::Plan;
-use crate::jobs::{JobError, lengths, warn_if_cut_off};
+use crate::jobs::{JobError, lengths, long_recording, warn_if_cut_off};
 
 /// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each
 /// workload that is cut off, and refuses a fault that begins after its run.
@@ -38,10 +38,10 @@ pub(super) fn fit_to_recordings(plan: &mut Plan, overrides: &Overrides) -> Resul
         } else {
             let length = scenario.length().unwrap_or_default();
             suite.duration = suite.duration.max(length.saturating_sub(suite.warmup));
+            if suite.duration > MAX_DURATION {
+                return Err(long_recording(&scenario, suite.duration));
+            }
         }
-    }
-    if suite.duration > MAX_DURATION {
-        return Err(JobError::LongRecording(suite.duration));
     }
     if overrides.trace.is_some() || suite.duration != original_duration {
         // Short trials keep their own length.

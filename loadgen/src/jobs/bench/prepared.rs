@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -10,6 +10,7 @@ use telegraft_cluster::say;
 use telegraft_formats::results::{FailureKind, FailureRow, ResultsError};
 use telegraft_formats::suite::Suite;
 use telegraft_formats::systems::System;
+use telegraft_formats::workload::trace::SetUp;
 use telegraft_generator::audit;
 use telegraft_generator::driver::Installed;
 
@@ -257,8 +258,9 @@ impl RunList {
         if let Some(file) = destination
             && downloaded.exists()
         {
-            let moved = fs::copy(&downloaded, &file).and_then(|_| fs::remove_file(&downloaded));
-            moved.map_err(ResultsError::io("write", &file))?;
+            let downloaded_set_up = SetUp::path_for(&downloaded);
+            move_file(&downloaded, &file)?;
+            move_file(&downloaded_set_up, &SetUp::path_for(&file))?;
         }
         Ok(totals)
     }
@@ -273,6 +275,12 @@ impl RunList {
         self.record = self.record.map(|file| context.results.path().join(file));
         self.execute_locally(suite, &runs, context).await
     }
+}
+
+/// Moves a file, also to another file system.
+fn move_file(from: &Path, to: &Path) -> Result<(), ResultsError> {
+    let moved = fs::copy(from, to).and_then(|_| fs::remove_file(from));
+    moved.map_err(ResultsError::io("write", to))
 }
 
 /// Returns a run's durations for the progress display. Elections and a preheat count as warm-up,

@@ -40,7 +40,7 @@ pub(super) async fn interrupted_suite(
     let is_built_in = false;
     opened.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
     let mut plan = Plan::new(job, opened)?;
-    plan.replayed().check(directory).map_err(resume_error)?;
+    plan.replayed().check(directory)?;
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::validate_runs(job, &plan.runs)?;
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;

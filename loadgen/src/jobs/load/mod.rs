@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
 use crate::jobs::goals::{self, Configuration, SloOutcome};
 use crate::jobs::pilot::ExplicitOptions;
-use crate::jobs::recordings::check_record;
+use crate::jobs::recordings::{Replayed, check_record};
 use crate::jobs::run::{Cluster, Judgement, PlannedRun, Run, RunError, RunOptions};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
 
@@ -251,6 +251,7 @@ async fn load(
             run.planned = planned(&suite);
         }
     }
+    Replayed::from_runs([(&workload, run.scenario.replay())].into_iter()).write(&results)?;
     results.write_suite(&suite::stored_text(&suite, &options, &nonce))?;
     results.write_probed(&probed)?;
 

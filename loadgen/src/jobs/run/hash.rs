@@ -8,6 +8,7 @@ use serde::Serialize;
 use telegraft_formats::results::{DelayBy, Word as _};
 use telegraft_formats::settings::Added;
 use telegraft_formats::workload::{Tls, Workload};
+use telegraft_generator::plan::Replay;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Run;
@@ -22,6 +23,12 @@ struct HashedSettings<'a> {
     workload: &'a Workload,
     /// The recording's hash.
     trace: Option<u64>,
+    /// Whether the recording's equal times were spread.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    spread: bool,
+    /// The hash of the recording's set-up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_up: Option<u64>,
     warmup: Duration,
     duration: Duration,
     durability: &'a str,
@@ -69,6 +76,8 @@ pub(crate) fn config_hash(run: &Run) -> String {
         workload_name: &run.workload().name,
         workload: &run.workload().essence(),
         trace: run.scenario.trace().map(|trace| trace.hash),
+        spread: run.scenario.replay().is_some_and(Replay::is_spread),
+        set_up: run.scenario.replay().and_then(Replay::set_up_hash),
         warmup: settings.warmup,
         duration: settings.duration,
         durability: run.log_storage().name(),

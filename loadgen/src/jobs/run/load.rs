@@ -295,7 +295,7 @@ impl Run {
         }
     }
 
-    /// Writes the recording, and returns a note for the user.
+    /// Writes the recording and its set-up, and returns a note for the user.
     async fn finish_recording(
         &self,
         recording: Recording,
@@ -303,7 +303,11 @@ impl Run {
     ) -> Result<String, RecordError> {
         drop(parts);
         let names = self.scenario.names();
-        let write = move || recording.finish(&|user| names.user(user), &|room| names.room(room));
+        let set_up = self.scenario.set_up(&names);
+        let write = move || {
+            let recorded = recording.finish(&|user| names.user(user), &|room| names.room(room))?;
+            set_up.write_for(&recorded.path).map(|()| recorded)
+        };
         match blocking(write).await {
             Ok(recorded) => {
                 let operations = counted(recorded.steps as usize, "operation");

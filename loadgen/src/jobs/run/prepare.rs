@@ -127,7 +127,7 @@ impl Run {
             targets: workload.targets,
             transport: workload.transport,
             has_ids: self.settings().extra_settings.has_ids(),
-            prefill_bytes: workload.message_bytes.typical(),
+            prefill_bytes: self.scenario.prefill_bytes(),
             share: self.local_share(),
             all_users: workload.is_closed(),
             deadline: self.options.start_at.unwrap_or(Instant::now() + time),

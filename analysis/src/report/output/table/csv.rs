@@ -11,6 +11,8 @@
 //! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠.
 
+use telegraft_formats::workload::spreadsheet::needs_apostrophe;
+
 use crate::number::Number;
 use crate::report::document::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, TableId, UNKNOWN, key_with,
@@ -162,27 +164,11 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
 fn spreadsheet_text(text: &str) -> String {
     if text == UNKNOWN {
         String::new()
-    } else if is_formula(text) || is_date(text) {
+    } else if needs_apostrophe(text) {
         format!("'{text}")
     } else {
         text.to_owned()
     }
-}
-
-/// Whether a spreadsheet would evaluate the text. Numbers and lone signs are harmless.
-fn is_formula(text: &str) -> bool {
-    text.starts_with(['=', '+', '-', '@', '\t', '\r'])
-        && text.len() > 1
-        && text.parse::<f64>().is_err()
-}
-
-/// Whether the text has two or three numbers, for example `10/10` or `3-4`.
-fn is_date(text: &str) -> bool {
-    let parts: Vec<&str> = text.split(['/', '-', '.']).collect();
-    let is_date_part =
-        |part: &&str| (1..=4).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
-    let is_decimal = text.parse::<f64>().is_ok();
-    (2..=3).contains(&parts.len()) && !is_decimal && parts.iter().all(is_date_part)
 }
 
 /// Returns a number without exponent; empty if it is infinite or NaN.

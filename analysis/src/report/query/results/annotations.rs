@@ -15,7 +15,7 @@ use crate::report::wording::cells::{invalid_reason_in_words, is_flawed};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::trials;
+use crate::report::wording::{load, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -46,6 +46,13 @@ impl Results<'_> {
             let slos = distinct(slos).join(", or ");
             Text::plain(format!(" Median of the searches. SLO: {slos}."))
         };
+        let mut polls: Vec<String> = load::reads_note(self.context, &groups)
+            .into_iter()
+            .collect();
+        if !has_runs {
+            polls.extend(load::search_note(self.context, &groups));
+        }
+        notes.extend(polls.iter().map(Text::plain));
         if differ_in(&groups, |run| run.machine_and_build) {
             notes.push(Text::warning("The directories differ in machine or build."));
         } else if has_runs && differ_in(&groups, |run| run.source) {
@@ -71,6 +78,10 @@ impl Results<'_> {
             &included
         };
         let faults = set_up::implied_faults(&groups);
+        let mut essentials = faults.clone();
+        if !polls.is_empty() {
+            essentials.push("polls come on top".to_owned());
+        }
         Annotations {
             caption: Text::default(),
             subject: set_up::subject(&groups, &faults),
@@ -80,7 +91,7 @@ impl Results<'_> {
             } else {
                 Vec::new()
             },
-            essentials: faults,
+            essentials,
             trials: trials_caption,
             scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described_runs).line(),

@@ -7,7 +7,7 @@ use crate::groups::key::Key;
 use crate::lists::{distinct, text_if};
 use crate::report::query::dataset::Condition;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases;
+use crate::report::wording::{load, phrases};
 
 /// Names the workload and the cluster size if all groups share them, and then the `faults`.
 pub(super) fn subject(groups: &[&Group<'_>], faults: &[String]) -> Vec<Condition> {
@@ -74,7 +74,11 @@ fn notable_conditions(context: &Context<'_>, group: &Group<'_>) -> Vec<Condition
         .into_iter()
         .map(|setting| condition(Key::Of(setting), phrases::setting(setting, group.config())))
         .collect();
-    if let Some(phrase) = phrases::think_time(context, group) {
+    let others = [
+        load::replay(context, group),
+        phrases::think_time(context, group),
+    ];
+    for phrase in others.into_iter().flatten() {
         conditions.push(Condition {
             dimension: None,
             phrase,

@@ -15,6 +15,7 @@ use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
+use crate::report::wording::load::{reads_note, search_note};
 use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "The highest rate that meets the SLO, as the median over searches.";
@@ -137,7 +138,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if configurations.is_empty() {
         return None;
     }
-    Some(join_non_empty(sentences, " ") + &slo)
+    let polls = search_note(context, &context.all()).unwrap_or_default();
+    Some(join_non_empty(
+        [join_non_empty(sentences, " ") + &slo, polls],
+        " ",
+    ))
 }
 
 /// The highest rates, if there are several.
@@ -151,6 +156,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Capacity, "", &groups, &COLUMNS);
     // The probes above the highest rate are meant to be overloaded.
     table.notes.clear();
+    let polls = [reads_note(context, &groups), search_note(context, &groups)];
+    table
+        .notes
+        .extend(polls.into_iter().flatten().map(Text::plain));
     table.caveats.clear();
     table.caption = Text::plain(format!("{CAPTION}{slo}"));
     if configurations.len() < 2 {

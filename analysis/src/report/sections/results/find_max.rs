@@ -12,12 +12,13 @@ use crate::groups::group::pooled;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{P50, P99, P999};
-use crate::lists::text_if;
+use crate::lists::{join_non_empty, text_if};
 use crate::number::Number;
 use crate::plots::search;
-use crate::report::document::{Cell, Column, Figure, Table, TableId};
+use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
+use crate::report::wording::load::search_note;
 
 const CAPTION: &str = "\
 Each probe offers one rate; percentiles cover all operations. An invalid probe is inconclusive: it missed the SLO, but the \
@@ -109,11 +110,11 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         .configurations
         .iter()
         .enumerate()
-        .map(|(nth, (name, capacity))| figure(nth, name, capacity))
+        .map(|(nth, (name, capacity))| figure(context, nth, name, capacity))
         .collect()
 }
 
-fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
+fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
     let slo = deciding_limit(capacity);
     let op = slo.as_ref().map_or(ALL, |slo| &slo.op);
     let percentile: Percentile = slo.as_ref().map_or(P99.into(), |slo| slo.percentile);
@@ -139,7 +140,10 @@ fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
         format!("Search for the highest rate{suffix}"),
     );
     let caption = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
-    Figure::from_plot(search::draw(&heading, &probes), caption)
+    let groups = context.select(|group| context.source(group).path == capacity.source.path);
+    let polls = search_note(context, &groups).unwrap_or_default();
+    let caption = join_non_empty([caption.to_owned(), polls], " ");
+    Figure::from_plot(search::draw(&heading, &probes), &caption)
 }
 
 /// All probes, by rate.
@@ -164,6 +168,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     columns.push(Column::text("meets_slo", "meets SLO"));
     columns.push(Column::text("why", "reason"));
     let mut table = context.table(TableId::FindMax, CAPTION, &groups, &columns);
+    table
+        .notes
+        .extend(search_note(context, &groups).map(Text::plain));
     for (name, capacity) in Capacities::new(context).configurations {
         let searches = searches::split(&capacity.source.probes);
         let mut probes: Vec<(usize, &ProbeRow)> = Vec::new();

@@ -11,11 +11,12 @@ use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::listed;
-use crate::number::{Number, sig3};
+use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::sections::disturbed::{self, DISTORTED};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::load::offered_rate;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
@@ -170,7 +171,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
         for op in &operations {
             // The offered rate is that of all operations together.
             let offered = if *op == ALL || operations.len() == 1 {
-                group.config().target_rate_per_s
+                offered_rate(group.config())
             } else {
                 None
             };
@@ -180,7 +181,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
                 lacks_histograms |= latencies.left_out > 0;
             }
             let mut values = vec![
-                offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
+                offered.map_or(Cell::Unknown, Cell::Number),
                 Cell::number(group.ok_per_s(op)),
             ];
             for percentile in &shown {

@@ -11,7 +11,6 @@ use crate::groups::key::Key;
 use crate::input::op::ALL;
 use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by, listed, text_if};
-use crate::number::sig3;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::ratio_to_ceiling;
@@ -19,6 +18,7 @@ use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
+use crate::report::wording::load::replay;
 use crate::report::wording::{phrases, trials, varied};
 use crate::stats::MIN_TRIALS;
 
@@ -139,18 +139,18 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
             Key::Of(Setting::Rate),
         ];
         let shared = subject.into_iter().filter(|key| {
-            !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
+            !varying.contains(key) && groups.iter().all(|group| has_unnamed_value(*key, group))
         });
-        common.splice(..0, shared.map(|key| shared_phrase(key, groups[0])));
+        common.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
             common.insert(0, groups[0].config().system.to_string());
         }
     } else if let [group] = groups
         && group.has_faults()
-        && Setting::Rate.of(group.config()).is_some()
+        && has_unnamed_value(Key::Of(Setting::Rate), group)
     {
         // A fault may lower the throughput, so the row does not show the offered rate.
-        common.insert(0, shared_phrase(Key::Of(Setting::Rate), group));
+        common.insert(0, varied::phrase(Key::Of(Setting::Rate), group));
     }
     common.extend(defaults(context, groups, columns));
     exceptions.extend(phrases::fallback_reads(context, groups));
@@ -167,15 +167,10 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
     }
 }
 
-/// Names a value that all rows share. The rate of a replay is a mean, and so is rounded.
-fn shared_phrase(key: Key, group: &Group<'_>) -> String {
-    let row = group.config();
-    match (key, row.target_rate_per_s) {
-        (Key::Of(Setting::Rate), Some(rate)) if row.arrival == ArrivalModel::Trace => {
-            format!("a replay at a mean of {} ops/s", sig3(rate))
-        }
-        _ => varied::phrase(key, group),
-    }
+/// Whether a group has a value for the key. A replay's own phrase names its rate already.
+fn has_unnamed_value(key: Key, group: &Group<'_>) -> bool {
+    let is_replay = group.config().arrival == ArrivalModel::Trace;
+    key.value(group).is_some() && !(is_replay && key == Key::Of(Setting::Rate))
 }
 
 /// Names the clients, message size and durability of the groups in which these have their defaults.
@@ -205,7 +200,7 @@ fn default_phrase(setting: Setting, group: &Group<'_>) -> Option<String> {
             LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
             LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
         },
-        _ => setting.of(row).map(|_| setting.phrase(row)),
+        _ => setting.of(row).map(|_| phrases::setting(setting, row)),
     }
 }
 
@@ -226,7 +221,9 @@ fn non_default_settings(
     let mut by_group = Vec::new();
     for group in groups {
         let mut settings = phrases::settings(context, group, already_named);
-        if has_closed && group.is_open() {
+        if let Some(replay) = replay(context, group) {
+            settings.insert(0, replay);
+        } else if has_closed && group.is_open() {
             settings.insert(0, "open loop".to_owned());
         }
         by_group.push(settings);

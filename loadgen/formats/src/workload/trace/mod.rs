@@ -20,6 +20,8 @@
 //! | `date_order.rs` | finds the order of day, month and year over the whole file |
 //! | `parse.rs` | turns rows into steps in order of time, and names into numbers |
 //! | `busiest.rs` | keeps the busiest window |
+//! | `spread.rs` | spreads operations that share a whole second or minute |
+//! | `set_up.rs` | adds the users, rooms and messages that existed before a recorded load |
 //! | `understood.rs` | tells the user how the file was read |
 
 mod busiest;
@@ -34,7 +36,9 @@ mod parse;
 mod record;
 mod row;
 mod selection;
+mod set_up;
 mod spool;
+mod spread;
 mod time;
 mod understood;
 
@@ -46,6 +50,8 @@ pub use date_order::DateOrder;
 pub use error::{RecordError, TraceError};
 pub use record::{Recording, RecordingPart, RecordingSummary};
 pub use selection::{Columns, ColumnsError, Meaning, Selection};
+#[doc(hidden)]
+pub use set_up::{SetUp, SetUpRoom};
 pub use understood::Understood;
 
 use crate::workload::{Kind, Step};
@@ -86,7 +92,8 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Reads a whole recording, or an export whose columns have default names.
+    /// Reads a whole recording, or an export whose columns have default names. If an export has
+    /// only whole seconds or minutes, operations that share a time are spread over that interval.
     ///
     /// # Errors
     /// The file cannot be read, a line is wrong, or there are no lines or too many.

@@ -14,6 +14,7 @@ use super::row::RowValues;
 use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
+    spread,
 };
 use crate::csv_reader::{self, RawRow, truncated};
 use crate::workload::bounds::MIN_BODY_BYTES;
@@ -194,11 +195,15 @@ impl ParsedRows {
             busiest::keep(&mut trace, length);
             interpretation.record_busiest_window(&trace, length);
         }
+        interpretation.record_ties(&trace);
         // Offsets count from the start of their run, which may be before its first operation.
         let start_ns = match (clock, selection.busiest) {
             (Clock::Offset, None) => OFFSET_ZERO_NS.min(trace.steps[0].due_ns),
             _ => trace.steps[0].due_ns,
         };
+        if let Some(resolution) = interpretation.spread_over() {
+            spread::ties(&mut trace.steps, resolution);
+        }
         let min = u32::try_from(MIN_BODY_BYTES).expect("an id is short");
         for step in &mut trace.steps {
             step.due_ns -= start_ns;

@@ -174,17 +174,9 @@ impl Recording {
         if steps > self.limits.steps {
             return Err(RecordError::TooMany { path });
         }
-        // Resolve a symbolic link first, or the rename would replace the link instead of the file
-        // that it points to.
-        let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
-        let temporary_path = target.with_added_extension(format!("new-{}", std::process::id()));
-        let file =
-            File::create_new(&temporary_path).map_err(RecordError::io("write", &temporary_path))?;
-        // After an error, this removes the incomplete file.
-        let temporary = TempPath::try_from_path(&temporary_path)
-            .map_err(RecordError::io("write", &temporary_path))?;
-        merge::write(spools, &file, &temporary_path, user, room)?;
-        publish(&file, temporary, &target)?;
+        replace_file(&path, |file, temporary_path| {
+            merge::write(spools, file, temporary_path, user, room)
+        })?;
         Ok(RecordingSummary { path, steps })
     }
 }
@@ -275,6 +267,25 @@ impl Drop for RecordingPart {
         let buffers = all.map(|steps| Buffer { part, steps });
         unsent.buffers.extend(buffers);
     }
+}
+
+/// Replaces the file at `path`, completely or not at all. `write` gets a temporary file and its
+/// path.
+pub(super) fn replace_file(
+    path: &Path,
+    write: impl FnOnce(&File, &Path) -> Result<(), RecordError>,
+) -> Result<(), RecordError> {
+    // Resolve a symbolic link first, or the rename would replace the link instead of the file that
+    // it points to.
+    let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let temporary_path = target.with_added_extension(format!("new-{}", std::process::id()));
+    let file =
+        File::create_new(&temporary_path).map_err(RecordError::io("write", &temporary_path))?;
+    // After an error, this removes the incomplete file.
+    let temporary = TempPath::try_from_path(&temporary_path)
+        .map_err(RecordError::io("write", &temporary_path))?;
+    write(&file, &temporary_path)?;
+    publish(&file, temporary, &target)
 }
 
 /// Fsyncs a complete file, renames it to `target`, and fsyncs the directory.

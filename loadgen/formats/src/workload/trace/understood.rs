@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::date_order::{ChosenOrder, DateOrder};
 use super::layout::Layout;
 use super::time::{Clock, OFFSET_ZERO_NS};
-use super::{MAX_SEND_BYTES, Meaning, Trace};
+use super::{MAX_SEND_BYTES, Meaning, SetUp, Trace};
 use crate::csv_reader::{Cause, truncated};
 use crate::workload::bounds::MIN_BODY_BYTES;
 use crate::workload::counted;
@@ -38,7 +38,7 @@ pub struct Understood {
     /// The resolution of the times: a minute or a second if all times are whole multiples of it,
     /// and otherwise zero.
     resolution: Duration,
-    /// Whether two operations have the same time.
+    /// Whether two replayed operations have the same time in the file.
     has_ties: bool,
     /// The length of time that the replayed operations cover; see [`Understood::span`].
     span: Duration,
@@ -97,7 +97,6 @@ impl Understood {
                 .find(divides_all)
                 .unwrap_or_default();
         }
-        self.has_ties = times().zip(times().skip(1)).any(|(one, next)| one == next);
         let first = trace.steps[0];
         let last = trace.steps[trace.steps.len() - 1];
         self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.resolution;
@@ -123,6 +122,38 @@ impl Understood {
         let length = duration_text(length);
         let subject = format!("Only its busiest window of {length} is replayed. That");
         self.record_contents(&subject, trace);
+    }
+
+    /// Records whether the steps that are replayed have equal times.
+    pub(super) fn record_ties(&mut self, trace: &Trace) {
+        let mut pairs = trace.steps.windows(2);
+        self.has_ties = pairs.any(|pair| pair[0].due_ns == pair[1].due_ns);
+    }
+
+    /// Returns `second` or `minute` if the times have that resolution, and operations share one.
+    fn tied_unit(&self) -> Option<&'static str> {
+        match self.resolution {
+            MINUTE if self.has_ties => Some("minute"),
+            SECOND if self.has_ties => Some("second"),
+            _ => None,
+        }
+    }
+
+    /// Returns the interval over which operations with the same time are spread, if any are. Times
+    /// in the column `offset` stay exact.
+    #[doc(hidden)]
+    pub fn spread_over(&self) -> Option<Duration> {
+        let is_exact = self.layout.position(Meaning::Offset).is_some();
+        (self.tied_unit().is_some() && !is_exact).then_some(self.resolution)
+    }
+
+    /// Records the state in which the replay begins.
+    #[doc(hidden)]
+    pub fn record_set_up(&mut self, set_up: Option<&SetUp>) {
+        self.contents.push(match set_up {
+            Some(set_up) => set_up.describe(),
+            None => "It has no set-up file, so its rooms start empty.".to_owned(),
+        });
     }
 
     /// The length of time that the replayed operations cover: the busiest window, or the whole file
@@ -178,6 +209,13 @@ impl Understood {
         let skipped = skipped.as_deref().unwrap_or("no rows");
         lines.push(format!("Skipped: {skipped}."));
         lines.extend_from_slice(&self.contents);
+        if self.spread_over().is_some()
+            && let Some(unit) = self.tied_unit()
+        {
+            lines.push(format!(
+                "The times are whole {unit}s, so operations that share one are spread over it."
+            ));
+        }
         if let Some(median) = super::median_send_bytes(trace) {
             lines.push(format!("The median message has {median} bytes."));
         }
@@ -239,12 +277,9 @@ impl Understood {
                 "shortened {shortened_sends} to the limit of {MAX_SEND_BYTES} bytes"
             ));
         }
-        let coarse_unit = match self.resolution {
-            MINUTE => Some("minute"),
-            SECOND if self.has_ties => Some("second"),
-            _ => None,
-        };
-        if let Some(unit) = coarse_unit {
+        if self.spread_over().is_none()
+            && let Some(unit) = self.tied_unit()
+        {
             warnings.push(format!(
                 "the times are whole {unit}s, so all operations of a {unit} are scheduled at once"
             ));

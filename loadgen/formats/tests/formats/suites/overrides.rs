@@ -305,3 +305,28 @@ fn a_workload_that_only_polls_cannot_have_a_rate() {
         .to_string();
     assert!(error.contains("only polls"), "{error}");
 }
+
+#[test]
+fn options_drop_the_descriptions_that_they_may_have_made_false() {
+    let outline = |name: &str, change: fn(&mut Overrides)| {
+        let mut overrides = Overrides::default();
+        change(&mut overrides);
+        let suite = suite::load(name, &overrides).unwrap();
+        suite::outline(&suite).unwrap() + &suite::resolved_text(&suite, "0badcafe")
+    };
+    assert!(outline("default", |options| options.seed = Some(7)).contains("1, 3 and 5"));
+    assert!(!outline("default", |options| options.replicas = Some(vec![7])).contains("1, 3 and 5"));
+    assert!(outline("burst", |options| options.trials = Some(2)).contains("sudden rise"));
+    assert!(!outline("burst", |options| options.rate = Some(100.0)).contains("sudden rise"));
+    let local = |options: &mut Overrides| options.consistency = Some(Consistency::Local);
+    assert!(!outline("read-only", local).contains("a linearizable read"));
+
+    let replay = outline("default", |options| {
+        options.trace = Some(PathBuf::from("/day.csv"));
+        options.speed = Some(2.0);
+    });
+    assert!(
+        replay.starts_with("default\n  Replay of /day.csv, 2 times as fast.\n\n"),
+        "{replay}"
+    );
+}

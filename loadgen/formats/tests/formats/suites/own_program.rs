@@ -102,3 +102,11 @@ fn a_stored_suite_plans_the_same_runs() {
         assert_eq!(again, first.configurations().unwrap(), "{name}");
     }
 }
+
+#[test]
+fn a_replay_gets_no_note_on_the_rates_that_it_replaces() {
+    let mut overrides = program("'accounts', 'inbox'");
+    assert!(planned("default", &overrides).1.contains("20 ops/s"));
+    overrides.trace = Some("day.csv".into());
+    assert!(!planned("default", &overrides).1.contains("20 ops/s"));
+}

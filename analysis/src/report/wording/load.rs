@@ -1,0 +1,112 @@
+//! Describes what the settings of a run do not say about its load: the replayed file, and the polls.
+
+use telegraft_formats::results::{ArrivalModel, RunLine};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{Arrival, printable};
+
+use super::context::Context;
+use crate::groups::group::Group;
+use crate::groups::settings::Aspect;
+use crate::lists::{distinct, join_non_empty, listed, text_if};
+use crate::number::{Number, all_digits, sig3};
+use crate::report::document::Rounded;
+
+/// Returns the rate of an open loop. A replay has only a mean, which is rounded like a measured
+/// rate.
+pub(crate) fn offered_rate(row: &RunLine) -> Option<Number> {
+    let rate = row.target_rate_per_s?;
+    Some(if row.arrival == ArrivalModel::Trace {
+        Number::sig3(rate)
+    } else {
+        Number::setting(rate)
+    })
+}
+
+/// Returns the rounded mean rate of a replay; `None` for other loads.
+pub(crate) fn replay_rate(row: &RunLine) -> Option<String> {
+    let rate = offered_rate(row)?;
+    (row.arrival == ArrivalModel::Trace).then(|| rate.to_string())
+}
+
+/// Returns the mean rates of the replays, which the names of rows have with all digits.
+pub(crate) fn rounded_rates(context: &Context<'_>) -> Rounded {
+    let rows = context.groups.iter().map(Group::config);
+    rows.filter_map(|row| Some((Setting::Rate.amount(row), replay_rate(row)?)))
+        .collect()
+}
+
+/// Returns an aspect's value for readers. [`Aspect::value`] is exact, because it is a key.
+pub(crate) fn shown(aspect: Aspect, row: &RunLine) -> String {
+    match replay_rate(row) {
+        Some(rate) if aspect == Aspect::Of(Setting::Rate) => {
+            format!("{} at {rate} ops/s", row.arrival)
+        }
+        _ => aspect.value(row),
+    }
+}
+
+/// For example `replay of day.csv at 2× speed (mean 98.8 ops/s)`; `None` for other loads.
+pub(crate) fn replay(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let row = group.config();
+    if row.arrival != ArrivalModel::Trace {
+        return None;
+    }
+    let mut text = "replay".to_owned();
+    if let Some(workload) = context.workload(group)
+        && let Arrival::Trace { file, speed, .. } = &workload.arrival
+    {
+        if let Some(window) = workload.selection.busiest {
+            text += &format!(" of the busiest {} s", all_digits(window.as_secs_f64()));
+        }
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        text += &format!(" of {}", printable(&name));
+        text += &text_if(*speed != 1.0, format!(" at {}× speed", all_digits(*speed)));
+    }
+    let mean = replay_rate(row).map(|rate| format!("mean {rate} ops/s"));
+    let is_spread = context.source(group).has_spread_times(&row.workload);
+    let spread = text_if(is_spread, "equal timestamps spread at random");
+    let details = join_non_empty([mean.unwrap_or_default(), spread], ", ");
+    Some(text + &text_if(!details.is_empty(), format!(" ({details})")))
+}
+
+/// For example `200 polls/s`; `None` if the group's workload does not poll.
+fn polls(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let workload = context.workload(group)?;
+    let rate = workload.polling?.rate(&workload.population);
+    Some(format!("{} polls/s", sig3(rate)))
+}
+
+/// Names the polls that a group's share of reads excludes, if it has both.
+pub(crate) fn polls_beside_reads(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    if !Setting::Reads.differs_from_default(group.config()) {
+        return None;
+    }
+    Some(format!("{} on top of the mix", polls(context, group)?))
+}
+
+/// Says which polls the groups' shares of reads exclude.
+pub(crate) fn reads_note(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let mut groups = groups.to_vec();
+    groups.retain(|group| Setting::Reads.differs_from_default(group.config()));
+    let polls = polls_by_workload(context, &groups)?;
+    Some(format!("The share of reads excludes the {polls}."))
+}
+
+/// Says which polls the rates of the groups' searches exclude.
+pub(crate) fn search_note(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let mut groups = groups.to_vec();
+    groups.retain(|group| context.source(group).is_search());
+    let polls = polls_by_workload(context, &groups)?;
+    Some(format!(
+        "The rates of a search exclude the {polls}; throughput includes them."
+    ))
+}
+
+/// For example `200 polls/s of chat`; `None` if no workload polls.
+fn polls_by_workload(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let phrases = distinct(groups.iter().filter_map(|group| {
+        let workload = &group.config().workload;
+        Some(format!("{} of {workload}", polls(context, group)?))
+    }));
+    (!phrases.is_empty()).then(|| listed(phrases, "and"))
+}
