@@ -13,11 +13,11 @@ const HEADING: &str = "Your own CSV files";
 pub(crate) struct UserTableArgs {
     /// What the columns mean, such as rate=tps,replicas=nodes,unit=ms.
     ///
-    /// The meanings are replicas, clients, load, label, trial, rate, errors, successes, latency, mean, p50, p90, p95, p99, p99.9
-    /// and ignore. Common names are recognized without this option. unit=s, ms, us or ns is for latencies that have no unit.
+    /// The meanings are replicas, clients, load, label, trial, rate, errors, successes, latency, mean, p50, p90, p95, p99, p99.9,
+    /// ignore, and time for the start of a request. Common names are recognized without this option. unit=s, ms, us or ns is for latencies that have no unit.
     #[arg(long, value_name = "MEANING=NAME,…", help_heading = HEADING)]
     columns: Vec<String>,
-    /// What one row is; needed if a file looks like a request log.
+    /// What one row is; needed for request logs other than JMeter's.
     #[arg(long, value_name = "KIND", help_heading = HEADING)]
     each_row: Option<EachRow>,
     /// The decimal mark; needed if numbers such as 2.451 are ambiguous.
@@ -27,7 +27,7 @@ pub(crate) struct UserTableArgs {
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum EachRow {
-    /// One request. Gives the count, mean and percentiles per configuration.
+    /// One request. Gives the count, error rate, mean and percentiles per configuration.
     Request,
     /// One whole run. Gives means with confidence intervals.
     Trial,

@@ -1,5 +1,6 @@
 //! JMeter's standard columns have fixed meanings.
 
+use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
@@ -287,10 +288,114 @@ fn another_log_with_similar_names_gets_no_default() {
 }
 
 #[test]
-fn without_each_row_the_advice_names_elapsed() {
-    let error = super::report(&text(two_samplers()))
-        .unwrap_err()
-        .to_string();
-    let advice = r#"--each-row request gives the count, mean and percentiles of "elapsed""#;
-    assert!(error.contains(advice), "{error}");
+fn a_log_needs_no_option() {
+    let log = text(two_samplers());
+    let plain: Value = serde_json::from_str(&super::report(&log).unwrap()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    assert_eq!(plain, report(&write_log(dir.path(), &log, "")));
+}
+
+#[test]
+fn a_column_that_the_command_names_is_a_setting() {
+    let dir = tempfile::tempdir().unwrap();
+    let samples = [("http://a/read", 40, 14), ("http://a/send", 50, 204)];
+    let samples = samples.map(|(url, threads, ms)| Sample {
+        url,
+        threads,
+        ..sample("post", ms)
+    });
+    let log = text(samples.iter().cycle().take(200).cloned());
+    let mut query = write_log(dir.path(), &log, "");
+    let by_url = table(&query, "URL", "", "p50");
+    assert_eq!(by_url[0]["label_URL"], "http://a/read");
+    assert_eq!([&by_url[0]["p50_ms"], &by_url[1]["p50_ms"]], [14, 204]);
+    for (filter, mean) in [
+        ("grpThreads=40", 14),
+        ("dataType=text", 109),
+        ("success=true", 109),
+    ] {
+        query.filters = vec![filter.parse().unwrap()];
+        assert_eq!(
+            table(&query, "", "", "mean")[0]["mean_ms"],
+            mean,
+            "{filter}"
+        );
+    }
+}
+
+/// Three samplers with their own status codes. Each sends a request every 100 ms, which takes 1 to
+/// 200 ms. After these, `search` has 50 failures of 900 ms, each with its own message.
+fn three_samplers() -> String {
+    let mut log =
+        "timeStamp,elapsed,label,responseCode,responseMessage,success,failureMessage\n".to_owned();
+    let start = |nth: u64| 1_790_000_000_000 + 100 * nth;
+    for nth in 0..200 {
+        for sampler in ["browse,200,OK", "upload,201,Created", "search,200,OK"] {
+            log += &format!("{},{},{sampler},true,\n", start(nth), nth + 1);
+        }
+    }
+    for nth in 200..250 {
+        log += &format!("{},900,search,503,Busy,false,try {nth}\n", start(nth));
+    }
+    log
+}
+
+#[test]
+fn one_table_has_each_sampler_and_their_total() {
+    let report: Value = serde_json::from_str(&super::report(&three_samplers()).unwrap()).unwrap();
+    let rows = report["tables"]["aggregate"]["rows"].as_array().unwrap();
+    let expected = [
+        ("browse", 200.0, 0.0, 200.0 / 20.1),
+        ("upload", 200.0, 0.0, 200.0 / 20.1),
+        ("search", 250.0, 20.0, 200.0 / 25.8),
+        ("all samplers", 650.0, 100.0 / 13.0, 600.0 / 25.8),
+    ];
+    assert_eq!(rows.len(), expected.len());
+    for (row, (label, requests, errors, per_s)) in rows.iter().zip(expected) {
+        assert_eq!(row["label_label"], label);
+        for (key, value) in [
+            ("requests", requests),
+            ("errors_percent", errors),
+            ("ops_per_s", per_s),
+            ("mean_ms", 100.5),
+            ("p50_ms", 100.0),
+            ("p90_ms", 180.0),
+            ("p99_ms", 198.0),
+        ] {
+            let found = row[key].as_f64().unwrap();
+            assert!((found - value).abs() < 1e-3, "{label} {key}: {found}");
+        }
+    }
+}
+
+#[test]
+fn the_terminal_fits_one_screen_and_the_page_has_no_plot_along_an_outcome() {
+    let dir = tempfile::tempdir().unwrap();
+    let query = write_log(dir.path(), &three_samplers(), "");
+    let report = ForeignReport::of_tables(&query.paths, query.choices.as_ref().unwrap()).unwrap();
+    let text = anstream::adapter::strip_str(&report.terminal()).to_string();
+    // The command adds a line with the path of the page.
+    assert!(text.lines().count() < 24, "{text}");
+    assert!(
+        text.lines().all(|line| line.chars().count() <= 80),
+        "{text}"
+    );
+    assert_eq!(text.matches("JMeter").count(), 1, "{text}");
+    assert!(text.contains("Counted as failed: 50 requests"), "{text}");
+    assert!(text.contains("650 requests of 3 configurations"), "{text}");
+    assert!(!text.contains("untested"), "{text}");
+
+    let out = dir.path().join("out");
+    report.write(&out).unwrap();
+    let page = fs::read_to_string(out.join("report.md")).unwrap();
+    assert!(!page.contains("confounded"), "{page}");
+    assert!(page.find("all samplers").unwrap() < page.find("plots/").unwrap());
+    let plots = fs::read_dir(out.join("plots")).unwrap();
+    let (shown, hidden): (Vec<String>, Vec<String>) = plots
+        .map(|file| file.unwrap().file_name().into_string().unwrap())
+        .filter(|name| name.ends_with(".svg"))
+        .partition(|name| page.contains(name));
+    assert_eq!(shown, ["by-label1.svg"]);
+    assert!(!hidden.is_empty());
+    assert!(out.join("tables/effects.csv").exists());
 }

@@ -5,6 +5,7 @@ mod jmeter;
 mod outcomes;
 mod sample_names;
 mod sets_and_logs;
+mod throughput;
 
 use std::fs;
 
@@ -47,6 +48,22 @@ fn a_rate_in_another_unit_gets_advice_to_convert_it() {
 fn a_column_that_counts_up_is_suggested_as_the_trial_number() {
     let text = report("nodes,lap,tps\n1,1,97\n1,2,93\n1,3,95\n3,1,71\n3,2,73\n3,3,69\n").unwrap();
     assert!(text.contains(r#"add --columns trial=\"lap\""#), "{text}");
+}
+
+#[test]
+fn the_advice_on_a_trial_column_precedes_the_table() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    for first in [0, 1] {
+        let row = |nodes: usize, i: usize| format!("{nodes},{i},{}\n", 9871 / nodes + 13 * i);
+        let rows = (first..first + 40).flat_map(|i| [row(3, i), row(5, i)]);
+        fs::write(&path, format!("nodes,i,tps\n{}", rows.collect::<String>())).unwrap();
+        let report = ForeignReport::of_tables(std::slice::from_ref(&path), &Choices::default());
+        let text = report.unwrap().terminal();
+        let (above, below) = text.split_once("throughput").unwrap();
+        assert!(above.contains("trial=\"i\""), "{text}");
+        assert!(!below.contains("trial=\"i\""), "{text}");
+    }
 }
 
 #[test]

@@ -62,6 +62,8 @@ pub(crate) enum Block {
     /// A table that appears only in `tables/` and JSON. The report names the file.
     FileOnlyTable(Table),
     Figure(Figure),
+    /// A plot that appears only in `plots/`.
+    FileOnlyFigure(Figure),
     Picture(Picture),
     /// Details that readers open if they want them.
     Folded {
@@ -274,7 +276,7 @@ impl Document {
     /// Returns all figures, in order.
     pub(crate) fn figures(&self) -> Vec<&Figure> {
         let figures = self.blocks().filter_map(|block| match block {
-            Block::Figure(figure) => Some(figure),
+            Block::Figure(figure) | Block::FileOnlyFigure(figure) => Some(figure),
             _ => None,
         });
         figures.collect()

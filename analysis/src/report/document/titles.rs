@@ -20,6 +20,7 @@ macro_rules! tables {
 
 tables! {
     Actors: "The consensus actor under overload",
+    Aggregate: "Requests by configuration",
     Capacity: "Highest rate that meets the SLO",
     Columns: "How the columns were read",
     Configurations: "Configurations",

@@ -51,6 +51,7 @@ fn write_block(block: &Block, plot_prefix: &str) -> String {
         Block::Table(table) => table.markdown_with_caption() + &command(&table.command),
         Block::FileOnlyTable(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plot_prefix),
+        Block::FileOnlyFigure(_) => String::new(),
         Block::Picture(picture) => {
             let text = Text::parse("Diagram: ").then(Text::code(&picture.file));
             format!("{}\n", text.markdown())

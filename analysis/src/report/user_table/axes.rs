@@ -27,6 +27,15 @@ pub(super) struct Axis<'t> {
     pub(super) file: String,
 }
 
+impl<'t> Axis<'t> {
+    /// Returns this setting and the confounded ones, except for the outcomes of requests.
+    pub(super) fn settings_besides_outcomes(&self) -> Vec<&'t Column> {
+        let mut settings = [&[self.setting][..], &self.confounded].concat();
+        settings.retain(|setting| setting.splits_all_outcomes());
+        settings
+    }
+}
+
 /// Whether the values of a setting are numbers. A row without a load is not a point of its curve.
 pub(super) fn is_numeric(setting: &Column) -> bool {
     setting.meaning == Meaning::Load || !setting.numbers.contains(&None)

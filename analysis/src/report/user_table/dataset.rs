@@ -24,8 +24,9 @@ use crate::stats::{Estimate, Sample};
 pub(super) const REQUESTS: &str = "requests";
 pub(super) const WITHOUT_LATENCY: &str = "without_latency";
 
-/// The key of the error rate, as in Telegraft's own results.
-const ERRORS_PERCENT: &str = "errors_percent";
+/// The keys of the error rate and the throughput, as in Telegraft's own results.
+pub(super) const ERRORS_PERCENT: &str = "errors_percent";
+pub(super) const OPS_PER_S: &str = "ops_per_s";
 
 const MAXIMUM: Percentile = Percentile::per_mille(1000);
 
@@ -79,12 +80,14 @@ impl<'t> UserDataset<'t> {
         Some((measure, parse_percentile(statistic)?))
     }
 
-    /// Computes a metric from a log's requests: a count, the error rate or a percentile.
+    /// Computes a metric from a log's requests: a count, a rate or a percentile.
     fn request_log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
-        let counts = self.table.requests.as_ref()?.rows[row];
+        let requests = self.table.requests.as_ref()?;
+        let counts = requests.rows[row];
         match metric.key.as_str() {
             REQUESTS => Some(counts.requests as f64),
             ERRORS_PERCENT => counts.error_percent,
+            OPS_PER_S => requests.throughputs[row].as_ref()?.per_s(),
             WITHOUT_LATENCY => Some(counts.without_latency as f64),
             _ => {
                 let (measure, percentile) = self.percentile(&metric.name)?;
@@ -173,12 +176,26 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     }
 }
 
+fn has_outcome_rows(table: &RunTable) -> bool {
+    let mut columns = table.columns.iter();
+    columns.any(|column| column.basis == Basis::Outcome)
+}
+
+fn throughput_info(table: &RunTable) -> MetricInfo {
+    let scope = text_if(has_outcome_rows(table), " of all successes");
+    MetricInfo {
+        header: format!("throughput{scope}"),
+        ..metric_info(
+            "throughput",
+            OPS_PER_S,
+            plain_units("ops/s"),
+            MetricKind::Other,
+        )
+    }
+}
+
 fn error_rate_info(table: &RunTable) -> MetricInfo {
-    let has_outcome_rows = table
-        .columns
-        .iter()
-        .any(|column| column.basis == Basis::Outcome);
-    let scope = text_if(has_outcome_rows, " over all outcomes");
+    let scope = text_if(has_outcome_rows(table), " over all outcomes");
     MetricInfo {
         header: format!("error rate{scope}"),
         ..metric_info(
@@ -227,6 +244,9 @@ impl Dataset for UserDataset<'_> {
             if requests.rows.iter().any(|row| row.error_percent.is_some()) {
                 metrics.push(error_rate_info(self.table));
             }
+            if requests.has_times() {
+                metrics.push(throughput_info(self.table));
+            }
         }
         metrics
     }
@@ -255,7 +275,7 @@ impl Dataset for UserDataset<'_> {
         };
         self.metrics()
             .into_iter()
-            .find(|info| same_name(&info.name, name))
+            .find(|info| same_name(&info.name, name) || same_name(&info.key, name))
     }
 
     fn alias(&self, metric: &MetricInfo) -> Option<MetricInfo> {
@@ -296,7 +316,7 @@ impl Dataset for UserDataset<'_> {
 
     fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
         let mut settings = columns(self.table, Meaning::is_setting);
-        settings.retain(|column| column.basis != Basis::Outcome);
+        settings.retain(|column| column.splits_all_outcomes());
         grouped_by(rows.to_vec(), |row| {
             let first = self.table.configurations[*row][0];
             settings
@@ -307,13 +327,20 @@ impl Dataset for UserDataset<'_> {
     }
 
     fn missing_metric_advice(&self, name: &str) -> Option<String> {
-        if !same_name(name, &error_rate_info(self.table).name) {
-            return None;
-        }
-        let advice =
-            request_notes::unknown_outcome_warning(self.table, self.table.requests.as_ref()?)
-                .or_else(|| request_notes::no_failure_note(self.table))?;
-        Some(advice.terminal())
+        let table = self.table;
+        let requests = table.requests.as_ref()?;
+        let outcome_advice = || {
+            request_notes::unknown_outcome_warning(table, requests)
+                .or_else(|| request_notes::no_failure_note(table))
+        };
+        let advice = if same_name(name, &throughput_info(table).name) {
+            request_notes::missing_times_advice(table, requests).or_else(outcome_advice)
+        } else if same_name(name, &error_rate_info(table).name) {
+            outcome_advice()
+        } else {
+            None
+        };
+        Some(advice?.terminal())
     }
 
     fn latency_name(&self) -> String {
@@ -333,7 +360,13 @@ impl Dataset for UserDataset<'_> {
 
     fn warnings(&self, rows: &[Row]) -> Vec<String> {
         let selected = self.table.select(rows);
-        let warnings = [notes::warnings(&selected), notes::guesses(self.table, &[])].concat();
+        let warnings = [
+            notes::warnings(&selected),
+            notes::trial_advice(self.table),
+            request_notes::jmeter_note(self.table).into_iter().collect(),
+            notes::guesses(self.table, &[]),
+        ]
+        .concat();
         warnings.iter().map(Text::terminal).collect()
     }
 

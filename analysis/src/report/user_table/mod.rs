@@ -1,5 +1,6 @@
 //! The report of a table that Telegraft has not written. It says only what the table holds.
 
+mod aggregate;
 mod axes;
 mod comparisons;
 mod dataset;
@@ -26,6 +27,7 @@ use crate::report::wording::effects;
 use crate::report::wording::phrases::pluralize;
 pub(super) use dataset::UserDataset;
 use figures::{measures, varied};
+use plots::Plots;
 
 const ERRORS_NOTE: &str = "marks a configuration in which operations failed.";
 
@@ -74,7 +76,11 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let view = View::new(&dataset, inputs);
     let metrics = measures(table);
     let axes = axes::axes(table);
-    let mut plots = plots::plots(table, &view, &axes, &metrics);
+    let Plots {
+        along_settings: mut plots,
+        along_outcomes,
+    } = plots::plots(table, &view, &axes, &metrics);
+    let aggregate = aggregate::table(table, metrics[0].units);
 
     let row_count = match &table.requests {
         Some(requests) => pluralize(RowCounts::total(&requests.rows).requests, "request"),
@@ -83,16 +89,23 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
         "The table has {row_count} of {}.",
-        pluralize(table.configurations.len(), "configuration")
+        pluralize(configuration_count(table), "configuration")
     ))));
     lead.warnings(notes::warnings(table));
+    lead.list(notes::trial_advice(table));
     let mut terminal_blocks = lead.blocks.clone();
+    if let Some(aggregate) = &aggregate {
+        terminal_blocks.extend(terminal_tables(aggregate));
+        lead.table(aggregate.clone());
+    }
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
     for results in tables::results(table, &view, &metrics)
         .into_iter()
         .chain(pooled)
     {
-        terminal_blocks.extend(terminal_tables(&results));
+        if aggregate.is_none() {
+            terminal_blocks.extend(terminal_tables(&results));
+        }
         lead.table(results);
     }
     add_effects(
@@ -102,16 +115,10 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         &mut terminal_blocks,
     );
 
-    let mut remarks = Section::new("", "");
-    remarks.list(notes::guesses(table, &axes));
-    let conditions = notes::conditions(table);
-    if !conditions.is_empty() {
-        remarks.list(vec![Text::plain(format!("Conditions: {conditions}."))]);
-    }
-    terminal_blocks.extend(remarks.blocks.clone());
-    terminal_blocks.push(Block::Table(short_meanings_table(table)));
-    lead.blocks.extend(remarks.blocks);
+    add_remarks(table, &axes, &mut lead, &mut terminal_blocks);
     lead.figures(plots);
+    lead.blocks
+        .extend(along_outcomes.into_iter().map(Block::FileOnlyFigure));
     let rows = table
         .columns
         .iter()
@@ -126,8 +133,46 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     )
 }
 
+/// The outcomes of a request log are no configurations, unless they are unclear.
+fn configuration_count(table: &RunTable) -> usize {
+    let aggregates = table
+        .requests
+        .as_ref()
+        .and_then(|log| log.aggregates.as_ref());
+    match aggregates {
+        Some(all) => all.iter().filter(|row| row.all_samplers.is_none()).count(),
+        None => table.configurations.len(),
+    }
+}
+
+/// Adds the guesses and the conditions. A terminal also shows how the columns were read, unless
+/// they are JMeter's, which have fixed meanings.
+fn add_remarks(
+    table: &RunTable,
+    axes: &[axes::Axis<'_>],
+    lead: &mut Section,
+    terminal_blocks: &mut Vec<Block>,
+) {
+    let guesses = notes::guesses(table, axes);
+    let jmeter_note = request_notes::jmeter_note(table);
+    let mut remarks = Section::new("", "");
+    remarks.list(jmeter_note.iter().chain(&guesses).cloned().collect());
+    let conditions = notes::conditions(table);
+    if !conditions.is_empty() {
+        remarks.list(vec![Text::plain(format!("Conditions: {conditions}."))]);
+    }
+    if jmeter_note.is_none() {
+        terminal_blocks.extend(remarks.blocks.clone());
+        terminal_blocks.push(Block::Table(short_meanings_table(table)));
+    } else if !guesses.is_empty() {
+        terminal_blocks.push(Block::List(guesses));
+    }
+    lead.blocks.extend(remarks.blocks);
+}
+
 /// Adds the table of effects. A finding is added only for error-free runs that vary one setting. A
 /// request log gets none, because its label may be an operation or an outcome and not a setting.
+/// It has no trials to test an effect, so a terminal does not show its table either.
 fn add_effects(
     table: &RunTable,
     rows: &[comparisons::Effect],
@@ -154,7 +199,9 @@ fn add_effects(
     let mut caption = vec![format!("{}.", short.title()), short.caption.terminal()];
     caption.extend(short.notes.drain(..).map(|note| note.terminal()));
     short.caption = Text::plain(caption.join(" "));
-    terminal_blocks.push(Block::Table(short));
+    if table.requests.is_none() {
+        terminal_blocks.push(Block::Table(short));
+    }
 
     let allows_finding = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
     if allows_finding && let Some(finding) = effects::finding(&compared) {

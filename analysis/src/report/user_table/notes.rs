@@ -36,19 +36,64 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .collect()
 }
 
-/// Returns the guesses, each with the option that changes it.
+/// Returns the guesses about settings that may number the trials. Each value of such a setting gets
+/// its own rows, so the advice must not stand below the table.
+pub(super) fn trial_advice(table: &RunTable) -> Vec<Text> {
+    guessed_columns(table)
+        .filter(|guess| guess.alternative == Meaning::Trial)
+        .map(Guess::advice)
+        .collect()
+}
+
+/// Returns the other guesses, each with the option that changes it.
 pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
-    let confounded = axes
-        .iter()
-        .filter(|axis| !axis.confounded.is_empty())
-        .map(|axis| {
-            let names = names(&[&[axis.setting][..], &axis.confounded].concat());
-            Text::plain(format!(
-                "{names} change together, so their effects are confounded."
-            ))
-        });
+    let guessed = guessed_columns(table)
+        .filter(|guess| guess.alternative != Meaning::Trial)
+        .map(Guess::advice);
+    let missing_metrics = [Meaning::Rate, Meaning::Latency]
+        .into_iter()
+        .filter_map(|meaning| missing_metric_note(table, meaning));
+    request_notes::no_failure_note(table)
+        .into_iter()
+        .chain(axes.iter().filter_map(confounded_note))
+        .chain(guessed)
+        .chain(numbers_read_as_names(table))
+        .chain(merged_rows_note(table))
+        .chain(missing_metrics)
+        .collect()
+}
+
+fn confounded_note(axis: &Axis<'_>) -> Option<Text> {
+    let settings = axis.settings_besides_outcomes();
+    (settings.len() > 1).then(|| {
+        Text::plain(format!(
+            "{} change together, so their effects are confounded.",
+            names(&settings)
+        ))
+    })
+}
+
+/// A column whose meaning is uncertain.
+struct Guess<'t> {
+    column: &'t Column,
+    /// The guessed meaning, and the condition under which the alternative is right.
+    reading: &'static str,
+    alternative: Meaning,
+}
+
+impl Guess<'_> {
+    fn advice(self) -> Text {
+        let name = &self.column.name;
+        advice(
+            format!("{name:?} is read as {}", self.reading),
+            option(self.alternative, name),
+        )
+    }
+}
+
+fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
     let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Dependent);
-    let guessed = table.columns.iter().filter(is_guess).map(|column| {
+    table.columns.iter().filter(is_guess).map(|column| {
         let (reading, alternative) = match column.meaning {
             Meaning::Load => (
                 "the x axis of a latency-throughput curve. If its rows are trials",
@@ -61,26 +106,23 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
                 Meaning::Trial,
             ),
             _ if table.requests.is_some() => ("a label. To pool its requests", Meaning::Ignore),
-            _ if is_one_to_n(column) => ("a setting. If it numbers the trials", Meaning::Trial),
+            _ if is_one_to_n(column) || is_loop_index(column) => {
+                ("a setting. If it numbers the trials", Meaning::Trial)
+            }
             _ => ("a setting. If it is not", Meaning::Ignore),
         };
-        advice(
-            format!("{:?} is read as {reading}", column.name),
-            option(alternative, &column.name),
-        )
-    });
-    let missing_metrics = [Meaning::Rate, Meaning::Latency]
-        .into_iter()
-        .filter_map(|meaning| missing_metric_note(table, meaning));
-    request_notes::jmeter_note(table)
-        .into_iter()
-        .chain(request_notes::no_failure_note(table))
-        .chain(confounded)
-        .chain(guessed)
-        .chain(numbers_read_as_names(table))
-        .chain(merged_rows_note(table))
-        .chain(missing_metrics)
-        .collect()
+        Guess {
+            column,
+            reading,
+            alternative,
+        }
+    })
+}
+
+/// Whether the values of a column count up from 0. Only 0 and 1 are more likely a switch.
+fn is_loop_index(column: &Column) -> bool {
+    let count = column.frequencies().len();
+    count > 2 && (0..count).all(|nth| column.numbers.contains(&Some(nth as f64)))
 }
 
 /// Whether the values of a column are the numbers from 1 to n.

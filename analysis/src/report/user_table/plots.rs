@@ -16,13 +16,20 @@ use crate::report::wording::cells::{heading, numbered};
 /// The maximum number of panels in a plot. Further metrics appear only in the table.
 const MAX_PANELS: usize = 8;
 
+#[derive(Default)]
+pub(super) struct Plots {
+    pub(super) along_settings: Vec<Figure>,
+    /// The outcome of a request is no setting, so these plots are only written as files.
+    pub(super) along_outcomes: Vec<Figure>,
+}
+
 pub(super) fn plots(
     table: &RunTable,
     view: &View<'_>,
     axes: &[Axis<'_>],
     measures: &[Measure<'_>],
-) -> Vec<Figure> {
-    let mut plots = Vec::new();
+) -> Plots {
+    let mut plots = Plots::default();
     // A plot over the load already shows every configuration, so it replaces all other plots.
     let load = axes
         .iter()
@@ -32,12 +39,17 @@ pub(super) fn plots(
         None => axes,
     };
     for axis in plotted_axes {
+        let figures = if axis.settings_besides_outcomes().is_empty() {
+            &mut plots.along_outcomes
+        } else {
+            &mut plots.along_settings
+        };
         let fits =
             is_numeric(axis.setting) || sweep::has_room_for(&distinct(axis.setting.texts.clone()));
         if fits && let Ok(sweeps) = sweeps(view, axis, measures) {
-            plots.extend(sweeps);
+            figures.extend(sweeps);
         } else {
-            plots.extend(named_bars(table, view, axis, measures));
+            figures.extend(named_bars(table, view, axis, measures));
         }
     }
     plots

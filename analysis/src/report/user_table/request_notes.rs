@@ -1,13 +1,16 @@
 //! What a reader must know about a request log: which requests count as failed, and what a guess
 //! may hide.
 
+use std::mem::discriminant;
+
 use telegraft_formats::run_table::{
-    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, option,
+    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, Throughput,
+    option,
 };
 
-use super::figures::measures;
+use super::figures::{columns, measures};
 use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
-use crate::lists::{join_non_empty, text_if};
+use crate::lists::{grouped_by, join_non_empty, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
@@ -19,6 +22,9 @@ const HIDDEN_TAIL_FACTOR: f64 = 1.1;
 const OUTCOME_OPTIONS: &str =
     " To change this, use `--columns` with `errors=NAME`, `successes=NAME` or `label=NAME`.";
 
+pub(super) const TIME_ADVICE: &str =
+    "For the throughput, name the column of start times with `--columns time=NAME`.";
+
 pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     let Some(requests) = &table.requests else {
         return Vec::new();
@@ -28,6 +34,8 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .into_iter()
         .chain(conflicts.map(|conflict| conflict_warning(table, conflict)))
         .chain(unknown_outcome_warning(table, requests))
+        .chain(time_error_warning(requests))
+        .chain(withheld_throughput_warnings(requests))
         .chain(hidden_tail_warning(table))
         .chain(unused_elapsed_warning(table))
         .chain(mixed_metrics_warning(table))
@@ -113,6 +121,49 @@ fn conflict_warning(table: &RunTable, conflict: &StatusConflict) -> Text {
         .then(Text::plain("."))
 }
 
+fn time_error_warning(requests: &Requests) -> Option<Text> {
+    let error = requests.time_error.as_ref()?;
+    Some(Text::warning(format!("No throughput: {error}.")))
+}
+
+/// Says how a log gets times, if it has none.
+pub(super) fn missing_times_advice(table: &RunTable, requests: &Requests) -> Option<Text> {
+    if columns(table, |meaning| meaning == Meaning::Time).is_empty() {
+        return Some(Text::parse(TIME_ADVICE));
+    }
+    time_error_warning(requests)
+}
+
+/// Gives one example of each reason why a configuration's times give no throughput.
+fn withheld_throughput_warnings(requests: &Requests) -> Vec<Text> {
+    let totals = requests.aggregates.iter().flatten();
+    let all = (requests.throughputs.iter())
+        .chain(totals.map(|aggregate| &aggregate.throughput))
+        .flatten();
+    grouped_by(all, |throughput| discriminant(*throughput))
+        .into_iter()
+        .filter_map(|same_reason| withheld_throughput_warning(same_reason[0]))
+        .collect()
+}
+
+fn withheld_throughput_warning(throughput: &Throughput) -> Option<Text> {
+    Some(Text::warning(match throughput {
+        Throughput::PerS(_) => return None,
+        Throughput::Paused(pause) => format!(
+            "No throughput across a pause: no request is in flight for {} s before line {}. If the log has several runs, save each in its own file.",
+            all_digits(pause.seconds().round()),
+            pause.next_line
+        ),
+        Throughput::Rounded { step_s, min_span_s } => format!(
+            "No throughput for a span under {} s, because all start times are multiples of {step_s} s. Save them with milliseconds.",
+            all_digits(*min_span_s as f64)
+        ),
+        Throughput::NoSpan => {
+            "No throughput where all requests start and end at the same time.".to_owned()
+        }
+    }))
+}
+
 /// States how JMeter's standard columns are read.
 pub(super) fn jmeter_note(table: &RunTable) -> Option<Text> {
     let defaults = table.requests.as_ref()?.jmeter_defaults.as_ref()?;
@@ -149,9 +200,11 @@ pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
         .map(|failures| &table.columns[failures.position])
         .collect();
     if outcomes.is_empty() {
-        Some(Text::parse(
-            "No column is read as the outcome. To name one, add `--columns errors=NAME` or `successes=NAME`.",
-        ))
+        let consequence = ", so the throughput counts all requests that have a latency";
+        Some(Text::parse(&format!(
+            "No column is read as the outcome{}. To name one, add `--columns errors=NAME` or `successes=NAME`.",
+            text_if(requests.has_times(), consequence)
+        )))
     } else if requests
         .rows
         .iter()

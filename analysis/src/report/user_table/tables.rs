@@ -4,7 +4,7 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Basis, Meaning, RunTable};
+use telegraft_formats::run_table::{self, Basis, Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
@@ -118,6 +118,29 @@ pub(super) fn command(view: &View<'_>, metrics: Vec<String>) -> String {
     view.table_command(&layout)
 }
 
+pub(super) fn setting_column(setting: &run_table::Column) -> Column {
+    let name = setting_name(setting);
+    let key = match setting.meaning {
+        Meaning::Label => format!("label_{name}"),
+        Meaning::Load => "load_per_s".to_owned(),
+        _ => name.clone(),
+    };
+    let column = Column::owned_text(key, name);
+    if setting.is_constant() {
+        column.data_only()
+    } else {
+        column
+    }
+}
+
+pub(super) fn setting_cell(setting: &run_table::Column, row: usize) -> Cell {
+    match setting.numbers[row] {
+        // The file may have another decimal mark.
+        Some(load) if setting.meaning == Meaning::Load => Cell::text(load.to_string()),
+        _ => Cell::text(&setting.texts[row]),
+    }
+}
+
 impl<'t> Builder<'t> {
     /// Begins a table with the settings.
     fn new(source: &'t RunTable, view: &'t View<'t>, id: TableId, caption: &str) -> Self {
@@ -133,20 +156,8 @@ impl<'t> Builder<'t> {
             metrics: Vec::new(),
         };
         for setting in columns(source, Meaning::is_setting) {
-            let name = setting_name(setting);
-            let key = match setting.meaning {
-                Meaning::Label => format!("label_{name}"),
-                Meaning::Load => "load_per_s".to_owned(),
-                _ => name.clone(),
-            };
-            let mut column = Column::owned_text(key, name);
-            if setting.is_constant() {
-                column = column.data_only();
-            }
-            builder.add(column, |rows| match setting.numbers[rows[0]] {
-                // The file may have another decimal mark.
-                Some(load) if setting.meaning == Meaning::Load => Cell::text(load.to_string()),
-                _ => Cell::text(&setting.texts[rows[0]]),
+            builder.add(setting_column(setting), |rows| {
+                setting_cell(setting, rows[0])
             });
         }
         builder

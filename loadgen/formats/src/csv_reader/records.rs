@@ -17,6 +17,9 @@ const MAX_FIELDS: usize = 16_384;
 /// The number of bytes that are read at once.
 const READ_BYTES: u64 = 256 * 1024;
 
+/// The bytes that are searched for separators at once: one for each bit of a `u64`.
+const BLOCK_BYTES: usize = 64;
+
 /// Reads records whose lines end with `\n`, `\r\n` or `\r`. Blank lines are skipped.
 pub(super) struct Records<R> {
     input: R,
@@ -126,30 +129,24 @@ impl<R: Read> Records<R> {
     fn split_plain_line(&mut self) -> Option<usize> {
         let rest = &self.text[self.next..];
         let rest = &rest[..rest.len().min(MAX_RECORD_BYTES)];
+        let end = memchr::memchr3(b'\n', b'\r', b'"', rest).filter(|end| rest[*end] != b'"')?;
+        let line = str::from_utf8(&rest[..end]).ok()?;
         let ends = &mut self.ends[..MAX_FIELDS - 1];
-        let separator = self.separator;
         let mut count = 0;
-        for (index, &byte) in rest.iter().enumerate() {
-            if byte == separator {
-                *ends.get_mut(count)? = index;
+        for (nth, block) in line.as_bytes().chunks(BLOCK_BYTES).enumerate() {
+            let mut separators = find_in_block(block, self.separator);
+            while separators != 0 {
+                *ends.get_mut(count)? = nth * BLOCK_BYTES + separators.trailing_zeros() as usize;
                 count += 1;
-            } else if byte > b'"' {
-                // Fast path: quotes and line breaks sort below nearly all other bytes.
-                continue;
-            } else if byte == b'"' {
-                return None;
-            } else if matches!(byte, b'\n' | b'\r') {
-                *ends.get_mut(count)? = index;
-                str::from_utf8(&rest[..index])
-                    .ok()?
-                    .clone_into(&mut self.decoded);
-                self.field_count = count + 1;
-                self.separator_bytes = 1;
-                self.has_line_break = true;
-                return Some(index);
+                separators &= separators - 1;
             }
         }
-        None
+        *ends.get_mut(count)? = end;
+        line.clone_into(&mut self.decoded);
+        self.field_count = count + 1;
+        self.separator_bytes = 1;
+        self.has_line_break = true;
+        Some(end)
     }
 
     /// Decodes the current record. Each field has its own encoding, so that a damaged message does
@@ -265,6 +262,22 @@ impl<R: Read> Records<R> {
         self.line += 1;
         Ok(())
     }
+}
+
+/// Returns a bit for each byte of a block, which is set if the byte is `wanted`. A branch for each
+/// byte would be mispredicted at most fields.
+fn find_in_block(block: &[u8], wanted: u8) -> u64 {
+    /// Multiplying by this moves the lowest bits of eight bytes into the highest byte.
+    const GATHER: u64 = 0x0102_0408_1020_4080;
+    let mut flags = [!wanted; BLOCK_BYTES];
+    flags[..block.len()].copy_from_slice(block);
+    for flag in &mut flags {
+        *flag = u8::from(*flag == wanted);
+    }
+    let (words, _) = flags.as_chunks::<8>();
+    words.iter().rfold(0, |bits, word| {
+        (bits << 8) | (u64::from_le_bytes(*word).wrapping_mul(GATHER) >> 56)
+    })
 }
 
 /// Checks that quotation marks are only around whole fields, or doubled inside of them. Programs

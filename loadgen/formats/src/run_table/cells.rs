@@ -56,7 +56,8 @@ pub(super) fn read(
     for source in sources {
         let first_row = rows;
         source.for_each_row(&mut cells.skipped, |row, line| {
-            for (column, text) in cells.columns.iter_mut().zip(row) {
+            for (at, column) in cells.columns.iter_mut().enumerate() {
+                let text = row.cell(at);
                 column.push(text, line);
                 bytes += text.len();
             }
@@ -64,7 +65,7 @@ pub(super) fn read(
                 return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
             }
             rows += 1;
-            check_size(row.len(), rows)
+            check_size(cells.columns.len(), rows)
         })?;
         let is_total = |cell: &String| {
             FINAL_TOTALS

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use super::error::{Refusal, TableError};
 use super::names::{Meaning, Unit, Words, unit};
+use super::paths::answers_to;
 use crate::csv_reader::normal_name;
 use crate::workload::printable;
 
@@ -28,13 +29,14 @@ pub struct Choices {
     pub(super) is_for_jmeter: bool,
     /// The default unit of latencies.
     pub(super) unit: Option<Unit>,
-    /// If `None`, rows are trials, and a likely request log is refused.
+    /// If `None`, the rows of JMeter's logs are requests. Other rows are trials, and a likely
+    /// request log is refused.
     pub each_row: Option<RowKind>,
     /// The decimal mark. Without it, the numbers of each file must reveal it.
     pub decimal: Option<char>,
     /// The setting and the value of each `--where`. They select the metric of a log with several.
     pub filters: Vec<(String, String)>,
-    /// The settings that a table or plot names. A file name may have them.
+    /// The settings that a table or plot names. A file name or any column of a log may have them.
     pub settings: Vec<String>,
 }
 
@@ -128,6 +130,11 @@ impl Choices {
     /// Whether `--columns` says nothing about a meaning, so that a name may suggest it.
     pub(super) fn is_free(&self, meaning: Meaning) -> bool {
         self.names.iter().all(|(chosen, _)| *chosen != meaning)
+    }
+
+    /// Whether a table or plot uses a column as a setting.
+    pub(super) fn names_setting(&self, column: &str) -> bool {
+        self.settings.iter().any(|name| answers_to(column, name))
     }
 
     /// Whether the user has said that no column has this meaning.

@@ -189,6 +189,7 @@ impl Column {
             (Meaning::Ignore, _) => "not used".to_owned(),
             _ if self.is_from_path => format!("{meaning}, from the paths"),
             (Meaning::Label, _) => "label (a setting)".to_owned(),
+            (Meaning::Time, _) => "time (the start)".to_owned(),
             (Meaning::Rate, _) if !self.series.is_empty() => "rate".to_owned(),
             (rate @ (Meaning::Rate | Meaning::Load), _) => {
                 format!("{rate}, in ops/s")
@@ -197,6 +198,11 @@ impl Column {
             (latency, Some(unit)) => format!("{latency}, in {unit}"),
             (latency, None) => format!("{latency}, in the unit of each cell"),
         }
+    }
+
+    /// Whether the column is a setting other than the outcome of a request.
+    pub fn splits_all_outcomes(&self) -> bool {
+        self.meaning.is_setting() && self.basis != Basis::Outcome
     }
 
     /// Whether two rows differ in this column.

@@ -8,6 +8,7 @@ use super::choices::option;
 use super::files::Line;
 use super::names::{Meaning, Unit};
 use crate::csv_reader::Cause;
+use crate::workload::trace::start_times::StartError;
 
 const EXPECTED_FORMAT: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
 
@@ -94,6 +95,14 @@ pub(super) enum Refusal {
     NoRequestLatency(String),
     #[error("line {0}, column {1:?}: {2}. Correct the cell, or empty it if the request failed")]
     RequestCell(Line, String, Cause),
+    #[error("line {0}, column {1:?}: {2}")]
+    Start(Line, String, StartError),
+    #[error("line {1}: requests start in more than {0} different minutes. Report a shorter log")]
+    TooManyMinutes(usize, Line),
+    #[error(
+        "--columns time=NAME names the start of each request. Add --each-row request, or leave time= out"
+    )]
+    TimeOfTrials,
     #[error(
         "it has a row for each metric, so it is no request log until you select one. Column {column:?} has metrics such as {metrics}. If all are latencies of different requests, add {option}. If {metric:?} is the latency in {unit}, run this, or `plot` with the same options: telegraft table {arguments}",
         option = option(Meaning::Label, .column)

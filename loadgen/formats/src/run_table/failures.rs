@@ -2,7 +2,7 @@
 
 use std::iter::zip;
 
-use super::column::{Basis, Column, groups};
+use super::column::{Column, groups};
 use super::files::Source;
 use super::names::is_missing;
 use super::outcome_cells::{Notation, Outcome};
@@ -35,6 +35,10 @@ impl RowCounts {
             total.failed += row.failed;
         }
         total
+    }
+
+    pub(super) fn failed_percent(&self) -> f64 {
+        100.0 * self.failed as f64 / self.requests as f64
     }
 
     /// Whether no request succeeded.
@@ -230,16 +234,14 @@ fn combine(verdicts: &[Verdicts], columns: &[Column], row: usize) -> Outcome {
 }
 
 fn set_error_rates(columns: &[Column], rows: &mut [RowCounts], open_rows: &[usize]) {
-    let settings = columns
-        .iter()
-        .filter(|column| column.meaning.is_setting() && column.basis != Basis::Outcome);
+    let settings = columns.iter().filter(|column| column.splits_all_outcomes());
     for group in groups(rows.len(), settings) {
         if group.iter().any(|row| open_rows.contains(row)) {
             continue;
         }
         let total = RowCounts::total(group.iter().map(|row| &rows[*row]));
         for row in group {
-            rows[row].error_percent = Some(100.0 * total.failed as f64 / total.requests as f64);
+            rows[row].error_percent = Some(total.failed_percent());
         }
     }
 }

@@ -16,7 +16,7 @@ use super::error::Refusal;
 use super::names::{Meaning, Words};
 use super::{jmeter, long_form, paths};
 use crate::csv_reader::number::DecimalMark;
-use crate::csv_reader::{self, Cause, CsvFile, Failure, HeaderScore, normal_name};
+use crate::csv_reader::{self, Cause, CsvFile, Failure, HeaderScore, RawRow, normal_name};
 use crate::workload::printable;
 use crate::workload::trace::other_format::{OtherFormat, START_BYTES};
 
@@ -77,8 +77,31 @@ pub(super) struct Source<'a> {
     pub(super) header_line: Line,
     /// The position of each of the file's columns among all columns.
     pub(super) positions: Vec<usize>,
-    /// A row with only the values from the path.
-    blank_row: Vec<String>,
+    /// One for each of all columns.
+    origins: Vec<Origin>,
+}
+
+/// Where the rows of a file have the cell of a column.
+enum Origin {
+    Field(usize),
+    /// A value from the path, or an empty one if the file lacks the column.
+    Fixed(String),
+}
+
+/// A row with a cell for each column. A long log is read faster if only the needed cells are cut
+/// out.
+pub(super) struct Row<'r> {
+    fields: RawRow<'r>,
+    origins: &'r [Origin],
+}
+
+impl<'r> Row<'r> {
+    pub(super) fn cell(&self, column: usize) -> &'r str {
+        match &self.origins[column] {
+            Origin::Field(index) => trimmed(self.fields.text(*index)),
+            Origin::Fixed(text) => text,
+        }
+    }
 }
 
 /// Reads the headers. Returns the files, the columns that any of them has, and what the paths say.
@@ -138,7 +161,7 @@ pub(super) fn open<'a>(
             is_comma_separated: file.separator() == b',',
             header_line,
             positions,
-            blank_row: Vec::new(),
+            origins: Vec::new(),
         });
     }
     let chosen_names = choices.names.iter().map(|(_, name)| name);
@@ -153,13 +176,15 @@ pub(super) fn open<'a>(
         .collect();
     let mut from_paths = paths::read(paths, &wanted);
     for (at, source) in sources.iter_mut().enumerate() {
-        source.blank_row = vec![String::new(); columns.len()];
-        source.blank_row.extend(
-            from_paths
-                .columns
-                .iter()
-                .map(|column| column.values[at].clone()),
-        );
+        let in_files = (0..columns.len()).map(|column| {
+            let index = source.positions.iter().position(|other| *other == column);
+            index.map_or(Origin::Fixed(String::new()), Origin::Field)
+        });
+        let in_path = from_paths
+            .columns
+            .iter()
+            .map(|column| Origin::Fixed(column.values[at].clone()));
+        source.origins = in_files.chain(in_path).collect();
     }
     for paths::PathColumn { name, .. } in &mut from_paths.columns {
         while position_of(&columns, name).is_some() {
@@ -271,11 +296,11 @@ impl Source<'_> {
         }
     }
 
-    /// Calls `visit` for each row of data, with a cell for each column.
+    /// Calls `visit` for each row of data.
     pub(super) fn for_each_row(
         &self,
         skipped: &mut Skipped,
-        visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
+        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let may_have_remarks = true;
         self.read_rows(may_have_remarks, skipped, visit)
@@ -286,7 +311,7 @@ impl Source<'_> {
     pub(super) fn for_each_row_again(
         &self,
         skipped: &Skipped,
-        visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
+        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let source = self.header_line.source;
         let has_remarks = skipped.remarks.iter().any(|line| line.source == source);
@@ -297,14 +322,12 @@ impl Source<'_> {
         &self,
         may_have_remarks: bool,
         skipped: &mut Skipped,
-        mut visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
+        mut visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let mut line = self.header_line.clone();
         let mut file = open_file(self.path, &mut line, self.choices)?;
         let (_, header) = file.header();
         let remarks = RemarkFinder::new(self, header);
-        let blank_row: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
-        let mut buffer: Vec<&'static str> = Vec::new();
         let mut has_rows = false;
         while let Some((number, row)) = file
             .next()
@@ -319,14 +342,13 @@ impl Source<'_> {
                 }
             };
             line.lacks_line_break = row.lacks_line_break();
-            let mut cells: Vec<&str> = buffer;
-            cells.extend_from_slice(&blank_row);
-            for (at, position) in self.positions.iter().enumerate() {
-                cells[*position] = trimmed(row.text(at));
-            }
             let width = row.check_width();
+            let row = Row {
+                fields: row,
+                origins: &self.origins,
+            };
             // A comment may have been appended since the first pass.
-            if (may_have_remarks || width.is_err()) && remarks.is_remark(&cells, &width) {
+            if (may_have_remarks || width.is_err()) && remarks.is_remark(&row, &width) {
                 skipped.remarks.push(line.clone());
                 if skipped.remarks.len() > MAX_SKIPPED {
                     return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
@@ -334,10 +356,9 @@ impl Source<'_> {
             } else if let Err(cause) = width {
                 skipped.add_if_cut_off(&line, cause)?;
             } else {
-                visit(&cells, &line)?;
+                visit(&row, &line)?;
                 has_rows = true;
             }
-            buffer = recycle_buffer(cells);
         }
         if has_rows || self.is_only_file() {
             Ok(())
@@ -345,12 +366,6 @@ impl Source<'_> {
             Err(Refusal::EmptyFile(self.path.to_owned()))
         }
     }
-}
-
-/// Ends the borrow of a row. `collect` keeps the allocation, so the next row needs none.
-fn recycle_buffer(mut cells: Vec<&str>) -> Vec<&'static str> {
-    cells.clear();
-    cells.into_iter().map(|_| "").collect()
 }
 
 /// Like `str::trim`, but decodes no characters in the usual case.
@@ -389,6 +404,8 @@ struct RemarkFinder<'s> {
     metric_positions: Vec<usize>,
     /// The positions of JMeter's times. Empty for other files.
     time_positions: Vec<usize>,
+    /// The position of JMeter's start. A row with a number there is a request.
+    start_position: Option<usize>,
 }
 
 impl<'s> RemarkFinder<'s> {
@@ -400,6 +417,7 @@ impl<'s> RemarkFinder<'s> {
             total_positions: Vec::new(),
             metric_positions: Vec::new(),
             time_positions: Vec::new(),
+            start_position: None,
         };
         for (name, &position) in zip(header, &source.positions) {
             if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
@@ -411,13 +429,22 @@ impl<'s> RemarkFinder<'s> {
             if source.choices.is_for_jmeter && jmeter::is_time(name) {
                 finder.time_positions.push(position);
             }
+            if source.choices.is_for_jmeter && jmeter::is_start(name) {
+                finder.start_position = Some(position);
+            }
         }
         finder
     }
 
     /// `width` says whether the row has as many fields as the header.
-    fn is_remark(&self, cells: &[&str], width: &Result<(), Cause>) -> bool {
-        let mut in_file = self.source.positions.iter().map(|at| cells[*at]);
+    fn is_remark(&self, row: &Row<'_>, width: &Result<(), Cause>) -> bool {
+        if self
+            .start_position
+            .is_some_and(|at| begins_number(row.cell(at)))
+        {
+            return false;
+        }
+        let mut in_file = self.source.positions.iter().map(|at| row.cell(*at));
         let is_header = in_file.clone().eq(&self.header);
         let first = in_file.next().unwrap_or_default();
         // `put,` is a request without a latency.
@@ -430,8 +457,8 @@ impl<'s> RemarkFinder<'s> {
             && self
                 .metric_positions
                 .iter()
-                .all(|at| cells[*at].ends_with(['%', 'x', '×']));
-        let has_digit = |at: &usize| cells[*at].contains(char::is_numeric);
+                .all(|at| row.cell(*at).ends_with(['%', 'x', '×']));
+        let has_digit = |at: &usize| row.cell(*at).contains(char::is_numeric);
         let lacks_times =
             !self.time_positions.is_empty() && !self.time_positions.iter().any(has_digit);
         is_header
@@ -441,7 +468,7 @@ impl<'s> RemarkFinder<'s> {
             || self
                 .total_positions
                 .iter()
-                .any(|at| is_total(cells[*at], self.is_long_form))
+                .any(|at| is_total(row.cell(*at), self.is_long_form))
     }
 }
 

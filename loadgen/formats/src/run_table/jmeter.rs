@@ -3,9 +3,8 @@
 use std::iter::zip;
 
 use super::cells::is_too_long;
-use super::choices::Choices;
+use super::choices::{Choices, RowKind};
 use super::column::{Basis, Column};
-use super::error::Refusal;
 use super::files::Source;
 use super::names::{Meaning, Unit};
 use super::survey::ValueCounts;
@@ -76,12 +75,20 @@ pub(super) fn is_time(name: &str) -> bool {
     is_among(name, &[TIME_STAMP, ELAPSED])
 }
 
-/// Replaces advice to name the latency, which has a default, by advice to add `--each-row`.
-pub(super) fn ask_for_row_kind(refusal: Refusal) -> Refusal {
-    match refusal {
-        Refusal::Requests(_) | Refusal::NoMetric(_) => Refusal::Requests(ELAPSED.to_owned()),
-        other => other,
-    }
+pub(super) fn is_start(name: &str) -> bool {
+    is_among(name, &[TIME_STAMP])
+}
+
+pub(super) fn is_elapsed(name: &str) -> bool {
+    is_among(name, &[ELAPSED])
+}
+
+pub(super) fn is_sampler(name: &str) -> bool {
+    is_among(name, &[LABEL])
+}
+
+pub(super) fn is_unused(name: &str) -> bool {
+    is_among(name, &UNUSED)
 }
 
 fn is_among(name: &str, standard_names: &[&str]) -> bool {
@@ -103,12 +110,18 @@ pub(super) fn is_standard(name: &str) -> bool {
 }
 
 /// Adds the defaults to `--columns`. None applies where the user has decided.
-pub(super) fn with_defaults(chosen: &Choices) -> Choices {
+pub(super) fn with_defaults(chosen: &Choices, columns: &[Column]) -> Choices {
     let names_any = |is_wanted: fn(Meaning) -> bool| {
         chosen.names.iter().any(|(meaning, _)| is_wanted(*meaning))
     };
     let mut choices = chosen.clone();
     choices.is_for_jmeter = true;
+    choices.each_row = Some(RowKind::Request);
+    if chosen.is_free(Meaning::Time)
+        && let Some(start) = columns.iter().find(|column| is_start(&column.name))
+    {
+        choices.add_default(Meaning::Time, &start.name);
+    }
     if !names_any(Meaning::is_latency) && chosen.unit.is_none() {
         choices.add_default(Meaning::Latency, ELAPSED);
     }
@@ -135,6 +148,7 @@ pub(super) fn assign_labels(
     choices: &Choices,
 ) -> String {
     let mut defaults = Vec::new();
+    let mut time_default = None;
     for (column, tally) in zip(columns, tallies) {
         let name = column.name.clone();
         let is_default = choices.is_default(&name);
@@ -152,10 +166,13 @@ pub(super) fn assign_labels(
                 column.meaning = Meaning::Ignore;
                 column.basis = Basis::ByName;
             }
+            Meaning::Time => time_default = Some(format!("time={name}")),
             Meaning::Latency => {}
             _ if is_among(&name, &[SUCCESS]) => {}
             _ if is_among(&name, &OUTCOME_DETAILS) && !column.varies() => {}
-            _ if is_among(&name, &OUTCOME_DETAILS) && can_split(column, MAX_TRIALS) => {
+            _ if is_among(&name, &OUTCOME_DETAILS)
+                && (can_split(column, MAX_TRIALS) || choices.names_setting(&name)) =>
+            {
                 column.meaning = Meaning::Label;
                 column.basis = Basis::Outcome;
             }
@@ -177,6 +194,7 @@ pub(super) fn assign_labels(
             }
         }
     }
+    defaults.extend(time_default);
     defaults.join(",")
 }
 

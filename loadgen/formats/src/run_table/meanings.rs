@@ -159,7 +159,12 @@ fn resolve_repeated_paths(columns: &mut [Column]) {
 
 /// Columns that compete for one meaning, such as `nodes` and `replicas`, all become labels.
 fn resolve_competing_counts(columns: &mut [Column]) -> Result<(), Refusal> {
-    for meaning in [Meaning::Replicas, Meaning::Clients, Meaning::Load] {
+    for meaning in [
+        Meaning::Replicas,
+        Meaning::Clients,
+        Meaning::Load,
+        Meaning::Time,
+    ] {
         let found = with_meaning(columns, |other| other == meaning);
         if found.len() > 1 && found[0].basis == Basis::Chosen {
             return Err(Refusal::DuplicateMeaning(meaning));

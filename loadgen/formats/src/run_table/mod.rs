@@ -8,6 +8,7 @@
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs` | the fixed meanings of JMeter's columns |
+//! | `starts.rs`, `throughput.rs`, `aggregates.rs` | the throughput and the totals of a log's configurations |
 //! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
@@ -16,6 +17,7 @@
 //! | `meanings.rs`, `labels.rs` | the meaning of each column: by its name, and then by its cells |
 //! | `error.rs` | errors |
 
+mod aggregates;
 mod cells;
 mod choices;
 mod column;
@@ -41,12 +43,15 @@ mod request_labels;
 mod requests;
 mod run_names;
 mod spelling;
+mod starts;
 mod status_conflicts;
 mod survey;
+mod throughput;
 
 use std::iter::zip;
 use std::path::PathBuf;
 
+pub use aggregates::Aggregate;
 use cells::{MAX_LABEL_CHARS, is_too_long};
 pub use choices::{Choices, RowKind, option, path_argument};
 pub use column::{Basis, Column};
@@ -64,6 +69,7 @@ use names::Words;
 pub use pooling::Pooled;
 pub use requests::Requests;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
+pub use throughput::{Pause, Throughput};
 
 /// The most configurations. Each is drawn once for each of its settings.
 const MAX_CONFIGURATIONS: usize = 1_000;
@@ -100,15 +106,12 @@ impl RunTable {
         let (sources, columns, from_paths) = files::open(paths, choices)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns);
         let mut table = match choices.each_row {
-            Some(RowKind::Request) if is_jmeter_log => {
-                let choices = jmeter::with_defaults(choices);
+            None | Some(RowKind::Request) if is_jmeter_log => {
+                let choices = jmeter::with_defaults(choices, &columns);
                 let (sources, columns, _) = files::open(paths, &choices)?;
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
-            None if is_jmeter_log && choices.arguments().is_empty() => {
-                read_trials(&sources, columns, choices).map_err(jmeter::ask_for_row_kind)?
-            }
             _ => read_trials(&sources, columns, choices)?,
         };
         table.label_aliases = path_aliases::labels(&from_paths, &table.columns);
@@ -180,6 +183,8 @@ impl RunTable {
             skipped: self.skipped.clone(),
             requests: self.requests.clone().map(|requests| Requests {
                 rows: pick(&requests.rows, &rows),
+                throughputs: pick(&requests.throughputs, &rows),
+                aggregates: None,
                 conflicts: requests
                     .conflicts
                     .iter()
@@ -225,6 +230,9 @@ fn read_trials(
     columns: Vec<Column>,
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
+    if !choices.is_free(Meaning::Time) && !choices.leaves_out(Meaning::Time) {
+        return Err(Refusal::TimeOfTrials);
+    }
     let mut cells = cells::read(sources, columns, choices)?;
     if let Err(refusal) = meanings::assign(&mut cells, choices) {
         return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {

@@ -21,6 +21,8 @@ pub enum Meaning {
     Load,
     /// The number of a repetition.
     Trial,
+    /// The start of a request.
+    Time,
     /// Nothing that a report uses.
     Ignore,
     /// A number or a share of failed operations.

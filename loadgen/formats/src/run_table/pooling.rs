@@ -102,7 +102,7 @@ impl RunTable {
         })
     }
 
-    fn pooled_value(&self, statistic: &Column, rows: &[usize]) -> Option<f64> {
+    pub(super) fn pooled_value(&self, statistic: &Column, rows: &[usize]) -> Option<f64> {
         // The first column of this name is the mean, which has the latencies.
         let mean = self
             .columns

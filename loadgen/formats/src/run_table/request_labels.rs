@@ -23,7 +23,10 @@ pub(super) fn find(
     choices: &Choices,
 ) -> Vec<usize> {
     let mut pooled = Vec::new();
-    for (at, (column, tally)) in zip(columns, tallies).enumerate() {
+    for (at, (column, tally)) in zip(&mut *columns, tallies).enumerate() {
+        if column.meaning == Meaning::Time {
+            continue;
+        }
         let is_trial_number = column.meaning == Meaning::Trial
             && (column.basis == Basis::Chosen || labels::has_serial_ids(column));
         // An injected delay has a few round values.
@@ -77,8 +80,25 @@ pub(super) fn find(
             }
         }
     }
+    label_named_columns(columns, outcomes, choices);
+    pooled.retain(|at| !columns[*at].meaning.is_setting());
     pooled.sort_by_key(|at| tallies[*at].counts.len());
     pooled
+}
+
+/// Makes a label of each pooled column that the command names, as in `--rows URL`.
+fn label_named_columns(columns: &mut [Column], outcomes: &[OutcomeColumn], choices: &Choices) {
+    for (at, column) in columns.iter_mut().enumerate() {
+        let is_pooled = matches!(column.meaning, Meaning::Ignore | Meaning::Trial);
+        if is_pooled && column.basis != Basis::Chosen && choices.names_setting(&column.name) {
+            column.meaning = Meaning::Label;
+            column.basis = if outcomes.iter().any(|outcome| outcome.position == at) {
+                Basis::Outcome
+            } else {
+                Basis::Chosen
+            };
+        }
+    }
 }
 
 /// Whether the name or a value sounds like a failure. Such a column is never pooled, even if it is

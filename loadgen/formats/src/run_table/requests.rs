@@ -7,17 +7,20 @@ use std::iter::zip;
 use std::mem::take;
 use std::sync::Arc;
 
+use super::aggregates::{Aggregate, ReducedLog};
 use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::decimal::MarkEvidence;
-use super::error::Refusal;
+use super::error::{Refusal, TableError};
 use super::failures::{self, Failures, RowCounts};
-use super::files::{Line, Source};
+use super::files::{Line, Row, Source};
 use super::latencies::{Latencies, PERCENTILES, statistic};
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
+use super::starts::Starts;
 use super::status_conflicts::StatusConflict;
 use super::survey::Survey;
+use super::throughput::Throughput;
 use super::{
     MAX_CONFIGURATIONS, RunTable, jmeter, meanings, outcome_columns, pooling, request_labels,
 };
@@ -34,6 +37,13 @@ const END_OF_LABEL: u8 = 0xff;
 pub struct Requests {
     /// The requests and failures of each row.
     pub rows: Vec<RowCounts>,
+    /// The throughput of each row's configuration, over all its outcomes. `None` if the log has no
+    /// times, or if the outcome is unclear.
+    pub throughputs: Vec<Option<Throughput>>,
+    /// The totals of the configurations. `None` if some outcome is unclear, and in a selection.
+    pub aggregates: Option<Vec<Aggregate>>,
+    /// Why the times in JMeter's default column cannot be read.
+    pub time_error: Option<Arc<TableError>>,
     /// The columns that say which requests failed.
     pub failures: Vec<Failures>,
     /// The columns of statuses that contradict the successes.
@@ -48,6 +58,13 @@ pub struct Requests {
     pub doubtful_label: Option<usize>,
     /// Last lines that were read, although their latency may be cut off.
     pub unterminated: Vec<Line>,
+}
+
+impl Requests {
+    /// Whether some configuration has a throughput, or a reason why its times give none.
+    pub fn has_times(&self) -> bool {
+        self.throughputs.iter().any(Option::is_some)
+    }
 }
 
 /// The requests of one configuration.
@@ -100,6 +117,7 @@ struct Grouping {
     /// The labels of the current row. The buffer is reused.
     key: Vec<u8>,
     stored_latencies: usize,
+    starts: Option<Starts>,
 }
 
 pub(super) fn read(
@@ -129,7 +147,7 @@ pub(super) fn read(
         None => find_doubtful_label(&columns),
     };
 
-    let mut grouping = Grouping::new(columns)?;
+    let mut grouping = Grouping::new(columns, choices)?;
     for (source, file) in zip(sources, &survey.files) {
         grouping.choose_decimal_marks(source, &file.evidence);
         source.for_each_row_again(&survey.cells.skipped, |row, line| {
@@ -138,11 +156,31 @@ pub(super) fn read(
             }
             Ok(())
         })?;
+        if let Some(starts) = &mut grouping.starts {
+            starts.end_file();
+        }
     }
+    let (spans, time_error) = match grouping.starts.take().map(|starts| starts.spans) {
+        Some(Ok(spans)) => (Some(spans), None),
+        Some(Err(refusal)) => (None, Some(Arc::new(refusal.into()))),
+        None => (None, None),
+    };
     let mut rows: Vec<RowCounts> = grouping.groups.iter().map(|group| group.counts).collect();
     let mut columns = grouping.reduce()?;
     let decision = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
+    let reduced = ReducedLog {
+        columns: &columns,
+        rows: &rows,
+        spans: spans.as_ref(),
+        has_outcome: !outcomes.is_empty(),
+    };
+    let samplers = columns
+        .iter()
+        .position(|column| choices.is_for_jmeter && jmeter::is_sampler(&column.name));
     let requests = Requests {
+        throughputs: reduced.throughputs(),
+        aggregates: reduced.aggregates(samplers),
+        time_error,
         rows,
         failures: decision.failures,
         conflicts: decision.conflicts,
@@ -156,7 +194,7 @@ pub(super) fn read(
 }
 
 impl Grouping {
-    fn new(mut columns: Vec<Column>) -> Result<Grouping, Refusal> {
+    fn new(mut columns: Vec<Column>, choices: &Choices) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, Meaning::is_latency);
         if latency_positions.is_empty() {
             return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
@@ -169,6 +207,7 @@ impl Grouping {
         }
         Ok(Grouping {
             setting_positions: positions(&columns, Meaning::is_setting),
+            starts: Starts::find(&columns, choices),
             columns,
             is_constant_in_group,
             latency_positions,
@@ -192,20 +231,22 @@ impl Grouping {
         }
     }
 
-    fn add(&mut self, row: &[&str], line: &Line) -> Result<(), Refusal> {
+    fn add(&mut self, row: &Row<'_>, line: &Line) -> Result<(), Refusal> {
         let group_index = self.find_group(row, line)?;
         let group = &mut self.groups[group_index];
         let mut has_latency = false;
         let mut has_mark = false;
+        let mut longest_ms: f64 = 0.0;
         for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
-            match self.columns[at].request_latency(row[at], line, self.decimal_marks[at])? {
+            match self.columns[at].request_latency(row.cell(at), line, self.decimal_marks[at])? {
                 Some(latency) => {
                     latencies.values_ms.push(latency);
                     self.stored_latencies += 1;
                     has_latency = true;
+                    longest_ms = longest_ms.max(latency);
                 }
                 // A read may leave the column of the writes empty.
-                None if is_missing(row[at]) => {}
+                None if is_missing(row.cell(at)) => {}
                 None => {
                     latencies.marks += 1;
                     has_mark = true;
@@ -218,14 +259,17 @@ impl Grouping {
         if self.stored_latencies > MAX_LATENCIES {
             return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
         }
-        Ok(())
+        match &mut self.starts {
+            Some(starts) => starts.add(group_index, row, longest_ms, line),
+            None => Ok(()),
+        }
     }
 
     /// Returns the position of a row's group, and adds the group if it is new.
-    fn find_group(&mut self, row: &[&str], line: &Line) -> Result<usize, Refusal> {
+    fn find_group(&mut self, row: &Row<'_>, line: &Line) -> Result<usize, Refusal> {
         self.key.clear();
         for &at in &self.setting_positions {
-            let label = self.columns[at].normalized_text(row[at], self.decimal_marks[at]);
+            let label = self.columns[at].normalized_text(row.cell(at), self.decimal_marks[at]);
             self.key.extend_from_slice(label.as_bytes());
             self.key.push(END_OF_LABEL);
         }
@@ -251,7 +295,7 @@ impl Grouping {
             line.decimal = self.decimal_marks[at];
             column.push(
                 if self.is_constant_in_group[at] {
-                    row[at]
+                    row.cell(at)
                 } else {
                     ""
                 },

@@ -8,10 +8,11 @@ use super::choices::Choices;
 use super::column::Column;
 use super::decimal::MarkEvidence;
 use super::error::Refusal;
-use super::files::{Line, Skipped, Source};
+use super::files::{Line, Row, Skipped, Source};
 use super::metric_rows::SelectedMetric;
 use super::names::Meaning;
-use super::{MAX_CONFIGURATIONS, MAX_TRIALS};
+use super::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter};
+use crate::workload::trace::start_times::StartTimes;
 
 /// Up to this many values, a linear search is faster than hashing.
 const MAX_LINEAR_SEARCH: usize = 8;
@@ -63,6 +64,9 @@ impl Survey {
             metric,
             unterminated: Vec::new(),
         };
+        let limits: Vec<usize> = (0..columns.len())
+            .map(|at| max_values(at, &columns[at], sources, choices))
+            .collect();
         let mut skipped = Skipped::default();
         let mut bytes = 0;
         for source in sources {
@@ -79,22 +83,25 @@ impl Survey {
                     && let Some(&at) = source.positions.last()
                 {
                     let is_latency = latencies.contains(&at);
-                    if is_cut_off(row[at], &survey.cells.columns[at].texts, is_latency) {
+                    let column = &survey.cells.columns[at];
+                    let is_cut_off = match choices.meaning(&column.name) {
+                        Some(Meaning::Time) => is_cut_off_time(row.cell(at), &column.texts),
+                        _ => is_cut_off(row.cell(at), &column.texts, is_latency),
+                    };
+                    if is_cut_off {
                         cut_off = Some(line.clone());
                         return Ok(());
-                    } else if is_latency && is_number(row[at]) {
+                    } else if is_latency && is_number(row.cell(at)) {
                         survey.unterminated.push(line.clone());
                     }
                 }
                 file.last_line = line.number;
                 for &at in &latencies {
-                    file.evidence[at].add(row[at]);
+                    file.evidence[at].add(row.cell(at));
                 }
-                for ((tally, column), text) in
-                    zip(&mut survey.tallies, &mut survey.cells.columns).zip(row)
-                {
-                    if tally.counts.len() <= MAX_CONFIGURATIONS {
-                        bytes += tally.add(text, column, line);
+                for (at, (tally, limit)) in zip(&mut survey.tallies, &limits).enumerate() {
+                    if tally.counts.len() <= *limit {
+                        bytes += tally.add(row.cell(at), &mut survey.cells.columns[at], line);
                     }
                 }
                 if bytes > MAX_MIB << 20 {
@@ -114,10 +121,27 @@ impl Survey {
         Ok(survey)
     }
 
-    pub(super) fn is_selected(&self, row: &[&str]) -> bool {
+    pub(super) fn is_selected(&self, row: &Row<'_>) -> bool {
         self.metric
             .as_ref()
-            .is_none_or(|metric| row[metric.position] == metric.name)
+            .is_none_or(|metric| row.cell(metric.position) == metric.name)
+    }
+}
+
+/// Returns the number of distinct values beyond which a column's further values decide nothing.
+fn max_values(at: usize, column: &Column, sources: &[Source<'_>], choices: &Choices) -> usize {
+    let is_unused = choices.is_for_jmeter
+        && jmeter::is_unused(&column.name)
+        && choices.meaning(&column.name).is_none();
+    let is_last = |source: &Source<'_>| source.positions.last() == Some(&at);
+    if !is_unused {
+        MAX_CONFIGURATIONS
+    } else if sources.iter().any(is_last) {
+        // For `is_cut_off`.
+        MAX_TRIALS
+    } else {
+        // It only matters whether the column is constant.
+        1
     }
 }
 
@@ -132,6 +156,15 @@ fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
     } else {
         cell.is_empty() || begins_number(cell) && cell.ends_with(['.', ',', 'e', 'E', '-', '+'])
     }
+}
+
+/// Whether the last cell of a file is no time, although the first one is.
+fn is_cut_off_time(cell: &str, earlier: &[String]) -> bool {
+    let mut times = StartTimes::default();
+    earlier
+        .first()
+        .is_some_and(|first| times.read(first).is_ok())
+        && times.read(cell).is_err()
 }
 
 impl ValueCounts {
@@ -167,7 +200,9 @@ impl ValueCounts {
 
     /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
     fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
-        let known = if column.texts.len() <= MAX_LINEAR_SEARCH {
+        let known = if self.previous.is_some_and(|at| column.texts[at] == text) {
+            self.previous
+        } else if column.texts.len() <= MAX_LINEAR_SEARCH {
             column.texts.iter().position(|known| known == text)
         } else {
             self.positions.get(text).copied()

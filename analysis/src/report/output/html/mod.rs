@@ -173,6 +173,7 @@ fn block(block: &Block) -> String {
             format!("<p>{text} {files}</p>\n")
         }
         Block::Figure(figure) => plot(figure),
+        Block::FileOnlyFigure(_) => String::new(),
         Block::Picture(picture) => sandboxed_picture(picture),
         Block::Folded {
             title,

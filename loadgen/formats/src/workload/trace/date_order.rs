@@ -117,6 +117,12 @@ impl WrittenDate {
         self.read(self.orders.iter().next().expect("a date has an order"))
     }
 
+    /// Whether the provisional readings of two dates are the true number of days apart.
+    pub(super) fn has_known_distance(self, other: WrittenDate) -> bool {
+        self.orders == other.orders
+            && (self.numbers == other.numbers || self.orders.0.is_power_of_two())
+    }
+
     /// Whether the date begins with a four-digit year. A spreadsheet writes this form into the rows
     /// that it could convert, so such a date says nothing about the order in other rows.
     fn begins_with_full_year(self) -> bool {

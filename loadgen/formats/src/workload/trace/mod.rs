@@ -23,6 +23,8 @@
 //! | `spread.rs` | spreads operations that share a whole second or minute |
 //! | `set_up.rs` | adds the users, rooms and messages that existed before a recorded load |
 //! | `understood.rs` | tells the user how the file was read |
+//!
+//! `start_times.rs` reads the times of a request log with the same parser.
 
 mod busiest;
 mod columns;
@@ -39,6 +41,7 @@ mod selection;
 mod set_up;
 mod spool;
 mod spread;
+pub(crate) mod start_times;
 mod time;
 mod understood;
 
