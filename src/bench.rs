@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use telegraft_analysis::report::precision_reached;
 use telegraft_formats::results::ResultsError;
-use telegraft_formats::suite::{Overrides, parse_fault};
+use telegraft_formats::suite::{Overrides, SuiteError, parse_fault};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Fault, counted};
 use telegraft_generator::driver::Programs;
@@ -24,7 +24,7 @@ use crate::options::{
 };
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
-use crate::{runtime, tracing_setup};
+use crate::{hints, runtime, tracing_setup};
 
 /// The ids of the options that `-h` shows, and with which `--help` begins.
 const COMMON_OPTIONS: [&str; 15] = [
@@ -191,12 +191,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let quiet = args.output.quiet;
     let explain = args.explain;
     let job = args.job()?;
+    let resume_options = resume_options(&job);
     if explain {
-        let text = bench::explain(&job)?;
+        let text = bench::explain(&job).map_err(|error| with_advice(error, &resume_options))?;
         output::print(&text)?;
         return Ok(Exit::Done);
     }
-    let resume_options = resume_options(&job);
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
@@ -231,9 +231,14 @@ fn resume_options(job: &Job) -> String {
     options
 }
 
-/// Says how to go on after an interruption: with `--resume` once the suite is stored, and with the
+/// Says how to go on. After an interruption, that is `--resume` once the suite is stored, and the
 /// same command before that.
 fn with_advice(error: JobError, resume_options: &str) -> Failure {
+    if let JobError::Suite(SuiteError::NotFound { name, .. }) = &error
+        && let Some(tip) = hints::tip_for_workloads(name)
+    {
+        return Failure::usage(format!("there is no suite or workload {name:?}. {tip}"));
+    }
     match &error {
         JobError::Results(ResultsError::Io { path, source, .. })
             if source.kind() == ErrorKind::DirectoryNotEmpty

@@ -228,6 +228,43 @@ fn tip_for_spaced_list(command: &Command, words: &[String], unexpected: &str) ->
     None
 }
 
+/// If `list` has several built-in workloads between commas, names the option that runs them.
+pub(crate) fn tip_for_workloads(list: &str) -> Option<String> {
+    let names: Vec<&str> = list_items(list).collect();
+    if names.len() < 2 || !has_only_workloads(list) {
+        return None;
+    }
+    Some(format!(
+        "`telegraft bench --workload {}` runs several workloads",
+        names.join(",")
+    ))
+}
+
+fn list_items(list: &str) -> impl Iterator<Item = &str> {
+    let items = list.split(',').map(str::trim);
+    items.filter(|item| !item.is_empty())
+}
+
+fn has_only_workloads(list: &str) -> bool {
+    let workloads = built_in_workloads();
+    list_items(list).all(|name| workloads.iter().any(|workload| workload.name == name))
+}
+
+/// Like [`tip_for_workloads`], if `unexpected` is among several workloads with spaces between them.
+fn tip_for_spaced_workloads(
+    command: &Command,
+    words: &[String],
+    unexpected: &str,
+) -> Option<String> {
+    if command.get_name() != "bench" {
+        return None;
+    }
+    words
+        .split(|word| !has_only_workloads(word))
+        .filter(|neighbours| neighbours.iter().any(|word| word == unexpected))
+        .find_map(|neighbours| tip_for_workloads(&neighbours.join(",")))
+}
+
 /// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or
 /// `1,000,000`.
 fn has_only_numeric_commas(value: &str) -> bool {
@@ -290,7 +327,9 @@ fn explain_unknown_argument(error: &mut clap::Error, command: &Command, words: &
     let Some(ContextValue::String(unexpected)) = error.get(ContextKind::InvalidArg) else {
         return;
     };
-    let tips = match tip_for_spaced_list(command, words, unexpected) {
+    let list_tip = tip_for_spaced_list(command, words, unexpected)
+        .or_else(|| tip_for_spaced_workloads(command, words, unexpected));
+    let tips = match list_tip {
         Some(tip) => Some(vec![tip]),
         None => tips_for_option(command.get_name(), unexpected),
     };
@@ -453,6 +492,22 @@ mod tests {
             assert!(text.contains(&format!("commas: {expected}\n")), "{text}");
         }
         assert!(!error_text(&["bench", "chat", "--trials", "3", "5"]).contains("commas"));
+    }
+
+    #[test]
+    fn several_workloads_lead_to_their_option() {
+        let expected = "telegraft bench --workload write-heavy,read-heavy";
+        assert!(Cli::try_parse_from(expected.split(' ')).is_ok());
+        for line in [
+            "bench write-heavy read-heavy",
+            "bench --quick write-heavy, read-heavy --out chat",
+        ] {
+            let text = error_text(&line.split(' ').collect::<Vec<_>>());
+            assert!(text.contains(&format!("`{expected}`")), "{text}");
+        }
+        for arguments in [["bench", "exam", "chat"], ["load", "chat", "read-heavy"]] {
+            assert!(!error_text(&arguments).contains("--workload"));
+        }
     }
 
     #[test]

@@ -185,6 +185,17 @@ fn every_help_has_an_example() {
 }
 
 #[test]
+fn a_list_of_workloads_in_place_of_a_suite_leads_to_its_option() {
+    let output = telegraft(&["bench", "write-heavy,read-heavy", "--explain"]);
+    let words = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{words}");
+    assert!(
+        words.contains("bench --workload write-heavy,read-heavy"),
+        "{words}"
+    );
+}
+
+#[test]
 fn a_closed_output_pipe_is_no_error() {
     for arguments in [
         &["stress", "--duration", "1m", "--explain"][..],
