@@ -1,5 +1,6 @@
 //! `telegraft stress`: checks a cluster of real processes under faults.
 
+use std::io::{IsTerminal as _, stdout};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -220,6 +221,10 @@ fn run_with(mut args: Args, tuning: Added) -> Result<Exit, Failure> {
     if reported.is_ok() && matches!(format, Format::Text) {
         let page = outcome.directory.join("report.html");
         reported = output::print(&format!("Report      {}\n", page.display()));
+    }
+    // The first line may have scrolled off the screen.
+    if matches!(format, Format::Text) && stdout().is_terminal() {
+        reported = reported.and(output::print(&format!("\n{}\n", outcome.outcome())));
     }
     exit_code(&outcome).with_output(printed.and(reported))
 }

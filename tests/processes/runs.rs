@@ -39,12 +39,19 @@ impl Ended {
         self.exits_with(is_late.into())
     }
 
+    /// Returns stdout as one line, without the indentation of its lines.
+    pub(crate) fn unwrapped_stdout(&self) -> String {
+        let lines: Vec<&str> = self.stdout.lines().map(str::trim_start).collect();
+        lines.join(" ")
+    }
+
     /// # Panics
-    /// If the command's output lacks one of `words`.
+    /// If the command's output lacks one of `words`. The output may wrap them.
     #[track_caller]
     pub(crate) fn says(self, words: &[&str]) -> Ended {
+        let texts = [&self.stdout, &self.stderr, &self.unwrapped_stdout()];
         for word in words {
-            let found = self.stdout.contains(word) || self.stderr.contains(word);
+            let found = texts.iter().any(|text| text.contains(word));
             assert!(found, "no {word:?} in:\n{}\n{}", self.stdout, self.stderr);
         }
         self

@@ -306,8 +306,40 @@ async fn a_full_disk_needs_the_right_to_mount_one() {
     // If the user did not ask for full disks, the command leaves them out and says so.
     let ended = run(&["stress", "--explain", "--seed", "3", "--duration", "1m"]).await;
     let schedule = ended.exits_with(0).stdout;
-    assert!(schedule.contains("disk-full is skipped: "), "{schedule}");
+    assert!(
+        schedule.contains("disk-full is skipped: it needs root"),
+        "{schedule}"
+    );
     assert!(!schedule.contains("full disk of"), "{schedule}");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn the_summary_fits_a_terminal_and_ends_with_its_verdict() {
+    if !has_program("script") {
+        return;
+    }
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // `script` gives the program a terminal.
+    let call = format!(
+        "'{BINARY}' stress --replicas 3 --duration 4s --faults kill --seed 5 --quiet --out results"
+    );
+    let mut command = Command::new("script");
+    command.args(["-qec", &call, "/dev/null"]);
+    let output = Running::start(command.current_dir(&dir))
+        .ended()
+        .await
+        .stdout;
+    let lines: Vec<&str> = output.lines().collect();
+    let [first, .., last] = lines[..] else {
+        panic!("{output}");
+    };
+    assert!(first.starts_with(last) && last.contains(": "), "{output}");
+    for line in lines {
+        let is_command = line.starts_with("Again") && line.ends_with("--rooms 8");
+        assert!(line.chars().count() <= 80 || is_command, "{output}");
+    }
 }
 
 #[tokio::test]

@@ -89,9 +89,13 @@ async fn stress(mistake: &str, faults: &str, end: End) -> Ended {
 async fn finds(mistake: &str, (faults, end): (&str, End), first: &str, cause: &str) -> Ended {
     let ended = stress(mistake, faults, end).await.exits_with(3);
     let text = &ended.stdout;
-    let explanation = text.lines().nth(1).unwrap_or_default().trim_start();
+    let mut indented = text.lines().filter_map(|line| line.strip_prefix("  "));
+    let explanation = indented.next().unwrap_or_default();
     assert!(explanation.starts_with(first), "{mistake}: {text}");
-    let (_, named) = text.split_once("The usual cause: ").unwrap_or_default();
+    let unwrapped = ended.unwrapped_stdout();
+    let (_, named) = unwrapped
+        .split_once("The usual cause: ")
+        .unwrap_or_default();
     assert!(named.starts_with(cause), "{mistake}: {text}");
     ended
 }

@@ -156,7 +156,13 @@ pub(super) async fn execute(
         Ok(result) => {
             totals.runs += 1;
             match result.verdict.judgement {
-                Judgement::Consistent | Judgement::Interrupted => return Ok(()),
+                Judgement::Consistent | Judgement::Interrupted => {
+                    let skipped = result.verdict.skipped.iter();
+                    totals
+                        .notes
+                        .extend(skipped.map(|note| format!("{id}: {note}")));
+                    return Ok(());
+                }
                 Judgement::Violated => totals.violated += 1,
                 Judgement::Failed | Judgement::Inconclusive => totals.failed += 1,
             }

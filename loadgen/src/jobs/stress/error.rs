@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rand::rngs::SysError;
+use rustix::io::Errno;
 use telegraft_cluster::local::LocalError;
 use telegraft_formats::results::ResultsError;
 use telegraft_formats::results::stress::FaultKind;
@@ -123,8 +124,18 @@ pub enum Impossible {
     #[error("the agents on the hosts cannot mount small disks")]
     OnHosts,
     /// The machine does not allow small disks.
-    #[error(transparent)]
+    #[error("{}", mount_failure(.0))]
     NoSmallDisks(LocalError),
+}
+
+/// Explains why no small disk could be mounted. Root in a container may lack the capability.
+fn mount_failure(error: &LocalError) -> String {
+    match error {
+        LocalError::Io { source, .. } if Errno::from_io_error(source) == Some(Errno::PERM) => {
+            "it needs root (CAP_SYS_ADMIN) to mount a tmpfs".to_owned()
+        }
+        other => other.to_string(),
+    }
 }
 
 /// What went wrong in a run, apart from consistency violations.

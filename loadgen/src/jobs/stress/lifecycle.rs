@@ -117,8 +117,8 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         LogStorage::Fsync
     };
     let progress = StressProgress::new(plan.job.quiet, plan.job.duration);
-    for line in &plan.notes() {
-        progress.note(line);
+    for line in &plan.warnings() {
+        progress.note(&summary::wrapped("", line));
     }
     let replicas = counted(plan.job.replicas, "replica");
     progress.phase(&format!("starting {replicas}"));
@@ -215,7 +215,8 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     );
     if !paused.is_zero() {
         let pause = Cause::Pause(paused.as_secs_f64());
-        summary += &format!("\n⚠ During the load, {pause}.");
+        summary.push('\n');
+        summary += &summary::wrapped("⚠ ", &format!("During the load, {pause}."));
     }
     Ok(StressResult {
         directory: results.path().to_owned(),

@@ -147,6 +147,14 @@ pub struct StressResult {
     pub lost_host: Option<String>,
 }
 
+impl StressResult {
+    /// Returns the words with which the summary begins.
+    #[doc(hidden)]
+    pub fn outcome(&self) -> &'static str {
+        summary::outcome(self.verdict.judgement, self.verdict.check.has_checked())
+    }
+}
+
 /// Makes a stress run. When `interrupt` completes for the first time, the load ends early and its
 /// history is checked. When it completes again, or during the check, the run ends at once. In any
 /// case no process is left running.

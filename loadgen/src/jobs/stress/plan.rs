@@ -224,9 +224,9 @@ impl Plan {
         command
     }
 
-    /// Returns what the user should know before the run begins.
-    pub(super) fn notes(&self) -> Vec<String> {
-        let mut notes = self.skipped.clone();
+    /// Returns what the user should know before the run begins. The summary says what was skipped.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut notes = Vec::new();
         if self
             .on_hosts
             .as_ref()
@@ -252,7 +252,7 @@ impl Plan {
     /// Describes the plan for the user.
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n\n", self.command());
-        let notes = self.notes();
+        let notes = [self.skipped.clone(), self.warnings()].concat();
         if !notes.is_empty() {
             text.push_str(&format!("{}\n\n", notes.join("\n")));
         }

@@ -18,6 +18,9 @@ const MAX_VIOLATIONS: usize = 3;
 /// The maximum number of other reasons that are printed.
 const MAX_REASONS: usize = 10;
 
+/// The width of a terminal.
+const COLUMNS: usize = 80;
+
 /// The directories with the replicas' logs and data, which stay if the run went wrong.
 pub(super) struct KeptDirectories {
     pub(super) logs: PathBuf,
@@ -34,7 +37,7 @@ pub(super) fn text(
     directory: &Path,
     kept: Option<&KeptDirectories>,
 ) -> String {
-    let mut lines = vec![headline(verdict, plan)];
+    let mut lines = vec![wrapped("", &headline(verdict, plan))];
     let max_staleness_ms = verdict.check.staleness.milliseconds.max;
     if verdict.judgement == Judgement::Consistent && max_staleness_ms > 0 {
         lines.push(format!(
@@ -105,18 +108,16 @@ pub(super) fn text(
             ("Logs", kept.logs.join("node-<id>.log")),
             ("Data", kept.data.join("node-<id>")),
         ] {
-            lines.push(field(name, &path.display().to_string()));
+            lines.push(verbatim_field(name, &path.display().to_string()));
         }
     }
     if let Some(file) = plan.job.system.file() {
-        let text = format!(
-            "Random faults miss most Raft bugs. Run: telegraft stress {} --situations all",
-            file.option()
-        );
-        lines.push(field("Next", &text));
+        let command = format!("telegraft stress {} --situations all", file.option());
+        lines.push(field("Next", "Random faults miss most Raft bugs. Run:"));
+        lines.push(verbatim_field("", &command));
     }
-    lines.push(field("Again", &verdict.command));
-    lines.push(field("Results", &directory.display().to_string()));
+    lines.push(verbatim_field("Again", &verdict.command));
+    lines.push(verbatim_field("Results", &directory.display().to_string()));
     lines.join("\n")
 }
 
@@ -172,7 +173,9 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
             }
             shown.push(line);
         }
-        lines.push(format!("  {}", shown.join("\n    ")));
+        for (index, line) in shown.into_iter().enumerate() {
+            lines.push(reason_line(if index == 0 { 2 } else { 4 }, line));
+        }
     }
     if other_reasons.len() > MAX_REASONS {
         lines.push(format!("  and {} more", other_reasons.len() - MAX_REASONS));
@@ -180,8 +183,14 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     if violations.len() > 1 {
         let counts = verdict.check.violated.iter();
         let counts: Vec<String> = counts.map(|(rule, n)| format!("{n} {rule}")).collect();
-        lines.push(format!("  All violations: {}", counts.join(", ")));
+        lines.push(wrapped("  All violations: ", &counts.join(", ")));
     }
+}
+
+/// Indents a line of a reason by `depth` more spaces, and wraps it at its own indentation.
+fn reason_line(depth: usize, line: &str) -> String {
+    let text = line.trim_start_matches(' ');
+    wrapped(&" ".repeat(depth + line.len() - text.len()), text)
 }
 
 /// Whether this line of a violation states its usual cause. A [`telegraft_history::Violation`] has
@@ -196,8 +205,9 @@ fn push_situations(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>
         let outcome = if *is_tested { "tested" } else { "not tested" };
         let needs = situation.needs(verdict.replicas, &plan.kinds);
         let needs = needs.map(|needs| format!(" ({needs})")).unwrap_or_default();
-        let text = format!("{outcome:<12}{}{needs}", situation.text());
-        lines.push(field(if index == 0 { "Situations" } else { "" }, &text));
+        let name = if index == 0 { "Situations" } else { "" };
+        let prefix = verbatim_field(name, &format!("{outcome:<12}"));
+        lines.push(wrapped(&prefix, &format!("{}{needs}", situation.text())));
     }
 }
 
@@ -269,7 +279,23 @@ fn push_history_check(
 }
 
 pub(super) fn field(name: &str, text: &str) -> String {
+    wrapped(&verbatim_field(name, ""), text)
+}
+
+/// Like [`field`], for a command or a path, which users copy as one line.
+pub(super) fn verbatim_field(name: &str, text: &str) -> String {
     format!("{name:<12}{text}")
+}
+
+/// Breaks `text` at its spaces, and aligns it after `prefix`. A terminal would break inside words.
+pub(super) fn wrapped(prefix: &str, text: &str) -> String {
+    let indent = " ".repeat(prefix.chars().count());
+    let options = textwrap::Options::new(COLUMNS)
+        .initial_indent(prefix)
+        .subsequent_indent(&indent)
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(text, options)
 }
 
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
@@ -307,7 +333,7 @@ fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
 
 /// Returns the judgement in words. Without a successful operation the history is not called
 /// consistent.
-fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
+pub(super) fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
     match (judgement, has_checked) {
         (Judgement::Violated, _) => "VIOLATED: the cluster violated a guarantee",
         (Judgement::Interrupted, true) => "INTERRUPTED: the recorded history is consistent",
@@ -327,6 +353,20 @@ fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_lines_break_between_words_and_keep_paths_whole() {
+        let first = "3782 ok, 224 refused with 503, 128 got no result (faults may cause";
+        assert_eq!(
+            field("Reads", &format!("{first} both)")),
+            format!("Reads       {first}\n            both)")
+        );
+        let path = "/a-long/path".repeat(8);
+        assert_eq!(
+            reason_line(4, &format!("  see {path}")),
+            format!("      see\n      {path}")
+        );
+    }
 
     /// Without a response, nothing is known about the cluster's guarantees.
     #[test]

@@ -11,7 +11,7 @@ use super::Request;
 use super::bugs::Bug;
 use super::harness::Step;
 use super::scripts::{self, Script};
-use crate::jobs::stress::summary::field;
+use crate::jobs::stress::summary::{field, verbatim_field};
 
 /// The file with the [`Report`].
 pub(super) const FILE: &str = "situations.json";
@@ -323,9 +323,9 @@ impl Report {
         }
         lines.push(field("Not tested", NOT_TESTED));
         if let Some(command) = &self.rerun_command {
-            lines.push(field("Again", command));
+            lines.push(verbatim_field("Again", command));
         }
-        lines.push(field("Results", &self.directory));
+        lines.push(verbatim_field("Results", &self.directory));
         lines.join("\n")
     }
 }
