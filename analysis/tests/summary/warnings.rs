@@ -112,6 +112,29 @@ fn a_distorted_row_of_a_sweep_is_marked() {
 }
 
 #[test]
+fn the_disturbed_trials_of_a_configuration_get_one_warning() {
+    for (workload_with_steal, count) in [("stalling", 1), ("other", 2)] {
+        let variants = ["stalling", "other"].map(|workload| -> Variant {
+            Box::new(move |row| {
+                row.workload = workload.to_owned();
+                if (workload, row.trial) == ("stalling", 1) {
+                    row.response_max_us = LatencyUs::Known(140_000);
+                }
+                if (workload, row.trial) == (workload_with_steal, 2) {
+                    row.machine_stolen = Some(0.11);
+                }
+            })
+        });
+        let draft = sweep_draft(3, &variants);
+        let warnings = &draft.summary().warnings;
+        assert_eq!(warnings.len(), count, "{warnings:?}");
+        let text = warnings.concat();
+        assert_order(&text, &["CPU steal reached", "stalled, for up to 140 ms"]);
+        assert_eq!(text.matches("may distort stalling").count(), 1, "{text}");
+    }
+}
+
+#[test]
 fn a_disturbed_run_that_is_invalid_distorts_nothing() {
     let variant: Variant = Box::new(|row| {
         if row.trial == 1 {

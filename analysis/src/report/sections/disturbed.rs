@@ -14,7 +14,7 @@ use crate::groups::metric::Metric;
 use crate::groups::stalls::Waits;
 use crate::groups::steady_state::{self, unsteady_runs};
 use crate::input::run::Run;
-use crate::lists::{distinct, listed, text_if};
+use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{Number, sig3, signed_percent};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
@@ -53,14 +53,46 @@ struct Stall<'a> {
     wait_ms: f64,
 }
 
-/// Returns a warning for each kind of disturbance that may have distorted a result.
+/// Warns of the disturbances that may have distorted a result. The check covers all disturbed
+/// trials of a configuration together, so their kinds share one warning.
 pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
-    let mut all = disturbances(context);
-    all.retain(|disturbance| !disturbance.distorted.is_empty());
-    all.iter()
-        .map(|disturbance| disturbance.text(context, audience))
+    let mut related: Vec<Vec<DisturbedRuns<'_, '_>>> = Vec::new();
+    for disturbance in disturbances(context) {
+        if disturbance.distorted.is_empty() {
+            continue;
+        }
+        let overlapping = related.extract_if(.., |kinds| {
+            kinds.iter().any(|other| other.overlaps(&disturbance))
+        });
+        let mut kinds: Vec<_> = overlapping.flatten().collect();
+        kinds.push(disturbance);
+        related.push(kinds);
+    }
+    related
+        .iter()
+        .map(|kinds| warning(context, kinds, audience))
         .chain(ramp_warning(context, audience))
         .collect()
+}
+
+/// Says what happened in how many runs, which results it may distort, and what a user can do.
+fn warning(context: &Context<'_>, kinds: &[DisturbedRuns<'_, '_>], audience: Audience) -> String {
+    let facts = kinds.iter().map(|kind| kind.text(context, audience));
+    let mut text = join_non_empty(facts, " ");
+    let doubts = kinds.iter().filter(|kind| !kind.is_stall_under_loss());
+    let groups = distinct(doubts.flat_map(|kind| kind.distorted.iter().copied()));
+    if let Some(names) = configuration_names(context, &groups) {
+        let subject = match kinds {
+            [_] => "This",
+            _ => "Taken together, these runs",
+        };
+        text += &format!(" {subject} may distort {names}.");
+    }
+    let remedies = kinds.iter().filter_map(|runs| match runs.kind {
+        Kind::Cause { worst, arrival } => Some(advice(context, worst, arrival, audience)),
+        Kind::Stall { .. } | Kind::Unsteady { .. } => None,
+    });
+    text + &distinct(remedies).concat()
 }
 
 /// Returns the configurations whose results the warnings put in doubt.
@@ -229,23 +261,23 @@ impl DisturbedRuns<'_, '_> {
         matches!(self.kind, Kind::Stall { .. }) && self.runs.iter().all(has_loss)
     }
 
-    /// Says what happened in how many runs, which results it may distort, and what a user can do.
+    /// Whether both may have distorted the same configuration.
+    fn overlaps(&self, other: &Self) -> bool {
+        let mut groups = self.distorted.iter();
+        groups.any(|group| other.distorted.contains(group))
+    }
+
+    /// Says what happened in how many runs.
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = relevant_run_count(context);
         let runs = some_of(self.runs.len(), total, "run");
-        let distorts = configuration_names(context, &self.distorted);
-        let distorts = distorts.map_or(String::new(), |rows| format!(" This may distort {rows}."));
         match &self.kind {
-            Kind::Cause { worst, arrival } => {
-                let advice = advice(context, *worst, *arrival, audience);
-                format!("In {runs}, {worst:#}.{distorts}{advice}")
-            }
+            Kind::Cause { worst, .. } => format!("In {runs}, {worst:#}."),
             Kind::Stall { worst, wait_ms } => {
-                let remark = if self.is_stall_under_loss() {
-                    " Every stall was in a run with message loss."
-                } else {
-                    &distorts
-                };
+                let remark = text_if(
+                    self.is_stall_under_loss(),
+                    " Every stall was in a run with message loss.",
+                );
                 format!(
                     "{} stalled, for up to {} ms{}.{remark}",
                     capitalized(&runs),
@@ -260,7 +292,7 @@ impl DisturbedRuns<'_, '_> {
                     _ => (format!("At least {runs}"), "the", "one"),
                 };
                 format!(
-                    "{runs} did not reach a steady state, so {determiner} results depend on {options}. In {which}, {}{}.{distorts}",
+                    "{runs} did not reach a steady state, so {determiner} results depend on {options}. In {which}, {}{}.",
                     first.config().steady,
                     audience.reference(&first.name)
                 )
