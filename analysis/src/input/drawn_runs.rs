@@ -54,12 +54,33 @@ fn first_included_or_first(runs: &[&Run], trials: &[usize]) -> usize {
     *included.unwrap_or(&trials[0])
 }
 
-/// Returns each run with faults as the indexes of its shards.
+/// Returns the valid trial with the median gap in writes after its faults. Of an even number of
+/// trials, it is the lower median.
+pub(crate) fn median_trial<'a>(trials: impl Iterator<Item = &'a Run>) -> Option<&'a Run> {
+    let valid = trials.filter(|run| run.valid());
+    let mut gaps: Vec<(&Run, f64)> = valid
+        .filter_map(|run| Some((run, run.gap_after_faults_ms()?)))
+        .collect();
+    gaps.sort_by(|(_, one), (_, other)| one.total_cmp(other));
+    let (run, _) = gaps.get(gaps.len().checked_sub(1)? / 2)?;
+    Some(run)
+}
+
+/// Returns each run with faults as the indexes of its shards. Stress runs come first, then the
+/// first trials, which a report plots, and then the median ones, which a paper plots.
 fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
     let with_faults = (0..runs.len()).filter(|index| runs[*index].has_faults());
     let id = |index: &usize| (runs[*index].configuration(), &runs[*index].config().run_id);
     let mut faults = grouped_by(with_faults, id);
-    faults.sort_by_key(|shards| !runs[shards[0]].is_stress());
+    let medians: Vec<&Run> = grouped_by(runs.iter().copied(), |&run| run.configuration())
+        .into_iter()
+        .filter_map(|trials| median_trial(trials.into_iter()))
+        .collect();
+    faults.sort_by_cached_key(|shards| {
+        let run = runs[shards[0]];
+        let is_median = medians.iter().any(|median| std::ptr::eq(*median, run));
+        (!run.is_stress(), run.config().trial != 1, !is_median)
+    });
     faults
 }
 

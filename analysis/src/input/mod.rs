@@ -49,7 +49,7 @@ pub(crate) mod system;
 pub(crate) mod timeline;
 
 mod completeness;
-mod drawn_runs;
+pub(crate) mod drawn_runs;
 mod failures;
 mod fault_schedule;
 mod gather;

@@ -164,7 +164,8 @@ fn each_control_is_compared_with_the_otherwise_equal_configuration() {
     let section = report_of(&[BASELINE, unbatched, small_mailbox, fifo]);
     for sentence in [
         "For group commit, the hypothesis is supported. With batches of up to 1,024 instead of 1 (64 clients), throughput is 2,960 ops/s, compared with 295.",
-        "For a small mailbox, the hypothesis is contradicted. With a mailbox size of 64 instead of 4,096 (64 clients), throughput is 1,480 ops/s",
+        "For a small mailbox, the hypothesis is contradicted. With a mailbox size of 64 instead of 4,096 (64 clients), p99 latency is ",
+        ". Throughput is 1,480 ops/s, compared with 2,960. With the small mailbox, the leader rejects ",
         "For the priority mailbox, the hypothesis is supported. With a priority mailbox instead of a FIFO mailbox (64 clients), heartbeat delay is 2.00 ms, compared with 8.00.",
         "| 2,360–3,700 | 8.00–8.00 |",
         "were rejected for a full mailbox (75.0 %) and apply lag (25.0 %).",
@@ -210,7 +211,7 @@ fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
         ),
         (
             fifo(2_000, &[("queue", 300.0), ("commit", 400.0)]),
-            "the priority mailbox lowers throughput",
+            "lowers the mean time from proposal to commit, but also lowers throughput",
         ),
     ] {
         let section = report_of(&[lanes, fifo]);
@@ -279,13 +280,22 @@ fn abstract_and_conclusions_give_the_verdict_on_each_hypothesis() {
                 small_mailbox(500, 250.0),
                 fifo(2_000, 8_000),
             ],
-            "a small mailbox lowers throughput; the priority mailbox lowers throughput.",
+            "a small mailbox lowers p99 latency, but also lowers throughput; the priority mailbox lowers heartbeat delay, but also lowers throughput.",
+        ),
+        (
+            [
+                unbatched(100),
+                small_mailbox(500, 4_000.0),
+                fifo(2_000, 2_000),
+            ],
+            "a small mailbox raises p99 latency and lowers throughput; the priority mailbox makes no significant difference to heartbeat delay, and lowers throughput.",
         ),
     ] {
         let results = results_of(&[&[BASELINE][..], &controls].concat());
         let generated = crate::paper::paper(&results.path().join("results"));
         for text in ["abstract", "conclusions"].map(generated) {
             assert!(text.contains(conclusion), "{conclusion} in {text}");
+            assert!(!text.contains("compared with"), "{text}");
         }
     }
 }
@@ -326,7 +336,7 @@ fn the_batching_control_gives_the_rates_with_and_without_fsync() {
         without_fsync(unbatched(500)),
     ]);
     let rates = "throughput is 2,960 ops/s, compared with 295. \
-        With fsync off in both configurations, throughput is 2,960 ops/s, compared with 1,480.\n";
+        With fsync off in both configurations, throughput is 2,960 ops/s, compared with 1,480. Concurrent";
     assert!(section.contains(rates), "{section}");
     let section = report_of(&[BASELINE, unbatched(100)]);
     assert!(section.contains("No run here separates"), "{section}");

@@ -273,7 +273,7 @@ fn the_paper_describes_a_replay_by_its_recording() {
         "replay of day.csv at 2",
         "mean 98.8 ",
         "{users}",
-        "& 55 & 6 &",
+        "& 55 & 6 \\\\",
     ] {
         assert!(method.contains(expected), "{expected} in {method}");
     }

@@ -2,6 +2,7 @@
 
 mod lag;
 mod old_results;
+mod several_trials;
 mod tables;
 
 use std::fs;

@@ -1,6 +1,7 @@
 //! The texts of the paper, and the wording of reports.
 
 mod preconditions;
+mod saturation;
 mod subject;
 mod typical_chat;
 mod unsettled;
@@ -213,7 +214,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
     let abstract_text = generated("abstract");
     let words = abstract_text.split([' ', '~']);
     let numbers: Vec<_> = words
-        .filter(|word| word.contains(char::is_numeric))
+        .filter(|word| word.contains(char::is_numeric) && *word != "p99")
         .collect();
     assert!(numbers.len() <= 12, "{numbers:?}");
     let threats = generated("threats");
@@ -246,8 +247,12 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
-        ("method", "& a seeded schedule \\\\"),
-        ("method", "& leader kills after the load \\\\"),
+        ("method", "Faults in stress: a seeded schedule."),
+        (
+            "method",
+            "Faults in elections: leader kills after the load.",
+        ),
+        ("method", "& 128 bytes & 0.2 s & 100 & 20 \\\\"),
         (
             "actors-answer",
             "the time to commit is 44.0~ms, compared with 42.8",

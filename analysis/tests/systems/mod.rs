@@ -110,7 +110,7 @@ fn the_report_compares_throughput_and_failover_of_all_systems() {
     );
     assert_eq!(
         answer(&draft, Question::Failover),
-        "After a leader crash, the write outage was 390 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
+        "After a leader crash, the mean write outage was 390 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
          (1,000–2,000 ms) and 5,200 ms with nats (4,000–9,000 ms)."
     );
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");

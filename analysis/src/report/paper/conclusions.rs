@@ -77,7 +77,7 @@ fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
     })
 }
 
-/// Gives the verdict on each design choice of the consensus actor.
+/// Gives the verdict on each design choice of the consensus actor. Its section has the evidence.
 pub(super) fn actor_design_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let verdicts = actors::verdicts(context);
     if verdicts.is_empty() {
@@ -89,10 +89,7 @@ pub(super) fn actor_design_conclusion(context: &Context<'_>) -> Option<Conclusio
         .collect();
     let groups: Vec<_> = verdicts.iter().flat_map(|verdict| verdict.groups).collect();
     let lesson = format!("Under overload, {}.", judgements.join("; "));
-    let reasons = verdicts
-        .into_iter()
-        .map(|verdict| verdict.reason.or(Some(verdict.evidence)));
-    Conclusion::new(context, &groups, lesson, reasons)
+    Conclusion::new(context, &groups, lesson, [])
 }
 
 /// Whether a stress run or a situation has checked the responses under faults.
@@ -148,7 +145,7 @@ fn consistency_conclusion(
 }
 
 /// Describes a change in throughput as a predicate: `lowers throughput by 31 %`.
-fn throughput_change(comparison: Difference) -> String {
+pub(super) fn throughput_change(comparison: Difference) -> String {
     let percent = percent_off(comparison.ratio.value);
     let verb = if comparison.ratio.value < 1.0 {
         "lowers"

@@ -7,6 +7,7 @@ mod latency;
 mod microbench;
 mod questions;
 mod replicas;
+mod saturation;
 mod speed;
 mod sweep;
 mod typical_chat;
@@ -504,14 +505,14 @@ fn label_without_float(counter: &str, label: &str) -> String {
     )
 }
 
-/// Returns the figures of a section, with the names of their files and labels. The timeline has a
-/// name of its own, so that it shifts no other's number.
+/// Returns the figures of a section, with the names of their files and labels. Timelines have
+/// names of their own, so that they shift no other's number.
 fn figures(section: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
     let figures = section.figures.iter().enumerate();
-    let timeline = section.timeline.iter();
+    let timelines = section.timelines.iter().enumerate();
     figures
         .map(|(nth, figure)| (numbered(section.name, nth), figure))
-        .chain(timeline.map(|figure| ("timeline".to_owned(), figure)))
+        .chain(timelines.map(|(nth, figure)| (numbered("timeline", nth), figure)))
 }
 
 fn float(name: &str, figure: &Figure) -> String {

@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, latency, replicas, speed, typical_chat};
+use super::{conclusions, latency, replicas, saturation, speed, typical_chat};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -13,7 +13,7 @@ use crate::report::sections::results::{
     transports,
 };
 use crate::report::sections::summary::{self, Fact, Label, Summary};
-use crate::report::sections::{over_time, own_program, sweep_figures};
+use crate::report::sections::{over_time, own_program, sweep_figures, topics};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, english, phrases, site};
@@ -40,8 +40,8 @@ pub(super) struct PaperSection {
     /// The findings that follow the answer as a list.
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
-    /// A run with faults over time. It follows the other figures.
-    pub(super) timeline: Option<Figure>,
+    /// A run with faults over time, for each system. They follow the other figures.
+    pub(super) timelines: Vec<Figure>,
     pub(super) tables: Vec<Table>,
     /// The names of omitted tables. Their labels refer to the first table.
     pub(super) replaced_tables: Vec<String>,
@@ -55,7 +55,7 @@ impl PaperSection {
     pub(super) fn finish(&mut self) {
         if self.answer.is_empty() {
             self.figures.clear();
-            self.timeline = None;
+            self.timelines.clear();
             self.tables.clear();
         }
         self.tables.retain(|table| !table.is_empty());
@@ -230,6 +230,11 @@ fn throughput_section(
         secondary_findings.extend(summary.answers_to(question).map(str::to_owned));
     }
     let rates = present([speed::answer(context), speed::peak(context)]);
+    let saturation = if rates.is_empty() {
+        Vec::new()
+    } else {
+        saturation::answer(context)
+    };
     let swept = context
         .swept()
         .find(|varied| varied.is_general_setting() && context.is_sweep());
@@ -239,7 +244,9 @@ fn throughput_section(
     figures.extend(plot("throughput").or_else(|| plot("latency")));
     PaperSection {
         name: "speed",
-        answer: [rates, secondary_findings].map(paragraph).concat(),
+        answer: [rates, saturation, secondary_findings]
+            .map(paragraph)
+            .concat(),
         figures,
         tables: with_ack_caveat(
             context,
@@ -300,7 +307,7 @@ fn latency_section(
         },
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
-        timeline: over_time::main_fault_timeline(context),
+        timelines: over_time::main_fault_timelines(experiment),
         tables,
         ..PaperSection::default()
     }
@@ -334,11 +341,22 @@ fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection
 
 fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let sentences = summary.answers_to(Question::Replicas).map(str::to_owned);
-    let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
+    let plots = [
+        "cost-replicas",
+        "throughput-replicas",
+        "latency-replicas",
+        "failover-replicas",
+    ];
     let steps = non_empty(replicas::table(context));
     let steps = steps.or_else(|| table(document, TableId::Replicas));
     let mut answer = paragraph(sentences);
-    let mut tables = present([steps]);
+    let mut tables = Vec::new();
+    // The answer then compares a metric that the steps lack, such as the outage. A sweep has its
+    // effects in the conclusions.
+    if topics::are_replicas_a_setting(context) && !context.is_sweep() {
+        tables.extend(table(document, TableId::Effects));
+    }
+    tables.extend(steps);
     if let Some(sizes) = typical_chat::sizes(context) {
         answer.extend(paragraph(typical_chat::answer(context, &sizes)));
         tables.push(typical_chat::table(context, &sizes));

@@ -32,7 +32,7 @@ fn rate(group: &Group<'_>) -> Option<String> {
 }
 
 /// Returns the median response time as the tables show it: `4.82 ms`.
-fn median(group: &Group<'_>) -> Option<String> {
+pub(super) fn median(group: &Group<'_>) -> Option<String> {
     let ms = cells::response_ms(group, main_op(group), P50)?;
     Some(format!("{} ms", sig3(ms)))
 }

@@ -21,16 +21,16 @@ marks a median size. The mix of a stress run counts only successful operations."
 /// A load with a smaller share of sends has many more reads than writes.
 const MOSTLY_READS: f64 = 0.25;
 
-const COLUMNS: [Column; 9] = [
+const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
     Column::text("load", "load"),
     Column::text("transport", "transport"),
     Column::text("operations", "operations"),
-    Column::number("users", "users", ""),
-    Column::number("rooms", "rooms", ""),
     Column::text("message", "message"),
     Column::text("warmup_s", "warm-up"),
-    Column::text("fault", "fault"),
+    // These are aligned right, so a number in the next column would seem to continue them.
+    Column::number("users", "users", ""),
+    Column::number("rooms", "rooms", ""),
 ];
 
 /// Whether a load is like that of a chat: it has writes, and many more reads.
@@ -72,11 +72,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let sizes = same_workload
             .iter()
             .map(|group| group.config().message_bytes as f64);
+        let name = join_non_empty([row.workload.clone(), Setting::Variant.amount(row)], ", ");
         table.row(vec![
-            Cell::text(join_non_empty(
-                [row.workload.clone(), Setting::Variant.amount(row)],
-                ", ",
-            )),
+            Cell::text(&name),
             Cell::text(listed(
                 loops.iter().map(|groups| load(context, groups)),
                 "or",
@@ -86,14 +84,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 Some(_) if has_several_mixes => Cell::text("several read ratios"),
                 mix => mix.map_or(Cell::Unknown, Cell::Text),
             },
-            users,
-            rooms,
             span(sizes, all_digits).map_or(Cell::Unknown, |bytes| {
                 Cell::Text(format!("{size_prefix}{bytes} bytes"))
             }),
             warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
-            faults(same_workload),
+            users,
+            rooms,
         ]);
+        table.notes.extend(faults_note(&name, same_workload));
         for reads in phrases::weaker_reads(context, same_workload) {
             let note = format!("The workload {} has {reads}.", row.workload);
             table.notes.push(Text::plain(note));
@@ -113,11 +111,15 @@ fn users_and_rooms(row: &RunLine, workload: Option<&Workload>) -> [Option<u64>; 
     }
 }
 
-fn faults(groups: &[&Group<'_>]) -> Cell {
+/// Few workloads have faults, and a column for them would crowd the table.
+fn faults_note(workload: &str, groups: &[&Group<'_>]) -> Option<Text> {
     let faults = distinct(groups.iter().map(|group| fault(group)));
-    let has_faults = faults.iter().any(Option::is_some);
+    if faults.iter().all(Option::is_none) {
+        return None;
+    }
     let names = faults.iter().map(|name| name.as_deref().unwrap_or("none"));
-    Cell::text(listed(names, "or")).only_if(has_faults)
+    let names = listed(names, "or");
+    Some(Text::plain(format!("Faults in {workload}: {names}.")))
 }
 
 fn fault(group: &Group<'_>) -> Option<String> {

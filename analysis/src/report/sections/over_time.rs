@@ -7,8 +7,11 @@ use telegraft_formats::results::PositionRow;
 use telegraft_formats::systems::Promise;
 
 use super::results::failover::{self, election_timeout};
+use crate::groups::group::Group;
 use crate::input::cluster::LagSample;
+use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
+use crate::lists::{present, text_if};
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Figure, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
@@ -50,15 +53,39 @@ pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
     timelines(runs.filter(|run| run.has_faults()))
 }
 
-/// Plots the first valid trial of the configuration that the answer on faults describes, or else of
-/// the first with faults.
-pub(crate) fn main_fault_timeline(context: &Context<'_>) -> Option<Figure> {
+/// Plots a trial of each system that the answer on faults describes, or else of the first
+/// configuration with faults.
+pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
     let main = failover::main_groups(context).unwrap_or_default();
-    let groups = main
-        .into_iter()
-        .chain(failover::with_faults(context).concat());
-    let mut runs = groups.flat_map(|group| group.valid_runs.iter().copied());
-    timelines(runs.find(|run| run.timeline.is_some()).into_iter()).pop()
+    let figures: Vec<Figure> = main.into_iter().filter_map(typical_timeline).collect();
+    if !figures.is_empty() {
+        return figures;
+    }
+    let others = failover::with_faults(context).concat();
+    present([others.into_iter().find_map(typical_timeline)])
+}
+
+/// Plots the trial with the median outage. If its seconds are unknown, plots the first valid trial
+/// that has them.
+fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
+    let has_seconds = |run: &&Run| run.timeline.is_some();
+    let mut trials = group.valid_runs.iter().copied();
+    let Some(median) = median_trial(trials.clone()).filter(has_seconds) else {
+        return timelines(trials.find(has_seconds).into_iter()).pop();
+    };
+    let mut figure = timelines(std::iter::once(median)).pop()?;
+    let count = group.per_trial(Run::gap_after_faults_ms).len();
+    if count > 1 {
+        let lower = text_if(count.is_multiple_of(2), "lower ");
+        let metric = if failover::is_outage(group) {
+            "write outage"
+        } else {
+            "gap in writes"
+        };
+        let choice = format!(" Of {count} trials, it has the {lower}median {metric}.");
+        figure.caption = figure.caption.then(Text::plain(choice));
+    }
+    Some(figure)
 }
 
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {

@@ -35,6 +35,8 @@ const MAX_LIMITED_REPLICAS: usize = 9;
 pub(crate) enum Claim {
     /// Consensus, or a larger cluster, costs this much throughput.
     ReplicationCost,
+    /// Throughput does or does not saturate as the clients grow.
+    Saturation,
     /// CPU time explains a part of the replication cost.
     CpuCost,
     /// `--cpus 0.1` would end the competition for CPUs.
@@ -60,7 +62,9 @@ impl Claim {
 
     fn allowed_settings(self) -> Vec<Setting> {
         match self {
-            Claim::ReplicationCost => [REQUESTS, TIMERS, DELAYS, &[Durability, Cpus]].concat(),
+            Claim::ReplicationCost | Claim::Saturation => {
+                [REQUESTS, TIMERS, DELAYS, &[Durability, Cpus]].concat()
+            }
             Claim::CpuCost => [REQUESTS, TIMERS, &[Durability, Cpus]].concat(),
             Claim::CpuLimitHelps => [REQUESTS, &[Durability]].concat(),
             Claim::ActorDesign => [REQUESTS, TIMERS, DELAYS, ACTOR, &[Durability]].concat(),
@@ -80,7 +84,9 @@ impl Claim {
                     && runs.all(faults::is_one_failover)
             }
             _ if group.has_faults() => false,
-            Claim::ReplicationCost | Claim::CpuCost => !is_overload && is_closed,
+            Claim::ReplicationCost | Claim::Saturation | Claim::CpuCost => {
+                !is_overload && is_closed
+            }
             Claim::CpuLimitHelps => !is_overload && group.config().replicas <= MAX_LIMITED_REPLICAS,
             Claim::ActorDesign => is_overload && is_closed,
         }

@@ -427,7 +427,7 @@ fn ranked(rank: Rank, question: Question, texts: impl IntoIterator<Item = String
 
 /// Whether the number of replicas is a setting like any other. Otherwise the results measure what
 /// replication costs in throughput or latency.
-pub(super) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
+pub(crate) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
     let curves = context.curves_of(Setting::Replicas);
     let mut metrics = curves.iter().map(|curve| curve[0].leading_metric());
     let has_cost = metrics.any(|metric| [Metric::AchievedPerS, Metric::P50].contains(&metric));

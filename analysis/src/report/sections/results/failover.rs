@@ -8,7 +8,7 @@ use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, inj
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, span, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
 use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
@@ -504,15 +504,45 @@ fn comparison_sentence(
         let [min, max] = [&sorted[0], &sorted[sorted.len() - 1]].map(item);
         format!("between {min} and {max}")
     };
-    let text = format!("After {fault}, the {} was {times}", outage_name(first));
+    let has_means = groups.iter().any(|group| trial_outages_ms(group).len() > 1);
+    let name = match (has_means, has_several_faults(first)) {
+        (false, _) => outage_name(first),
+        (true, false) => "mean write outage",
+        (true, true) => "mean of each trial's longest write outage",
+    };
+    let text = format!("After {fault}, the {name} was {times}");
     let wait = groups.iter().find_map(|group| retry_timeout_note(group));
     let text = if only_systems_differ {
         with_load(context, &text, first)
     } else {
+        let range = trial_range_note(groups).filter(|_| has_means);
         let timeouts = election_timeouts::note(groups);
-        text + "." + &timeouts.map_or(String::new(), |note| format!(" {note}"))
+        present([Some(text + "."), range, timeouts]).join(" ")
     };
     text + &wait.unwrap_or_default()
+}
+
+/// Gives the shortest and the longest outage of any trial, unless one is only a lower bound.
+fn trial_range_note(groups: &[&Group<'_>]) -> Option<String> {
+    if groups.iter().any(|group| unrecovered_trials(group) > 0) {
+        return None;
+    }
+    let outages_ms = groups.iter().flat_map(|group| trial_outages_ms(group));
+    Some(format!("Single trials had {} ms.", span(outages_ms, sig3)?))
+}
+
+/// Says where the outages of two compared configurations lasted much longer than their elections.
+/// Each side has a phrase that follows "with", and each sentence follows a space.
+pub(super) fn client_wait_notes(sides: [(&str, &Group<'_>); 2]) -> String {
+    let leaders = sides.iter().filter_map(|(name, group)| {
+        Some(format!("{} ms with {name}", sig3(early_leader_ms(group)?)))
+    });
+    let leaders = listed(leaders, "and");
+    let waits = sides
+        .iter()
+        .filter_map(|(_, group)| retry_timeout_note(group));
+    let sentence = format!(" A new leader was detected after {leaders}.");
+    text_if(!leaders.is_empty(), sentence) + &distinct(waits).concat()
 }
 
 /// Returns the sentences that qualify a group's outage, each after a space.

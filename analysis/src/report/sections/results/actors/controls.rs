@@ -5,7 +5,7 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    BATCH, DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes, load,
+    DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes, load,
     overloaded, rounded_value, value_over_trials,
 };
 use crate::groups::differences::differ_only_in_settings;
@@ -24,6 +24,8 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
 use crate::stats::{self, NOISE};
+
+const CONTRADICTED: &str = "hypothesis is contradicted";
 
 #[derive(Clone, Copy)]
 struct NamedMetric {
@@ -93,15 +95,11 @@ impl DesignChoice {
 pub(crate) struct Verdict<'c, 'a> {
     /// For example `a small mailbox lowers throughput`.
     pub(crate) judgement: String,
-    /// The change in throughput, in parentheses. It is empty unless that change is significant and
-    /// decides.
+    /// The change in throughput, in parentheses. It is empty unless the judgement ends with that
+    /// change.
     pub(super) gain: String,
-    /// The sentences with the values of the deciding metric.
-    pub(crate) evidence: String,
     /// The outcome of the hypothesis, and the evidence.
     pub(super) paragraph: String,
-    /// The cause of the outcome, if the measurements show it.
-    pub(crate) reason: Option<String>,
     /// The two configurations of the control.
     pub(crate) groups: [&'c Group<'a>; 2],
 }
@@ -251,28 +249,35 @@ impl<'c, 'a> Control<'c, 'a> {
         ("group commit", text)
     }
 
-    /// Gives the waits that the order of the mailbox can change, apart from the deciding metric.
-    /// Returns `None` if the stages of a write were not measured.
-    fn other_waits(&self, throughput_decides: bool) -> Option<String> {
-        let sentence = |metric| Some(format!(" {}.", phrases::capitalized(&self.clause(metric)?)));
-        let mut text = text_if(throughput_decides, sentence(COMMIT_TIME)?);
-        text += &sentence(MAILBOX_WAIT)?;
-        text.extend(sentence(WAIT_AND_COMMIT));
-        if !throughput_decides {
-            text.extend(sentence(THROUGHPUT));
-        }
-        text.extend(sentence(HEARTBEAT_DELAY));
-        Some(text)
+    /// Returns a sentence on each of these metrics that was measured, each after a space.
+    fn sentences(&self, metrics: &[NamedMetric]) -> String {
+        let clauses = metrics.iter().filter_map(|metric| self.clause(*metric));
+        clauses
+            .map(|clause| format!(" {}.", phrases::capitalized(&clause)))
+            .collect()
+    }
+
+    /// Returns the name of the hypothesis, and the sentences that follow the one on `first`.
+    fn details(&self, context: &'c Context<'a>, first: NamedMetric) -> (&'static str, String) {
+        let (name, mut metrics) = match self.choice {
+            DesignChoice::Batches => return self.batching_breakdown(context),
+            DesignChoice::SmallMailbox => ("a small mailbox", vec![THROUGHPUT]),
+            DesignChoice::Lanes => (
+                "the priority mailbox",
+                vec![MAILBOX_WAIT, WAIT_AND_COMMIT, THROUGHPUT, HEARTBEAT_DELAY],
+            ),
+        };
+        metrics.retain(|metric| metric.name != first.name);
+        (name, self.sentences(&metrics))
     }
 
     /// Returns a clause on what the priority mailbox's faster commits cost. It may be empty.
     fn moved_wait(&self) -> &'static str {
-        let outcome = |metric: NamedMetric| Some(self.difference(metric.measure)?.verdict());
         // In a closed loop, equal throughput means an equal mean response time.
         let has_no_gain = is_unchanged(self.difference(THROUGHPUT.measure))
-            && outcome(WAIT_AND_COMMIT) != Some(stats::Verdict::Faster);
+            && self.outcome(WAIT_AND_COMMIT) != Some(stats::Verdict::Faster);
         if self.choice != DesignChoice::Lanes
-            || outcome(MAILBOX_WAIT) != Some(stats::Verdict::Slower)
+            || self.outcome(MAILBOX_WAIT) != Some(stats::Verdict::Slower)
         {
             ""
         } else if has_no_gain {
@@ -282,122 +287,111 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
-    /// Judges the design choice by the metric that it should improve. Lower throughput always
-    /// contradicts the hypothesis.
-    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
-        let outcome = |measure| {
-            self.difference(measure)
-                .map(|difference| difference.verdict())
-        };
+    fn outcome(&self, metric: NamedMetric) -> Option<stats::Verdict> {
+        Some(self.difference(metric.measure)?.verdict())
+    }
+
+    /// Returns the outcome of the hypothesis, and the effects of the design choice `name`. It is
+    /// judged by the metric that it should improve, but lower throughput always contradicts it.
+    fn judge(&self, name: &str) -> (&'static str, String) {
         let target = self.target();
-        let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
-        let deciding = if is_slower || outcome(target.measure).is_none() {
-            THROUGHPUT
+        let metric = target.name;
+        let is_throughput = self.choice == DesignChoice::Batches;
+        let [better, worse] = if is_throughput {
+            ["raises", "lowers"]
         } else {
-            target
+            ["lowers", "raises"]
         };
-        let reason = self.reason(outcome(deciding.measure), is_slower);
-        let (name, breakdown) = match self.choice {
-            DesignChoice::Batches => self.batching_breakdown(context),
-            DesignChoice::SmallMailbox => ("a small mailbox", String::new()),
-            DesignChoice::Lanes => (
-                "the priority mailbox",
-                self.other_waits(is_slower).unwrap_or_default(),
-            ),
-        };
-        let metric = deciding.name;
-        let measure = deciding.measure;
-        let [better, worse] = match measure {
-            RunMetric::Throughput => ["raises", "lowers"],
-            _ => ["lowers", "raises"],
-        };
-        let (outcome, judgement) = match outcome(measure) {
+        let is_unchanged = is_unchanged(self.difference(target.measure));
+        let unchanged = phrases::makes_no_significant_difference(metric);
+        let outcome = self.outcome(target);
+        if !is_throughput && self.outcome(THROUGHPUT) == Some(stats::Verdict::Slower) {
+            let effect = match outcome {
+                Some(stats::Verdict::Faster) => format!("{better} {metric}, but also"),
+                Some(stats::Verdict::Slower) => format!("{worse} {metric} and"),
+                _ if is_unchanged => format!("{unchanged}, and"),
+                _ => format!("has an inconclusive effect on {metric}, and"),
+            };
+            return (CONTRADICTED, format!("{name} {effect} lowers throughput"));
+        }
+        match outcome {
             Some(stats::Verdict::Faster) => (
                 "hypothesis is supported",
                 format!("{name} {better} {metric}{}", self.moved_wait()),
             ),
-            Some(stats::Verdict::Slower) => (
-                "hypothesis is contradicted",
-                format!("{name} {worse} {metric}"),
-            ),
-            _ if is_unchanged(self.difference(measure)) => (
-                "hypothesis is not supported",
-                format!(
-                    "{name} {}",
-                    phrases::makes_no_significant_difference(metric)
-                ),
-            ),
+            Some(stats::Verdict::Slower) => (CONTRADICTED, format!("{name} {worse} {metric}")),
+            _ if is_unchanged => ("hypothesis is not supported", format!("{name} {unchanged}")),
             _ => (
                 "result is inconclusive",
                 format!("the result for {name} is inconclusive"),
             ),
+        }
+    }
+
+    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
+        let target = self.target();
+        let (first, missing) = match self.clause(target) {
+            Some(_) => (target, String::new()),
+            None => (
+                THROUGHPUT,
+                format!(" These runs cannot compare {}.", target.name),
+            ),
         };
+        let (name, details) = self.details(context, first);
+        let (outcome, judgement) = self.judge(name);
         let setting = self.choice.setting();
         let change = english::change(&[setting], self.with.config(), self.without.config());
         let load = conditions(self.with, Some(setting));
-        let lead = format!("For {name}, the {outcome}.");
-        let clause = self.clause(deciding)?;
-        let caveats = phrases::caveat_clause(self.difference(measure).as_slice());
+        let clause = self.clause(first)?;
+        let caveats = phrases::caveat_clause(self.difference(first.measure).as_slice());
         let result = phrases::capitalized(&format!("{change} ({load}), {clause}{caveats}."));
-        let elections = text_if(self.choice == DesignChoice::Lanes, self.elections());
-        let gain = match (measure, self.difference(measure)) {
-            (RunMetric::Throughput, Some(gain)) if gain.is_significant() => {
-                let other = english::with(setting, self.without.config());
-                format!(
-                    " ({})",
-                    phrases::throughput(gain, phrases::PER_SECOND, Some(&other))
-                )
-            }
-            _ => String::new(),
-        };
+        let leader = self.leader_activity().unwrap_or_default();
         Some(Verdict {
             judgement,
-            gain,
-            evidence: format!("{result}{breakdown}"),
-            paragraph: format!("{lead} {result}{breakdown}{elections}"),
-            reason,
+            gain: self.gain().unwrap_or_default(),
+            paragraph: format!("For {name}, the {outcome}. {result}{missing}{details}{leader}"),
             groups: [self.with, self.without],
         })
     }
 
-    /// Explains the outcome by what the leader did.
-    fn reason(&self, outcome: Option<stats::Verdict>, is_slower: bool) -> Option<String> {
+    /// Returns the value of [`Verdict::gain`].
+    fn gain(&self) -> Option<String> {
+        let gain = self.difference(THROUGHPUT.measure)?;
+        let is_named =
+            self.choice == DesignChoice::Batches || gain.verdict() == stats::Verdict::Slower;
+        if !is_named || !gain.is_significant() {
+            return None;
+        }
+        let other = english::with(self.choice.setting(), self.without.config());
+        let change = phrases::throughput(gain, phrases::PER_SECOND, Some(&other));
+        Some(format!(" ({change})"))
+    }
+
+    /// Says what the leader did, in sentences that each follow a space.
+    fn leader_activity(&self) -> Option<String> {
         let nonzero =
             |measure| rounded_value(self.with, measure).filter(|number| number.value > 0.0);
-        let is_supported = outcome == Some(stats::Verdict::Faster);
-        let is_undecided = !is_supported && outcome != Some(stats::Verdict::Slower);
+        let is_faster = self.outcome(THROUGHPUT) == Some(stats::Verdict::Faster);
         Some(match self.choice {
-            DesignChoice::Batches if is_supported && self.has_fsync() => format!(
-                "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
-                 {} messages, and one fsync can cover several batches.",
+            DesignChoice::Batches if is_faster && self.has_fsync() => format!(
+                " Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s.",
                 nonzero(FSYNCS)?,
-                nonzero(RunMetric::Throughput)?,
-                nonzero(BATCH)?
+                nonzero(RunMetric::Throughput)?
             ),
-            DesignChoice::SmallMailbox if is_slower => format!(
-                "With a small mailbox, the leader rejects {} requests/s.{}",
+            DesignChoice::Batches => return None,
+            DesignChoice::SmallMailbox => format!(
+                " With the small mailbox, the leader rejects {} requests/s.{}",
                 nonzero(REJECTIONS)?,
-                self.quicker_heartbeats().unwrap_or_default()
+                self.quicker_heartbeats()
             ),
-            DesignChoice::Lanes
-                if is_undecided && [self.with, self.without].map(elections) == [0, 0] =>
-            {
-                format!(
-                    "In FIFO order, heartbeat delay is {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
-                    rounded_value(self.without, HEARTBEAT)?
-                )
-            }
-            _ => return None,
+            DesignChoice::Lanes => self.elections(),
         })
     }
 
-    /// Names what a small mailbox gains although it loses throughput, if the trials show it.
-    fn quicker_heartbeats(&self) -> Option<String> {
-        if self.difference(HEARTBEAT)?.verdict() != stats::Verdict::Faster {
-            return None;
-        }
-        let clause = self.clause(HEARTBEAT_DELAY)?;
-        Some(format!(" {}.", phrases::capitalized(&clause)))
+    /// Gives the heartbeat delay, if a small mailbox lowers it.
+    fn quicker_heartbeats(&self) -> String {
+        let is_quicker = self.outcome(HEARTBEAT_DELAY) == Some(stats::Verdict::Faster);
+        text_if(is_quicker, self.sentences(&[HEARTBEAT_DELAY]))
     }
 
     /// Counts the elections with the priority mailbox and with FIFO. Late heartbeats may cause

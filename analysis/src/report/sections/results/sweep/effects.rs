@@ -4,7 +4,7 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::saturation::unmeasured_rates;
-use super::{command_paths, label};
+use super::{command_paths, failover, label};
 use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
 use crate::groups::findings::{Saturation, effect_metrics};
 use crate::groups::group::Group;
@@ -257,9 +257,12 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
         _ => format!("per-trial difference: {}", verdict.label()),
     };
     let remarks = join_non_empty([label.clone(), verdict], "; ");
-    let finding = effects::if_short(format!(
+    let mut finding = effects::if_short(format!(
         "The {metric} is {before} {unit} with {from} and {after} {unit} with {to} ({remarks})."
     ))?;
+    if effect.metric == Metric::Outage {
+        finding += &failover::client_wait_notes([(&from, effect.baseline), (&to, effect.changed)]);
+    }
     let timeouts = election_timeouts::note(&effect.sides_with_elections());
     Some(join_non_empty([finding, timeouts.unwrap_or_default()], " "))
 }
