@@ -116,7 +116,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     }
     for group in groups(&data) {
         for tag in tags(&group) {
-            let mut runs = group.valid_runs.clone();
+            let mut runs = group.included_runs.clone();
             runs.retain(|run| run.latencies.contains_key(tag));
             let mut sum = Distribution::default();
             for run in &runs {
@@ -172,7 +172,10 @@ fn distribution(latencies: &Latencies) -> Distribution {
 
 /// Returns all tags of the trials.
 fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
-    let tags = group.valid_runs.iter().flat_map(|run| run.latencies.keys());
+    let tags = group
+        .included_runs
+        .iter()
+        .flat_map(|run| run.latencies.keys());
     tags.map(String::as_str).collect()
 }
 

@@ -28,7 +28,7 @@ pub(crate) fn is_resolved(runs: &[&Run], cpu_time: impl Fn(&Run) -> Option<Cost>
 impl Group<'_> {
     /// Returns a CPU time of each valid trial that has it, or nothing if the times are unresolved.
     pub(crate) fn cpu_times(&self, cpu_time: impl Fn(&Run) -> Option<Cost>) -> Vec<Cost> {
-        if is_resolved(&self.valid_runs, &cpu_time) {
+        if is_resolved(&self.included_runs, &cpu_time) {
             self.per_trial(cpu_time)
         } else {
             Vec::new()

@@ -52,7 +52,7 @@ pub(crate) fn is_one_failover(run: &Run) -> bool {
 
 /// Whether a valid trial lost its quorum. The schedule of faults then decides the outage.
 pub(crate) fn any_lost_quorum(group: &Group<'_>) -> bool {
-    group.valid_runs.iter().any(|run| run.lost_quorum())
+    group.included_runs.iter().any(|run| run.lost_quorum())
 }
 
 /// Whether no valid trial had an outage for certain, and the gap of one could not be judged.
@@ -64,7 +64,7 @@ pub(crate) fn has_unknown_outage(group: &Group<'_>) -> bool {
 
 /// Whether operations of a valid trial may have succeeded only because its end lifted a fault.
 pub(crate) fn any_lifted_during_outage(group: &Group<'_>) -> bool {
-    let mut runs = group.valid_runs.iter();
+    let mut runs = group.included_runs.iter();
     runs.any(|run| run.was_lifted_during_outage())
 }
 

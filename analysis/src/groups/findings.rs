@@ -217,7 +217,7 @@ fn pair_count(count: usize) -> usize {
 fn meaningful_points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
     let mut points = curve.to_vec();
     if metric == Metric::AchievedPerS {
-        let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
+        let mut valid = curve.iter().filter(|group| !group.included_runs.is_empty());
         if valid.all(|group| group.keeps_up()) {
             points.clear();
         }

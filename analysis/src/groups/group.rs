@@ -31,7 +31,7 @@ pub(crate) struct Group<'a> {
     /// All trials, valid or not.
     pub(crate) runs: Vec<&'a Run>,
     /// The trials from which the group's results are computed.
-    pub(crate) valid_runs: Vec<&'a Run>,
+    pub(crate) included_runs: Vec<&'a Run>,
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
@@ -69,7 +69,7 @@ impl<'a> Group<'a> {
     /// Creates the group of `runs`, which must not be empty.
     pub(crate) fn new(runs: Vec<&'a Run>) -> Self {
         Group {
-            valid_runs: runs
+            included_runs: runs
                 .iter()
                 .copied()
                 .filter(|run| run.is_included())
@@ -86,7 +86,7 @@ impl<'a> Group<'a> {
 
     /// Leaves the invalid runs out of the group's results.
     pub(crate) fn keep_only_valid_runs(&mut self) {
-        self.valid_runs.retain(|run| run.valid());
+        self.included_runs.retain(|run| run.valid());
         self.cache = Cache::default();
     }
 
@@ -190,7 +190,7 @@ impl<'a> Group<'a> {
 
     /// Returns a value of each included trial that has it, in the trials' order.
     pub(crate) fn per_trial<T>(&self, value: impl Fn(&Run) -> Option<T>) -> Vec<T> {
-        self.valid_runs
+        self.included_runs
             .iter()
             .filter_map(|run| value(run))
             .collect()
@@ -218,7 +218,7 @@ impl<'a> Group<'a> {
     pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Rc<PooledValue> {
         let mut cache = self.cache.pooled_values.borrow_mut();
         let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
-            if !cpu::is_resolved(&self.valid_runs, |run| metric.cpu_time(run)) {
+            if !cpu::is_resolved(&self.included_runs, |run| metric.cpu_time(run)) {
                 return Rc::new(PooledValue::Missing);
             }
             let trials = self.per_trial(|run| metric.trial_value(run, op));
@@ -247,7 +247,7 @@ impl<'a> Group<'a> {
     pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<PooledLatencies>> {
         let key = (op.clone(), suffix.to_owned());
         let mut cache = self.cache.pooled.borrow_mut();
-        let pool = || pooled(&self.valid_runs, op, suffix).map(Rc::new);
+        let pool = || pooled(&self.included_runs, op, suffix).map(Rc::new);
         cache.entry(key).or_insert_with(pool).clone()
     }
 }

@@ -32,16 +32,16 @@ impl<'a> Group<'a> {
         };
         let mut counted = self.runs.clone();
         counted.retain(|run| run.is_included() || is_usable(run));
-        if counted.len() == self.valid_runs.len() {
+        if counted.len() == self.included_runs.len() {
             return None;
         }
         let mut extended = Group::new(self.runs.clone());
-        extended.valid_runs = counted;
+        extended.included_runs = counted;
         Some(extended)
     }
 
     pub(crate) fn measure(&self, op: &Op, metric: Metric) -> Measurement {
-        let is_lower_bound = self.valid_runs.iter().any(|run| match metric {
+        let is_lower_bound = self.included_runs.iter().any(|run| match metric {
             Metric::Outage => run.outage().is_some_and(|outage| outage.is_unended),
             Metric::CatchUp => run.catch_up().is_some_and(|catch_up| catch_up.is_unended),
             _ => false,

@@ -54,7 +54,7 @@ pub(crate) fn difference_despite_quorum(
         .map(|group| group.per_trial(|run| Some((run.round(), metric.trial_value(run, op)?))));
     let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
-        spans_directories: !share_directory(&numerator.valid_runs, &denominator.valid_runs),
+        spans_directories: !share_directory(&numerator.included_runs, &denominator.included_runs),
         spans_variants: Setting::Variant.varies([numerator.config(), denominator.config()]),
         ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
     })
@@ -70,7 +70,7 @@ pub(crate) fn share_directory(one: &[&Run], other: &[&Run]) -> bool {
 pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>> {
     let mut reduced = Vec::new();
     for group in groups {
-        let mut runs = group.valid_runs.clone();
+        let mut runs = group.included_runs.clone();
         runs.retain(|run| {
             groups
                 .iter()
@@ -85,7 +85,7 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
 }
 
 fn has_valid_trial(group: &Group<'_>, round: Round) -> bool {
-    group.valid_runs.iter().any(|run| run.round() == round)
+    group.included_runs.iter().any(|run| run.round() == round)
 }
 
 /// Returns the trials that have a value. A percentile beyond the timeout has no logarithm. If at

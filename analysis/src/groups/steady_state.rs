@@ -47,13 +47,13 @@ pub(crate) fn ramps<'c, 'a>(groups: &'c [Group<'a>]) -> Vec<Ramp<'c, 'a>> {
 /// Returns the trials that were not steady for a reason that [`ramps`] does not test. A short trial
 /// may have met a slow moment of the machine, so short trials count only if they are the majority.
 pub(crate) fn unsteady_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
-    let mut runs = group.valid_runs.clone();
+    let mut runs = group.included_runs.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
     let is_tested = is_tested_across_trials(group);
     runs.retain(|run| {
         run.steadiness() != Steadiness::Changed || !is_tested && exceeds_drift(group, run)
     });
-    let is_majority = runs.len() * 2 > group.valid_runs.len();
+    let is_majority = runs.len() * 2 > group.included_runs.len();
     runs.retain(|run| is_majority || run.is_long());
     runs
 }
@@ -91,7 +91,7 @@ fn factor(ratio: f64) -> f64 {
 /// Whether a steady state is expected, and enough trials have the data for a test.
 fn is_tested_across_trials(group: &Group<'_>) -> bool {
     let is_judged = |run: &&Run| run.steadiness() != Steadiness::NotJudged;
-    group.valid_runs.iter().any(is_judged)
+    group.included_runs.iter().any(is_judged)
         && group.per_trial(|run| run.quarters).len() >= MIN_TRIALS
 }
 
@@ -141,7 +141,7 @@ impl<'c, 'a> Ramp<'c, 'a> {
 fn exceeds_one_wave(group: &Group<'_>) -> bool {
     let mut difference = 0.0_f64;
     let mut waves = 0.0;
-    for run in &group.valid_runs {
+    for run in &group.included_runs {
         let Some(quarters) = run.quarters else {
             continue;
         };

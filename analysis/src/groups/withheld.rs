@@ -34,7 +34,7 @@ impl Group<'_> {
     /// Says why a metric that has no value is withheld. Returns `None` if the runs did not measure
     /// it at all.
     pub(crate) fn why_withheld(&self, op: &Op, metric: Metric) -> Option<Withheld> {
-        if !cpu::is_resolved(&self.valid_runs, |run| metric.cpu_time(run)) {
+        if !cpu::is_resolved(&self.included_runs, |run| metric.cpu_time(run)) {
             return Some(Withheld::FewCpuTicks);
         }
         self.runs

@@ -54,11 +54,11 @@ fn first_included_or_first(runs: &[&Run], trials: &[usize]) -> usize {
     *included.unwrap_or(&trials[0])
 }
 
-/// Returns the valid trial with the median gap in writes after its faults. Of an even number of
+/// Returns the included trial with the median gap in writes after its faults. Of an even number of
 /// trials, it is the lower median.
 pub(crate) fn median_trial<'a>(trials: impl Iterator<Item = &'a Run>) -> Option<&'a Run> {
-    let valid = trials.filter(|run| run.valid());
-    let mut gaps: Vec<(&Run, f64)> = valid
+    let included = trials.filter(|run| run.is_included());
+    let mut gaps: Vec<(&Run, f64)> = included
         .filter_map(|run| Some((run, run.gap_after_faults_ms()?)))
         .collect();
     gaps.sort_by(|(_, one), (_, other)| one.total_cmp(other));

@@ -129,7 +129,7 @@ impl Experiment {
     fn ratio(&self, from: &Group<'_>, to: &Group<'_>, setting_index: usize) -> Option<f64> {
         let [(one, before), (other, after)] = [from, to].map(|group| self.cell(group));
         let others_agree = (0..3).all(|at| at == setting_index || one[at] == other[at]);
-        if !others_agree || from.valid_runs.is_empty() || to.valid_runs.is_empty() {
+        if !others_agree || from.included_runs.is_empty() || to.included_runs.is_empty() {
             return None;
         }
         Some(after / before)

@@ -365,7 +365,7 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let is_long = failover::election_timeout_ms(group.config())
         .map(|[_, longest]| ms > longest.value * MUCH_LONGER);
     let effect = match is_long {
-        _ if failover::unrecovered_trials(group) == group.valid_runs.len() => {
+        _ if failover::unrecovered_trials(group) == group.included_runs.len() => {
             "did not resume within the trial"
         }
         _ if failover::unrecovered_trials(group) > 0 => "did not always resume within the trial",

@@ -27,7 +27,7 @@ const COLUMNS: [Column; 5] = [
 /// most like a chat.
 pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut groups = context.main_groups();
-    groups.retain(|group| !group.valid_runs.is_empty());
+    groups.retain(|group| !group.included_runs.is_empty());
     let mut groups = keep_first_directory(groups, |group| group.directory());
     let mut open = fault_free(groups.clone());
     open.retain(|group| group.is_open());

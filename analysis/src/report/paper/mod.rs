@@ -230,8 +230,8 @@ fn is_unanswered(section: &PaperSection, context: &Context<'_>) -> bool {
     }
     // A sweep's sections refer to their tables even if no run is valid.
     let mut groups = context.groups.iter();
-    let has_valid_run = groups.any(|group| !group.valid_runs.is_empty());
-    section.answer.is_empty() || (context.is_users_experiment() && !has_valid_run)
+    let has_results = groups.any(|group| !group.included_runs.is_empty());
+    section.answer.is_empty() || (context.is_users_experiment() && !has_results)
 }
 
 /// Replaces files in a directory. Fails before writing if one of them was not generated.

@@ -98,7 +98,7 @@ fn values(setting: Setting, groups: &[&Group<'_>]) -> String {
 /// Names the leading metric, unless every run measures it.
 fn special_metric(group: &Group<'_>) -> Option<String> {
     match group.leading_metric() {
-        Metric::Outage if !group.valid_runs.is_empty() => Some(format!(
+        Metric::Outage if !group.included_runs.is_empty() => Some(format!(
             "the write outage after {}",
             failover::faults(group)
         )),

@@ -215,7 +215,7 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> 
 
 /// Returns the runs behind a group's results. Without any, the disturbances may explain why.
 fn relevant_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
-    let mut runs = group.valid_runs.clone();
+    let mut runs = group.included_runs.clone();
     if runs.is_empty() {
         runs.extend(&group.runs);
         runs.retain(|run| !was_interrupted(run));
@@ -322,7 +322,7 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
     let drifts = !unsteady_runs(group).is_empty();
     let trials = relevant_runs(group).len();
-    let mut undisturbed = group.valid_runs.clone();
+    let mut undisturbed = group.included_runs.clone();
     undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
     undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
     if undisturbed.len() == trials {
@@ -355,7 +355,7 @@ fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
 
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
     let trials: Vec<(&'a Run, Waits)> = group
-        .valid_runs
+        .included_runs
         .iter()
         .filter_map(|&run| Some((run, Waits::from_run(run, context.data)?)))
         .collect();

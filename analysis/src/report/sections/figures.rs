@@ -88,7 +88,7 @@ fn percentile_series(
     let points = points.map(|(quantile, us)| (quantile.min(max_quantile), ms(us)));
     let mut label = group.system();
     if pooled.left_out > 0 {
-        let valid = group.valid_runs.len();
+        let valid = group.included_runs.len();
         let drawn = valid.saturating_sub(pooled.left_out);
         label += &format!(" ({drawn} of {valid} trials)");
     }

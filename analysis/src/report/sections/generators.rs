@@ -26,13 +26,13 @@ const COLUMNS: [Column; 7] = [
 pub(super) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| {
         group
-            .valid_runs
+            .included_runs
             .iter()
             .any(|run| !run.generators.is_empty())
     });
     let mut table = context.table(TableId::Generators, CAPTION, &groups, &COLUMNS);
     for group in groups {
-        let rows = group.valid_runs.iter().flat_map(|run| &run.generators);
+        let rows = group.included_runs.iter().flat_map(|run| &run.generators);
         for trials in grouped_by(rows, |row| &row.generator) {
             let seconds: f64 = trials.iter().map(|trial| trial.duration_s).sum();
             let completed: f64 = trials

@@ -127,7 +127,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                     )));
                 }
             }
-            let runs = &group.valid_runs;
+            let runs = &group.included_runs;
             let system = if is_default(group.config()) {
                 format!("here{}", group.label)
             } else {

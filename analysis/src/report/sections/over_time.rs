@@ -69,7 +69,7 @@ pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
 /// that has them.
 fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
     let has_seconds = |run: &&Run| run.timeline.is_some();
-    let mut trials = group.valid_runs.iter().copied();
+    let mut trials = group.included_runs.iter().copied();
     let Some(median) = median_trial(trials.clone()).filter(has_seconds) else {
         return timelines(trials.find(has_seconds).into_iter()).pop();
     };

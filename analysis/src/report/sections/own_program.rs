@@ -94,7 +94,7 @@ pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
             && !site::is_simulated(group.runs[0])
     };
     let closed = fault_free(context.select(|group| {
-        is_plain_benchmark(group) && !group.is_open() && !group.valid_runs.is_empty()
+        is_plain_benchmark(group) && !group.is_open() && !group.included_runs.is_empty()
     }));
     let single_client = closed.iter().filter(|group| group.config().clients == 1);
     let many_clients = closed.iter().filter(|group| {

@@ -38,11 +38,11 @@ fn max_half_width(data: &Data, source: usize) -> Option<f64> {
         pairs.extend(others.map(|other| (group, other)));
     }
     let mut groups = context.select(|group| is_benchmark_in(group, source));
-    if groups.iter().all(|group| group.valid_runs.is_empty()) {
+    if groups.iter().all(|group| group.included_runs.is_empty()) {
         return None;
     }
     // `null` is only the ceiling, and may saturate the generator in every trial.
-    groups.retain(|group| !(group.is_null_system() && group.valid_runs.is_empty()));
+    groups.retain(|group| !(group.is_null_system() && group.included_runs.is_empty()));
     pairs.retain(|(one, other)| is_benchmark_in(one, source) && is_benchmark_in(other, source));
     groups
         .iter()

@@ -77,10 +77,10 @@ impl Claim {
         let is_overload = context.is_overload(group);
         match self {
             Claim::FailoverTime => {
-                let mut runs = group.valid_runs.iter().copied();
+                let mut runs = group.included_runs.iter().copied();
                 !is_overload
                     && !group.is_overloaded()
-                    && !group.valid_runs.is_empty()
+                    && !group.included_runs.is_empty()
                     && runs.all(faults::is_one_failover)
             }
             _ if group.has_faults() => false,

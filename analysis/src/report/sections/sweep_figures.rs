@@ -126,7 +126,7 @@ fn measured_points(curve: &[&Group<'_>]) -> usize {
         let has_errors = group
             .with_usable_invalid_runs(Metric::AchievedPerS)
             .is_some();
-        !group.valid_runs.is_empty() || has_errors || group.has_elections()
+        !group.included_runs.is_empty() || has_errors || group.has_elections()
     });
     measured.count()
 }
@@ -243,7 +243,7 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
     let mut curves = context.curves_of(Setting::Clients);
     for curve in &mut curves {
         curve.retain(|group| {
-            !group.valid_runs.is_empty() && !group.is_open() && !context.is_overload(group)
+            !group.included_runs.is_empty() && !group.is_open() && !context.is_overload(group)
         });
     }
     curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS);

@@ -177,7 +177,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     }
     sentences.extend(trial_spread(&groups));
     sentences.extend(disturbed::noise_note(context));
-    let has_few_trials = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
+    let has_few_trials = |group: &&&Group<'_>| group.included_runs.len() < MIN_TRIALS;
     let few = groups.iter().filter(has_few_trials).count();
     if few > 0 {
         let verb = if few == 1 { "has" } else { "have" };

@@ -16,7 +16,7 @@ use crate::number::count;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{
-    has_many_invalid, invalid_reason_in_words, is_flawed, was_interrupted,
+    has_many_excluded, invalid_reason_in_words, is_excluded, was_interrupted,
 };
 use crate::report::wording::context::Context;
 use crate::report::wording::minor_flaws;
@@ -65,7 +65,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     }
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     warnings.extend(interruptions(runs));
-    let is_invalid = |run: &&Run| is_flawed(run) && !run.only_lacks_shards();
+    let is_invalid = |run: &&Run| is_excluded(run) && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
@@ -269,13 +269,13 @@ fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
 
 /// Many invalid runs get a warning, and a few only a note.
 fn warns_of_invalid_runs(context: &Context<'_>) -> bool {
-    context.groups.iter().any(has_many_invalid)
+    context.groups.iter().any(has_many_excluded)
 }
 
 /// Counts the invalid runs, if they are too few for a warning.
 pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
-    let invalid = runs.iter().filter(|run| is_flawed(run)).count();
+    let invalid = runs.iter().filter(|run| is_excluded(run)).count();
     if invalid == 0 || warns_of_invalid_runs(context) {
         return None;
     }

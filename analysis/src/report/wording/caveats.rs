@@ -59,9 +59,9 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
 
 /// A cause that hit few trials hardly affects a result. The threats to validity count all causes.
 fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
-    let valid = group.valid_runs.len();
+    let valid = group.included_runs.len();
     let mut caveats = Vec::new();
-    for occurrence in summarise(group.valid_runs.iter().copied()) {
+    for occurrence in summarise(group.included_runs.iter().copied()) {
         if occurrence.runs * 2 > valid {
             let cause = occurrence.worst;
             let trials = some_of(occurrence.runs, valid, "trial");
@@ -123,7 +123,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
     let mut lagging = Vec::new();
     let groups = fault_free(groups.to_vec()).into_iter();
     for group in groups.filter(|group| !group.is_stress()) {
-        for run in &group.valid_runs {
+        for run in &group.included_runs {
             let Some(entries) = lag(run) else { continue };
             let seconds = entries as f64 / run.ok_per_s();
             // Even a replica that keeps up may lack the entries of all requests in flight.
@@ -153,7 +153,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
     };
     Some(format!(
         "In {} of {}, replication lag reached {} entries.{others}",
-        some_of(trials_of_worst, worst.group.valid_runs.len(), "trial"),
+        some_of(trials_of_worst, worst.group.included_runs.len(), "trial"),
         workload_and_load(context, worst.group),
         count(worst.entries)
     ))

@@ -16,7 +16,7 @@ use crate::stats::Estimate;
 
 /// Whether more than one in five trials is `excluded`. The remaining trials may then not be
 /// representative.
-fn has_many_excluded(excluded: usize, all: usize) -> bool {
+fn are_many(excluded: usize, all: usize) -> bool {
     excluded * 5 > all
 }
 
@@ -27,19 +27,19 @@ pub(crate) fn was_interrupted(run: &Run) -> bool {
 }
 
 /// Whether the results leave a run out, for another reason than an interruption.
-pub(crate) fn is_flawed(run: &Run) -> bool {
+pub(crate) fn is_excluded(run: &Run) -> bool {
     !run.is_included() && !was_interrupted(run)
 }
 
-/// Whether many of a group's trials are flawed.
-pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
-    let invalid = group.runs.iter().filter(|run| is_flawed(run));
-    has_many_excluded(invalid.count(), group.runs.len())
+/// Whether many of a group's trials are excluded.
+pub(crate) fn has_many_excluded(group: &Group<'_>) -> bool {
+    let invalid = group.runs.iter().filter(|run| is_excluded(run));
+    are_many(invalid.count(), group.runs.len())
 }
 
 /// Whether a group's results leave out many trials, or include an invalid one.
 pub(crate) fn needs_mark(group: &Group<'_>) -> bool {
-    has_many_invalid(group) || !group.minor_flaws().is_empty()
+    has_many_excluded(group) || !group.minor_flaws().is_empty()
 }
 
 /// Returns a group's system, with a mark if it [needs one](needs_mark).
@@ -87,7 +87,7 @@ pub(crate) fn invalid_reason_in_words(run: &Run) -> String {
 
 /// Returns a cell with the number of included trials, out of all trials.
 pub(crate) fn trials(group: &Group<'_>) -> Cell {
-    trials_of(group.valid_runs.len(), group)
+    trials_of(group.included_runs.len(), group)
 }
 
 /// The number of `counted` trials, out of all trials.
@@ -96,7 +96,7 @@ pub(crate) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     let cell = Cell::Of(counted as u64, all as u64);
     match all.saturating_sub(counted) {
         0 => Cell::text(all.to_string()),
-        excluded if has_many_excluded(excluded, all) => cell.marked(),
+        excluded if are_many(excluded, all) => cell.marked(),
         _ => cell,
     }
 }

@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::cells::{invalid_reason_in_words, is_flawed};
+use super::cells::{invalid_reason_in_words, is_excluded};
 use super::conditions::Conditions;
 use super::minor_flaws;
 use super::phrases::main_op;
@@ -396,7 +396,7 @@ pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
 
 fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<String> {
     let runs = groups.iter().flat_map(|group| &group.runs);
-    let invalid = runs.filter(|run| is_flawed(run));
+    let invalid = runs.filter(|run| is_excluded(run));
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
     if invalid.is_empty() {
         return None;

@@ -19,10 +19,10 @@ struct CountAndLength {
 impl CountAndLength {
     /// Returns `None` if no trial is valid.
     fn from_groups(groups: &[&Group<'_>]) -> Option<Self> {
-        let counts = groups.iter().map(|group| group.valid_runs.len() as f64);
-        let runs = groups.iter().flat_map(|group| &group.valid_runs);
+        let counts = groups.iter().map(|group| group.included_runs.len() as f64);
+        let runs = groups.iter().flat_map(|group| &group.included_runs);
         Some(CountAndLength {
-            is_single_trial: groups.iter().all(|group| group.valid_runs.len() <= 1),
+            is_single_trial: groups.iter().all(|group| group.included_runs.len() <= 1),
             trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
             seconds: span(runs.map(|run| seconds(run)), all_digits)?,
         })
@@ -50,7 +50,7 @@ struct Plan {
 fn plan(group: &Group<'_>) -> Option<Plan> {
     Some(Plan {
         trials: group.runs.len(),
-        seconds: seconds(group.valid_runs.first()?),
+        seconds: seconds(group.included_runs.first()?),
     })
 }
 

@@ -11,7 +11,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
-use crate::report::wording::cells::{invalid_reason_in_words, is_flawed};
+use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -149,7 +149,7 @@ fn operation(groups: &[&Group<'_>]) -> Op {
 
 /// Counts the invalid runs by their reason. The flags say which values leave them out.
 fn invalid_note(invalid: &[&Run]) -> Option<Text> {
-    let flawed = invalid.iter().filter(|run| is_flawed(run));
+    let flawed = invalid.iter().filter(|run| is_excluded(run));
     let reasons = flawed.map(|run| invalid_reason_in_words(run));
     let counts: Vec<String> = grouped_by(reasons, String::clone)
         .iter()

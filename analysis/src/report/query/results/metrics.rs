@@ -180,8 +180,9 @@ impl<'a> Entry<'a> {
         ) && any_lifted_during_outage(&group);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
         let finished = group.runs.iter().filter(|run| !was_interrupted(run));
-        let lacks_runs = group.valid_runs.len() < finished.count().max(1);
-        let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
+        let lacks_runs = group.included_runs.len() < finished.count().max(1);
+        let has_errors =
+            depends_on_load && group.included_runs.len() > self.group.included_runs.len();
         let has_schedule_lag =
             depends_on_load && group.minor_flaws().contains(&MinorFlaw::ScheduleLag);
         Some(Reading {

@@ -133,7 +133,7 @@ fn sampled_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Says how the runs were sampled.
 fn caption(groups: &[&Group<'_>]) -> String {
-    let runs = || groups.iter().flat_map(|group| &group.valid_runs);
+    let runs = || groups.iter().flat_map(|group| &group.included_runs);
     let has_polled = runs().any(|run| !run.positions.is_empty());
     let has_scraped = runs().any(|run| run.positions.is_empty() && run.cluster.is_some());
     let mut caption = CAPTION.to_owned();
@@ -162,7 +162,10 @@ struct PooledLag {
 impl PooledLag {
     fn new(group: &Group<'_>) -> PooledLag {
         let mut pooled = PooledLag::default();
-        let runs = group.valid_runs.iter().filter(|run| run.has_complete_lag());
+        let runs = group
+            .included_runs
+            .iter()
+            .filter(|run| run.has_complete_lag());
         for sample in runs.flat_map(|run| run.lag_samples()) {
             pooled.lag_entries.push(sample.lag_entries);
             pooled.stale_entries.extend(sample.stale_entries);
@@ -189,11 +192,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let pooled = PooledLag::new(group);
         let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
         let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
-        let is_scraped = group.valid_runs.iter().any(|run| run.cluster.is_some());
-        let has_terms = !group.valid_runs.is_empty()
-            && group.valid_runs.iter().all(|run| run.has_polled_terms());
+        let is_scraped = group.included_runs.iter().any(|run| run.cluster.is_some());
+        let has_terms = !group.included_runs.is_empty()
+            && group.included_runs.iter().all(|run| run.has_polled_terms());
         let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let changes = group.valid_runs.iter().map(|run| run.leader_changes());
+        let changes = group.included_runs.iter().map(|run| run.leader_changes());
         table.row(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
@@ -209,7 +212,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
         ]);
     }
-    let runs = || groups.iter().flat_map(|group| &group.valid_runs);
+    let runs = || groups.iter().flat_map(|group| &group.included_runs);
     let scraped = || runs().filter(|run| run.cluster.is_some());
     if scraped().any(|run| !run.has_complete_lag()) {
         table.notes.push(Text::plain(

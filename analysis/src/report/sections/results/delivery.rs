@@ -116,7 +116,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let sends = group.latencies(SEND, "");
         let rows = || {
             group
-                .valid_runs
+                .included_runs
                 .iter()
                 .copied()
                 .filter_map(|run| run.row(&op))

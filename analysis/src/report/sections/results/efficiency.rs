@@ -72,7 +72,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             memory,
         ]);
     }
-    let mut runs = context.groups.iter().flat_map(|group| &group.valid_runs);
+    let mut runs = context.groups.iter().flat_map(|group| &group.included_runs);
     let has_faults = runs.any(|run| run.has_faults() && run.cluster.is_some());
     if has_faults {
         table.notes.push(Text::plain(FAULTS_NOTE));
@@ -87,7 +87,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// then, so the files keep it even if it has only dashes.
 fn has_source(group: &Group<'_>, key: &str) -> bool {
     let count = |has_it: fn(&Run) -> bool| {
-        let runs = group.valid_runs.iter();
+        let runs = group.included_runs.iter();
         runs.filter(|run| has_it(run)).count()
     };
     let with_cpu = count(|run| run.config().cluster_cpu_cores > 0.0);
@@ -101,7 +101,7 @@ fn has_source(group: &Group<'_>, key: &str) -> bool {
             count(|run| run.has_counters() || (run.has_faults() && run.cluster.is_some())) > 0
         }
         "memory_mb" => count(Run::has_counters) > 0,
-        _ => !group.valid_runs.is_empty(),
+        _ => !group.included_runs.is_empty(),
     }
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
 /// Returns the mean of a column, if all valid trials have it.
 fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
     let values = group.per_trial(|run| run.config().measures.value(column));
-    if values.len() < group.valid_runs.len() {
+    if values.len() < group.included_runs.len() {
         return None;
     }
     mean(&values)
@@ -154,7 +154,7 @@ pub(crate) fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group
 /// with a loss of quorum`.
 pub(crate) fn faults(group: &Group<'_>) -> String {
     // An interrupted trial may lack the later faults.
-    let run = group.valid_runs.first().unwrap_or(&group.runs[0]);
+    let run = group.included_runs.first().unwrap_or(&group.runs[0]);
     let kinds = grouped_by(injected(run), |&row| (row.event.as_str(), &row.detail));
     if kinds.is_empty() {
         return "a fault".to_owned();
@@ -167,7 +167,10 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
 
 /// Several faults may cause several outages, and a trial counts with its longest.
 fn has_several_faults(group: &Group<'_>) -> bool {
-    group.valid_runs.iter().any(|run| injected(run).count() > 1)
+    group
+        .included_runs
+        .iter()
+        .any(|run| injected(run).count() > 1)
 }
 
 fn outage_name(group: &Group<'_>) -> &'static str {
@@ -215,10 +218,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
     let has_trials_without_outage = groups
         .iter()
-        .any(|group| trials_with_outage(group) < group.valid_runs.len());
+        .any(|group| trials_with_outage(group) < group.included_runs.len());
     let has_unknown = groups
         .iter()
-        .any(|group| trial_outages_ms(group).len() < group.valid_runs.len());
+        .any(|group| trial_outages_ms(group).len() < group.included_runs.len());
     let caption = [
         CAPTION,
         if has_bounds { BOUNDS_CAPTION } else { "" },
@@ -266,7 +269,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         ]);
     }
     // Outages of 0 ms have no confidence interval, but users' documents may name its column.
-    let most_trials = groups.iter().map(|group| group.valid_runs.len()).max();
+    let most_trials = groups.iter().map(|group| group.included_runs.len()).max();
     let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
     table.without_columns(|column, cells| match column.key.as_ref() {
         "failover_ms" if has_unknown => false,
@@ -430,7 +433,7 @@ fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
 /// Describes the effect of the faults on one configuration.
 fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let fault = faults(group);
-    let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
+    let mut events = group.included_runs.iter().flat_map(|run| &run.events);
     let has_grown = events.any(|row| row.event == EventKind::Add);
     let cluster = text_if(has_grown, "initially ") + &replicas(context, group);
     if !is_outage(group) {
@@ -570,7 +573,7 @@ pub(super) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
         return None;
     }
     let limit = group.config().attempt_limit_ms?;
-    let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
+    let mut events = group.included_runs.iter().flat_map(|run| &run.events);
     let may_hang =
         events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
     // An attempt may have begun a little before the fault.

@@ -112,7 +112,7 @@ fn faults_caption(rows: &[Vec<Cell>]) -> String {
 
 fn fault_trials<'a>(group: &Group<'a>) -> Vec<FaultTrial<'a>> {
     let mut trials = Vec::new();
-    for &run in &group.valid_runs {
+    for &run in &group.included_runs {
         for (index, (fault, catch_up)) in run.faults.iter().zip(run.catch_ups()).enumerate() {
             let earlier = run.faults[..index].iter();
             let twins = earlier.filter(|other| other.plan == fault.plan).count();
@@ -187,7 +187,7 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     let caption = format!("{PHASES_CAPTION} {WHOLE_SECONDS} {BY_COMPLETION}");
     let mut table = context.table(TableId::Phases, &caption, &groups, &PHASE_COLUMNS);
     for &group in &groups {
-        let phases = group.valid_runs.iter().flat_map(|run| &run.phases);
+        let phases = group.included_runs.iter().flat_map(|run| &run.phases);
         for trials in grouped_by(phases, |phase| phase.planned_start_ms) {
             table.row(phase_row(group, &trials));
         }
@@ -301,7 +301,7 @@ fn has_all_gaps(groups: &[&Group<'_>]) -> bool {
     };
     groups
         .iter()
-        .all(|group| !group.valid_runs.is_empty() && group.valid_runs.iter().all(has_gap))
+        .all(|group| !group.included_runs.is_empty() && group.included_runs.iter().all(has_gap))
 }
 
 /// Drops the gaps if they only repeat the outages.

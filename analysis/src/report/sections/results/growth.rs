@@ -198,7 +198,7 @@ fn runs_with_new_replicas<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a
     };
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     groups
-        .filter_map(|group| Some((group, group.valid_runs.iter().copied().find(grows)?)))
+        .filter_map(|group| Some((group, group.included_runs.iter().copied().find(grows)?)))
         .collect()
 }
 
@@ -251,7 +251,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let configurations = runs_with_new_replicas(context);
     for run in configurations
         .iter()
-        .flat_map(|(group, _)| &group.valid_runs)
+        .flat_map(|(group, _)| &group.included_runs)
     {
         if has_outage(run) {
             continue;
@@ -300,7 +300,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             count(entries),
             group.system()
         );
-        if group.valid_runs.len() > 1 {
+        if group.included_runs.len() > 1 {
             text += ", in the first included trial";
         }
         let mut times = Vec::new();

@@ -97,15 +97,15 @@ fn percentile_table(
                     .iter()
                     .map(|percentile| cells::pooled(latencies.as_deref(), *percentile)),
             );
-            let has_valid_runs = !group.valid_runs.is_empty();
+            let has_results = !group.included_runs.is_empty();
             lacks_histograms |= latencies
                 .as_ref()
-                .map_or(has_valid_runs, |latencies| latencies.left_out > 0);
+                .map_or(has_results, |latencies| latencies.left_out > 0);
             cells.push(match &latencies {
                 Some(latencies) => {
                     Cell::count(latencies.operations()).marked_if(latencies.left_out > 0)
                 }
-                None if has_valid_runs => Cell::text("none").marked(),
+                None if has_results => Cell::text("none").marked(),
                 None => Cell::Unknown,
             });
             table.row(cells);
@@ -217,7 +217,7 @@ fn has_late_generator(group: &Group<'_>) -> bool {
         let lags = run.rows.iter().map(|row| row.schedule_lag_p99_us);
         lags.max()?.filter(|us| *us > p99_us / 4)
     });
-    group.is_open() && late.len() * 2 > group.valid_runs.len()
+    group.is_open() && late.len() * 2 > group.included_runs.len()
 }
 
 /// Returns a note if the load generator was late in any of the groups.
@@ -283,7 +283,7 @@ pub(crate) fn deliveries(context: &Context<'_>) -> Option<String> {
 /// Returns a caveat if the main cluster's operations waited for the generator's connections.
 pub(crate) fn pool_wait_caveat(context: &Context<'_>) -> Option<String> {
     let mut causes = main_group(context)?
-        .valid_runs
+        .included_runs
         .iter()
         .flat_map(|run| run.causes());
     let has_waited =
@@ -365,7 +365,7 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     let mut parts = vec![load, phrases::replicas(context, group)];
     let implied = implied_settings(context, group);
     parts.extend(phrases::settings(context, group, &implied));
-    parts.extend(phrases::few_trials(group.valid_runs.len()));
+    parts.extend(phrases::few_trials(group.included_runs.len()));
     let pooled = group.latencies(op, "")?;
     let mut shown = context.data.percentiles_or(&[P99]).into_iter();
     if let Some(percentile) = shown.find(|percentile| pooled.has_few_samples(*percentile)) {

@@ -57,7 +57,7 @@ impl<'c, 'a> Row<'c, 'a> {
     fn new(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
         let row = group.config();
         let places = row.places()?;
-        let mut runs = group.valid_runs.iter();
+        let mut runs = group.included_runs.iter();
         if !runs.all(|run| has_kept_leader(run, &places)) {
             return None;
         }
@@ -287,8 +287,8 @@ pub(crate) fn has_sites(context: &Context<'_>) -> bool {
 
 /// Warns of the runs in which another replica than the requested one was the leader.
 pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
-    let valid_runs = context.groups.iter().flat_map(|group| &group.valid_runs);
-    let with_other_leader = valid_runs.filter(|run| {
+    let included_runs = context.groups.iter().flat_map(|group| &group.included_runs);
+    let with_other_leader = included_runs.filter(|run| {
         run.config()
             .places()
             .is_some_and(|places| !has_kept_leader(run, &places))

@@ -103,7 +103,7 @@ pub(crate) fn sizes_of<'c, 'a>(
     main: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
     let mut groups = context
-        .select(|group| differ_only_in_replicas(group, main) && !group.valid_runs.is_empty());
+        .select(|group| differ_only_in_replicas(group, main) && !group.included_runs.is_empty());
     groups.sort_by_key(|group| group.config().replicas);
     // Without `suite.toml`, two configurations can agree in every known setting.
     groups.dedup_by_key(|group| group.config().replicas);

@@ -36,8 +36,8 @@ pub(crate) fn has_cpu_contention(context: &Context<'_>, group: &Group<'_>) -> bo
     });
     Claim::CpuCost.is_allowed(context, group)
         && site::is_local(group.runs[0])
-        && has_saturated_cpus(&group.valid_runs)
-        && other_limits.len() * 2 <= group.valid_runs.len()
+        && has_saturated_cpus(&group.included_runs)
+        && other_limits.len() * 2 <= group.included_runs.len()
 }
 
 /// Returns a clause if the replicas of the largest cluster competed for CPUs.

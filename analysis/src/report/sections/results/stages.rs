@@ -29,10 +29,10 @@ const COLUMNS: [Column; 7] = [
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
     StageMeans {
         label: format!("{}, {}", group.config().workload, group.system()),
-        queue_ms: mean_ms(&group.valid_runs, "queue"),
-        log_write_ms: mean_ms(&group.valid_runs, "log_write"),
-        commit_ms: mean_ms(&group.valid_runs, "commit"),
-        apply_ms: mean_ms(&group.valid_runs, "apply"),
+        queue_ms: mean_ms(&group.included_runs, "queue"),
+        log_write_ms: mean_ms(&group.included_runs, "log_write"),
+        commit_ms: mean_ms(&group.included_runs, "commit"),
+        apply_ms: mean_ms(&group.included_runs, "apply"),
     }
 }
 
@@ -111,14 +111,14 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
 /// The groups whose replicas reported stages.
 pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let has_stages = |run: &&Run| leader(&run.stages).is_some();
-    context.select(|group| group.valid_runs.iter().any(has_stages))
+    context.select(|group| group.included_runs.iter().any(has_stages))
 }
 
 /// The stages by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = with_stages(context);
     let mut table = context.table(TableId::Stages, CAPTION, &groups, &COLUMNS);
-    let has_ranges = groups.iter().any(|group| group.valid_runs.len() > 1);
+    let has_ranges = groups.iter().any(|group| group.included_runs.len() > 1);
     for group in groups {
         let means = means(group);
         let p99 = group.per_trial(commit_p99_ms);

@@ -130,10 +130,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let later = context.select(|group| group.directory() > 0 && !group.is_stress());
     let mut subject = [main_groups, later].concat();
     subject.retain(|group| {
-        !group.is_open() && !group.valid_runs.is_empty() && context.is_subject(group)
+        !group.is_open() && !group.included_runs.is_empty() && context.is_subject(group)
     });
     let sets = subject.into_iter().map(|subject| {
-        let others = other_systems(context, subject).filter(|group| !group.valid_runs.is_empty());
+        let others =
+            other_systems(context, subject).filter(|group| !group.included_runs.is_empty());
         std::iter::once(subject).chain(others).collect::<Vec<_>>()
     });
     let sets: Vec<_> = sets.filter(|set| set.len() > 1).collect();

@@ -282,9 +282,9 @@ fn observed_fsync(groups: &[&Group<'_>]) -> Option<String> {
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
     let has_intervals = groups
         .iter()
-        .any(|group| group.valid_runs.len() >= MIN_TRIALS);
+        .any(|group| group.included_runs.len() >= MIN_TRIALS);
     // Outages and election times are also shown as min–max ranges.
-    let mut runs = groups.iter().flat_map(|group| &group.valid_runs);
+    let mut runs = groups.iter().flat_map(|group| &group.included_runs);
     let has_other_ranges = runs.any(|run| run.has_faults() || !run.elections.is_empty());
     let intervals = if !has_intervals {
         format!("confidence intervals need {MIN_TRIALS} trials")
@@ -302,7 +302,7 @@ fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
     let mut by_count = 0;
     let mut by_time = 0;
     let mut qualifier = "";
-    for run in groups.iter().flat_map(|group| &group.valid_runs) {
+    for run in groups.iter().flat_map(|group| &group.included_runs) {
         match Setting::Operations.of(run.config()).zip(run.row(ALL)) {
             Some((SettingValue::Number(count), all)) if all.scheduled() < count => by_time += 1,
             Some(_) => by_count += 1,

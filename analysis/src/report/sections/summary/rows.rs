@@ -282,7 +282,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
                 .map(|percentile| (*percentile, cells::response(group, op, *percentile)))
                 .collect(),
             delivery_p50: cells::response(group, &delivery(), P50),
-            trials: group.valid_runs.len(),
+            trials: group.included_runs.len(),
             audit: Audit::from_group(group),
             settings: columns
                 .iter()
@@ -306,8 +306,8 @@ fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
     } else {
         "included"
     };
-    let included = format!("{}/{} {word}", group.valid_runs.len(), group.runs.len());
-    let is_partial = cells::has_many_invalid(group) && group.runs.len() > 1;
+    let included = format!("{}/{} {word}", group.included_runs.len(), group.runs.len());
+    let is_partial = cells::has_many_excluded(group) && group.runs.len() > 1;
     let parts = [
         text_if(group.is_overloaded(), "overloaded"),
         text_if(
@@ -316,7 +316,7 @@ fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
         ),
         text_if(is_partial, included),
         join_non_empty(flaws.iter().map(ToString::to_string), ", "),
-        text_if(is_distorted && !group.valid_runs.is_empty(), DISTORTED),
+        text_if(is_distorted && !group.included_runs.is_empty(), DISTORTED),
     ];
     let text = join_non_empty(parts, ", ");
     Cell::text(&text).marked().only_if(!text.is_empty())

@@ -138,7 +138,7 @@ fn rounded_value(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
 }
 
 fn elections(group: &Group<'_>) -> u64 {
-    sum(group.valid_runs.iter().map(|run| run.leader_changes()))
+    sum(group.included_runs.iter().map(|run| run.leader_changes()))
 }
 
 /// The overloaded configurations, by clients, durability, batch size and mailbox size. The priority
@@ -309,7 +309,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 /// Names the recorded reasons of rejections, each with its share of the rejected requests.
 fn rejections(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let mut requests: BTreeMap<&str, f64> = BTreeMap::new();
-    for row in group.valid_runs.iter().flat_map(|run| &run.refusals) {
+    for row in group.included_runs.iter().flat_map(|run| &run.refusals) {
         let reason = match row.reason.as_str() {
             "mailbox" => "a full mailbox",
             "apply" => "apply lag",

@@ -145,7 +145,7 @@ fn leader_note(groups: &[&Group<'_>]) -> Option<Text> {
 fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     let with_outage = groups
         .iter()
-        .filter(|group| group.has(Metric::Outage) && !group.valid_runs.is_empty());
+        .filter(|group| group.has(Metric::Outage) && !group.included_runs.is_empty());
     let kinds = grouped_by(with_outage, |group| fault_note(group));
     let mut notes = Vec::new();
     for same_fault in &kinds {
