@@ -72,6 +72,22 @@ fn is_value(column: &Column, cell: &Cell, is_leading: bool) -> bool {
     }
 }
 
+/// Joins the sentences of a caption that explain a column with a value. Each comes with the key of
+/// its column.
+pub(crate) fn explanations(
+    sentences: &[(&str, &str)],
+    columns: &[Column],
+    rows: &[Vec<Cell>],
+) -> String {
+    let has_value = |key: &str| {
+        let at = columns.iter().position(|column| column.key == key);
+        let at = at.expect("a caption explains the columns of its table");
+        rows.iter().any(|row| !row[at].is_blank())
+    };
+    let shown = sentences.iter().filter(|(key, _)| has_value(key));
+    shown.map(|(_, sentence)| *sentence).collect()
+}
+
 impl Figure {
     /// Whether the plot has no data, and its caption reports no failure.
     pub(crate) fn is_blank(&self) -> bool {

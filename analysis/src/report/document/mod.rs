@@ -9,7 +9,7 @@ mod table;
 pub(crate) mod text;
 mod titles;
 
-pub(crate) use blanks::Role;
+pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use rounding::Rounded;

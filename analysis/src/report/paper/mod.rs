@@ -491,9 +491,10 @@ fn tables(section: &PaperSection) -> String {
         .iter()
         .map(Table::latex_on_wide_page)
         .collect();
-    let names = section.replaced_tables.iter();
-    let labels = names.map(|name| label_without_float("table", &format!("tab:{name}")));
-    sources.insert(sources.len().min(1), labels.collect());
+    let label = |name: &String| label_without_float("table", &format!("tab:{name}"));
+    let replaced = section.replaced_tables.iter().map(label);
+    sources.insert(sources.len().min(1), replaced.collect());
+    sources.extend(section.blank_tables.iter().map(label));
     sources.concat()
 }
 

@@ -45,6 +45,8 @@ pub(super) struct PaperSection {
     pub(super) tables: Vec<Table>,
     /// The names of omitted tables. Their labels refer to the first table.
     pub(super) replaced_tables: Vec<String>,
+    /// The names of tables without a value. Their labels refer to the last table.
+    pub(super) blank_tables: Vec<String>,
     /// The macro that tells `main.tex` that there is an answer. The five main questions are there
     /// in any case.
     pub(super) switch: Option<&'static str>,
@@ -61,7 +63,7 @@ impl PaperSection {
         self.tables.retain(|table| !table.is_empty());
         self.tables.iter_mut().for_each(typeset);
         let blank = self.tables.extract_if(.., |table| table.is_blank());
-        self.replaced_tables.extend(blank.map(|table| table.name));
+        self.blank_tables.extend(blank.map(|table| table.name));
     }
 
     /// Returns the command that measures the answer. Returns `None` if no command does so for

@@ -144,7 +144,7 @@ pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
         // Authors' texts refer to the figure, even if it has no point.
         if plots.is_empty() && !curves.is_empty() {
             let heading = heading_by_setting(Metric::Outage, varied.setting);
-            figures.push(empty_figure(&heading, "No outage is known."));
+            figures.push(empty_figure(&heading, Text::plain("No outage is known.")));
         }
         figures.extend(plots);
     }
@@ -220,19 +220,19 @@ pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> V
         Err(QueryError::Unknown { given, .. }) if layout.y.contains(&given) => Vec::new(),
         Err(error) => vec![empty_figure(
             heading,
-            &format!("The plot could not be drawn: {error}"),
+            Text::warning(format!("The plot could not be drawn: {error}")),
         )],
     }
 }
 
 /// Stands in for a plot, so that the rest of the report is still written.
-fn empty_figure(heading: &Heading, caption: &str) -> Figure {
+fn empty_figure(heading: &Heading, caption: Text) -> Figure {
     let empty = sweep::Sweep {
         heading: heading.clone(),
         ..sweep::Sweep::default()
     };
     Figure {
-        caption: Text::warning(caption),
+        caption,
         ..Figure::from_plot(sweep::draw(&empty), "")
     }
 }

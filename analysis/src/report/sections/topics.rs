@@ -411,7 +411,9 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
                         ..
                     }
                 );
-                if !is_on_swept_setting && answer.question != Question::Limit {
+                let is_table_blank =
+                    topic.table == TableId::Failover && failover::table(context).is_blank();
+                if !is_on_swept_setting && answer.question != Question::Limit && !is_table_blank {
                     answer.text = table_reference(topic.table);
                 }
             }

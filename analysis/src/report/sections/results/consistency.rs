@@ -9,7 +9,9 @@ use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, text_if};
-use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
+use crate::report::document::{
+    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
+};
 use crate::report::wording::audit::{
     Audit, finding, replicas_audited_in_part, systems_audited_in_part,
 };
@@ -106,10 +108,25 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     sentences
 }
 
-const CAPTION: &str = "\
-*Lag*: entries by which a replica's log is shorter than the leader's. *Stale*: committed entries that it has \
-not applied yet. *p50* and *max* are over the samples of all included trials and of all replicas but the current leader. \
-*Leader changes* are the elections won in the measured time, also by the same replica, summed over those trials.";
+/// Each is in the caption if its column has a value.
+const COLUMN_CAPTIONS: [(&str, &str); 4] = [
+    (
+        "lag_max_entries",
+        " *Lag*: entries by which a replica's log is shorter than the leader's.",
+    ),
+    (
+        "stale_max_entries",
+        " *Stale*: committed entries that it has not applied yet.",
+    ),
+    (
+        "lag_max_entries",
+        " *p50* and *max* are over the samples of all included trials and of all replicas but the current leader.",
+    ),
+    (
+        "leader_changes",
+        " *Leader changes* are the elections won in the measured time, also by the same replica, summed over the trials.",
+    ),
+];
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
@@ -131,12 +148,12 @@ fn sampled_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     context.select(|group| !group.is_null_system() && !group.is_stress() && is_sampled(group))
 }
 
-/// Says how the runs were sampled.
-fn caption(groups: &[&Group<'_>]) -> String {
+/// Explains the columns, and says how the runs were sampled.
+fn caption(groups: &[&Group<'_>], rows: &[Vec<Cell>]) -> String {
     let runs = || groups.iter().flat_map(|group| &group.included_runs);
     let has_polled = runs().any(|run| !run.positions.is_empty());
     let has_scraped = runs().any(|run| run.positions.is_empty() && run.cluster.is_some());
-    let mut caption = CAPTION.to_owned();
+    let mut caption = explanations(&COLUMN_CAPTIONS, &COLUMNS, rows);
     if has_polled {
         caption += &format!(
             " Runs with faults are sampled every {} ms. A stopped replica counts with its last position, \
@@ -148,7 +165,7 @@ fn caption(groups: &[&Group<'_>]) -> String {
         caption += if has_polled { " Other runs" } else { " Runs" };
         caption += " are sampled under load, once a second, which gives no milliseconds.";
     }
-    caption
+    caption.trim_start().to_owned()
 }
 
 /// The samples of all included trials of a configuration.
@@ -187,7 +204,7 @@ fn median_and_max(mut samples: Vec<u64>) -> [Cell; 2] {
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = sampled_groups(context);
-    let mut table = context.table(TableId::Consistency, &caption(&groups), &groups, &COLUMNS);
+    let mut rows = Vec::new();
     for group in &groups {
         let pooled = PooledLag::new(group);
         let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
@@ -197,7 +214,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             && group.included_runs.iter().all(|run| run.has_polled_terms());
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let changes = group.included_runs.iter().map(|run| run.leader_changes());
-        table.row(vec![
+        rows.push(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
             match Audit::from_group(group) {
@@ -212,6 +229,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
         ]);
     }
+    let mut table = context.table(
+        TableId::Consistency,
+        &caption(&groups, &rows),
+        &groups,
+        &COLUMNS,
+    );
+    table.rows = rows;
     let runs = || groups.iter().flat_map(|group| &group.included_runs);
     let scraped = || runs().filter(|run| run.cluster.is_some());
     if scraped().any(|run| !run.has_complete_lag()) {

@@ -11,7 +11,7 @@ use crate::input::counter::Counter;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown, explanations};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::Context;
 use crate::stats::MIN_TRIALS;
@@ -22,10 +22,27 @@ const MAX_UNKNOWN_SENDS: f64 = 0.01;
 /// If more than this fraction of the writes are not sends, their entries distort a message's cost.
 const MAX_OTHER_WRITES: f64 = 0.05;
 
-const CAPTION: &str = "\
-*Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
-operation. *Log per message*: growth of one replica's log, if at least 95 % of its writes are messages. *Memory*: the peak of the sum over \
-the replicas, without trials on a reused cluster. Cores, memory, log growth and messages per fdatasync are means over trials.";
+/// Each is in the caption if its column has a value.
+const COLUMN_CAPTIONS: [(&str, &str); 4] = [
+    (
+        "ops_per_cpu_s",
+        "*Per CPU-second*: successful operations divided by the total CPU time of all replicas. ",
+    ),
+    (
+        "leader_cpu_us",
+        "*Leader CPU*: the leader's CPU time per operation. ",
+    ),
+    (
+        "log_bytes_per_message",
+        "*Log per message*: growth of one replica's log, if at least 95 % of its writes are messages. ",
+    ),
+    (
+        "memory_mb",
+        "*Memory*: the peak of the sum over the replicas, without trials on a reused cluster. ",
+    ),
+];
+
+const MEANS: &str = "Cores, memory, log growth and messages per fdatasync are means over trials.";
 
 const FAULTS_NOTE: &str = "\
 Log growth and fdatasyncs are those of the replicas that no fault hit, and are unknown after a loss of quorum. \
@@ -46,13 +63,13 @@ const COLUMNS: [Column; 10] = [
 
 /// The costs by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let mut table = context.table(TableId::Efficiency, CAPTION, &context.all(), &COLUMNS);
+    let mut rows = Vec::new();
     for group in &context.groups {
         let cluster_cpu = |run: &Run| run.cpu_time(Replicas::All);
         let [per_cpu_s, interval] = estimate(group.operations_per_cpu_s(cluster_cpu));
         let [memory, _] = cells::measurement(&group.measure(ALL, Metric::Memory(Replicas::All)));
         let mean = |values: Vec<f64>| Cell::number(mean(&values));
-        table.row(vec![
+        rows.push(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
             per_cpu_s,
@@ -72,6 +89,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             memory,
         ]);
     }
+    let caption = explanations(&COLUMN_CAPTIONS, &COLUMNS, &rows) + MEANS;
+    let mut table = context.table(TableId::Efficiency, &caption, &context.all(), &COLUMNS);
+    table.rows = rows;
     let mut runs = context.groups.iter().flat_map(|group| &group.included_runs);
     let has_faults = runs.any(|run| run.has_faults() && run.cluster.is_some());
     if has_faults {

@@ -14,21 +14,28 @@ use crate::input::positions::CatchUp;
 use crate::input::run::{P50, P99, Run};
 use crate::lists::{counted, grouped_by, text_if};
 use crate::number::{Number, mean};
-use crate::report::document::{Cell, Column, ColumnKind, Role, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, ColumnKind, Role, Table, TableId, Text, explanations};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 use crate::stats::{self, Responses};
 
-const FAULTS_CAPTION: &str = "\
-Means over the trials. *Outage*: the longest gap after the fault in which clients waited and no write succeeded. \
-It is 0 if no leader was lost and the gap did not clearly exceed those before the first fault. Simultaneous faults share their gap. \
-A gap counts from its fault, whereas a run's write outage may include the wait just before it.";
+const FAULTS_CAPTION: &str = "Means over the trials.";
 
 const BOUNDS_CAPTION: &str = " A time with > is a lower bound.";
 
 /// Each follows the caption if its column has a value.
-const COLUMN_CAPTIONS: [(&str, &str); 2] = [
+const COLUMN_CAPTIONS: [(&str, &str); 4] = [
+    (
+        "outage_ms",
+        " *Outage*: the longest gap after the fault in which clients waited and no write succeeded. \
+         It is 0 if no leader was lost and the gap did not clearly exceed those before the first fault.",
+    ),
+    (
+        "gap_ms",
+        " Simultaneous faults share their gap. \
+         A gap counts from its fault, whereas a run's write outage may include the wait just before it.",
+    ),
     (
         "new_leader_ms",
         " *New leader*: until a status poll detects one.",
@@ -96,18 +103,15 @@ pub(crate) fn faults_table(context: &Context<'_>) -> Table {
 }
 
 fn faults_caption(rows: &[Vec<Cell>]) -> String {
-    let mut caption = FAULTS_CAPTION.to_owned();
-    let mut has_bounds = false;
-    for (at, column) in FAULT_COLUMNS.iter().enumerate() {
-        let cells: Vec<&Cell> = rows.iter().map(|row| &row[at]).collect();
-        let explanation = COLUMN_CAPTIONS.iter().find(|(key, _)| column.key == *key);
-        if let Some((_, explanation)) = explanation {
-            caption += &text_if(!are_unknown(&cells), *explanation);
-        }
-        has_bounds |= column.kind == ColumnKind::Number
-            && cells.iter().any(|cell| matches!(cell, Cell::Text(_)));
-    }
-    caption + &text_if(has_bounds, BOUNDS_CAPTION)
+    let is_bound = |(column, cell): (&Column, &Cell)| {
+        column.kind == ColumnKind::Number && matches!(cell, Cell::Text(_))
+    };
+    let has_bounds = rows
+        .iter()
+        .any(|row| FAULT_COLUMNS.iter().zip(row).any(is_bound));
+    FAULTS_CAPTION.to_owned()
+        + &explanations(&COLUMN_CAPTIONS, &FAULT_COLUMNS, rows)
+        + &text_if(has_bounds, BOUNDS_CAPTION)
 }
 
 fn fault_trials<'a>(group: &Group<'a>) -> Vec<FaultTrial<'a>> {
@@ -196,7 +200,7 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     let has_percentiles = table
         .position("p50_ms")
         .is_some_and(|at| table.rows.iter().any(|row| !row[at].is_blank()));
-    if !has_percentiles && groups.iter().all(|group| group.is_open()) {
+    if !has_percentiles && groups.iter().any(|group| group.is_open()) {
         for column in &mut table.columns {
             column.role = Role::Condition;
         }

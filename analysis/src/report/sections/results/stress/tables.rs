@@ -71,7 +71,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         Column::number("unknown_read", "read later", "").page_only(),
         Column::number("unknown_unread", "in no read", "").page_only(),
         Column::number("outage_s", "outage", "s"),
-        Column::number("heal_s", "recovery", "s"),
+        Column::number("heal_s", "recovery", "s").with_role(Role::Outcome),
     ];
     let mut table = empty_table(context, "stress-runs", RUNS_CAPTION, &columns);
     for stress in &context.data.stress {

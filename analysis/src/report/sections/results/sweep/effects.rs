@@ -301,7 +301,9 @@ pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
         TableId::Results
     } else if !setting_effects(context, setting).is_empty() {
         TableId::Effects
-    } else if curves.iter().any(|curve| curve[0].has(Metric::Outage)) {
+    } else if curves.iter().any(|curve| curve[0].has(Metric::Outage))
+        && !failover::table(context).is_blank()
+    {
         TableId::Failover
     } else {
         TableId::Summary
