@@ -17,6 +17,7 @@ use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
 use crate::lists::{distinct, text_if};
 use crate::report::sections::precision::shortfalls;
+use crate::report::wording::load::poll_notes;
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +76,8 @@ pub struct Comparison {
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
     pub(super) other_differences: Vec<String>,
+    /// Sentences on the polls that a share of reads or a search's rate excludes.
+    pub(super) poll_notes: Vec<String>,
     /// Problems with the files that were read, each with the letter of its side.
     pub(super) problems: Vec<(&'static str, Problem)>,
     /// The values of all sides, if there are more than two.
@@ -132,6 +135,7 @@ impl Comparison {
             warnings: Vec::new(),
             gaps: Vec::new(),
             other_differences: Vec::new(),
+            poll_notes: Vec::new(),
             problems: Vec::new(),
             trend: None,
             regressions: None,
@@ -232,6 +236,11 @@ impl Comparison {
                         ));
                     }
                     self.warnings.extend(late_runs_warning(&data, &side_suffix));
+                    for note in poll_notes(&data) {
+                        if !self.poll_notes.contains(&note) {
+                            self.poll_notes.push(note);
+                        }
+                    }
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
                         if shortfall.is_unfinished {

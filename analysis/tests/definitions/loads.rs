@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report;
 use telegraft_analysis::report::query::TableLayout;
+use telegraft_analysis::stats::NOISE;
+use telegraft_analysis::{compare, report};
 
 use super::{REPLAY, column, json, results, set_replay};
 use crate::fixtures::search;
@@ -86,6 +87,20 @@ fn tables_round_the_rates_of_replays_only_for_readers() {
 }
 
 #[test]
+fn a_count_that_equals_the_rate_of_a_replay_gets_no_decimals() {
+    let root = tempfile::tempdir().unwrap();
+    let paths = ["first", "second"].map(|name| {
+        results(root.path(), name, REPLAY, |row| {
+            set_replay(row);
+            row.target_rate_per_s = Some(3.0);
+        })
+    });
+    let report = markdown(&paths);
+    // Each directory has three runs.
+    assert!(!report.contains("Z | 3.00 |"), "{report}");
+}
+
+#[test]
 fn spread_times_and_a_set_up_are_variants_of_earlier_results() {
     let root = tempfile::tempdir().unwrap();
     let old = replay(root.path(), "old", "");
@@ -116,6 +131,15 @@ fn a_share_of_reads_comes_with_the_polls_that_it_excludes() {
         table.contains("The share of reads excludes the 100 polls/s"),
         "{table}"
     );
+    let later = results(root.path(), "later", POLLING, |row| {
+        row.config_hash = "polls".to_owned();
+    });
+    for trial in 1..=3 {
+        set_run_column(&later, &format!("variant-0-t{trial}"), "reads", "0.1");
+    }
+    let comparison = compare::sides(std::slice::from_ref(&path), &[later], NOISE).unwrap();
+    let page = comparison.markdown();
+    assert_eq!(page.matches("excludes the 100 polls").count(), 1, "{page}");
     let notes = json(&[path])["summary"]["notes"].to_string();
     assert!(notes.contains("10 % reads, 100 polls/s on top"), "{notes}");
 }

@@ -143,6 +143,7 @@ impl Comparison {
         if any_row(|row| row.op == SEEN) {
             lines.push(DELIVERY_NOTE.to_owned());
         }
+        lines.extend_from_slice(&self.poll_notes);
         for stalls in &self.stalls {
             lines.push(self.describe_stalls(stalls) + ".");
         }

@@ -7,6 +7,8 @@ use telegraft_formats::workload::{Arrival, printable};
 use super::context::Context;
 use crate::groups::group::Group;
 use crate::groups::settings::Aspect;
+use crate::input::data::Data;
+use crate::input::run::Run;
 use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::report::document::Rounded;
@@ -28,10 +30,12 @@ pub(crate) fn replay_rate(row: &RunLine) -> Option<String> {
     (row.arrival == ArrivalModel::Trace).then(|| rate.to_string())
 }
 
-/// Returns the mean rates of the replays, which the names of rows have with all digits.
+/// Returns the mean rates of the replays, which the names of rows have with all digits. A rate that
+/// rounding does not shorten is left out, because a text such as `2` may also be a count.
 pub(crate) fn rounded_rates(context: &Context<'_>) -> Rounded {
     let rows = context.groups.iter().map(Group::config);
     rows.filter_map(|row| Some((Setting::Rate.amount(row), replay_rate(row)?)))
+        .filter(|(exact, rounded)| rounded.len() < exact.len())
         .collect()
 }
 
@@ -69,9 +73,9 @@ pub(crate) fn replay(context: &Context<'_>, group: &Group<'_>) -> Option<String>
     Some(text + &text_if(!details.is_empty(), format!(" ({details})")))
 }
 
-/// For example `200 polls/s`; `None` if the group's workload does not poll.
-fn polls(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let workload = context.workload(group)?;
+/// For example `200 polls/s`; `None` if the run's workload does not poll.
+fn polls(data: &Data, run: &Run) -> Option<String> {
+    let workload = data.workload_of(run)?;
     let rate = workload.polling?.rate(&workload.population);
     Some(format!("{} polls/s", sig3(rate)))
 }
@@ -81,32 +85,48 @@ pub(crate) fn polls_beside_reads(context: &Context<'_>, group: &Group<'_>) -> Op
     if !Setting::Reads.differs_from_default(group.config()) {
         return None;
     }
-    Some(format!("{} on top of the mix", polls(context, group)?))
+    let polls = polls(context.data, group.runs[0])?;
+    Some(format!("{polls} on top of the mix"))
 }
 
 /// Says which polls the groups' shares of reads exclude.
 pub(crate) fn reads_note(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let mut groups = groups.to_vec();
-    groups.retain(|group| Setting::Reads.differs_from_default(group.config()));
-    let polls = polls_by_workload(context, &groups)?;
-    Some(format!("The share of reads excludes the {polls}."))
+    reads_note_for_runs(context.data, groups.iter().map(|group| group.runs[0]))
 }
 
 /// Says which polls the rates of the groups' searches exclude.
 pub(crate) fn search_note(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let mut groups = groups.to_vec();
-    groups.retain(|group| context.source(group).is_search());
-    let polls = polls_by_workload(context, &groups)?;
+    search_note_for_runs(context.data, groups.iter().map(|group| group.runs[0]))
+}
+
+/// Returns both notes on polls, for all runs.
+pub(crate) fn poll_notes(data: &Data) -> Vec<String> {
+    let notes = [
+        reads_note_for_runs(data, data.runs.iter()),
+        search_note_for_runs(data, data.runs.iter()),
+    ];
+    notes.into_iter().flatten().collect()
+}
+
+fn reads_note_for_runs<'r>(data: &Data, runs: impl Iterator<Item = &'r Run>) -> Option<String> {
+    let with_share = runs.filter(|run| Setting::Reads.differs_from_default(run.config()));
+    let polls = polls_by_workload(data, with_share)?;
+    Some(format!("The share of reads excludes the {polls}."))
+}
+
+fn search_note_for_runs<'r>(data: &Data, runs: impl Iterator<Item = &'r Run>) -> Option<String> {
+    let probes = runs.filter(|run| data.sources[run.source].is_search());
+    let polls = polls_by_workload(data, probes)?;
     Some(format!(
         "The rates of a search exclude the {polls}; throughput includes them."
     ))
 }
 
 /// For example `200 polls/s of chat`; `None` if no workload polls.
-fn polls_by_workload(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let phrases = distinct(groups.iter().filter_map(|group| {
-        let workload = &group.config().workload;
-        Some(format!("{} of {workload}", polls(context, group)?))
+fn polls_by_workload<'r>(data: &Data, runs: impl Iterator<Item = &'r Run>) -> Option<String> {
+    let phrases = distinct(runs.filter_map(|run| {
+        let workload = &run.config().workload;
+        Some(format!("{} of {workload}", polls(data, run)?))
     }));
     (!phrases.is_empty()).then(|| listed(phrases, "and"))
 }
