@@ -32,7 +32,7 @@ fn the_answer_follows_the_last_step_of_the_curve() {
         (
             128,
             [13_950; 3],
-            "has not saturated at 64 clients, and the runs show no plateau. Going from 64 to 128 clients \
+            "has not saturated at 64 clients. Going from 64 to 128 clients \
              (write-heavy) raises throughput by 50\\,\\%. Median latency goes from 1.00 ms to 2.00 ms.",
         ),
         (128, [9_300; 3], "has saturated by 64 clients."),
@@ -47,6 +47,8 @@ fn the_answer_follows_the_last_step_of_the_curve() {
     }
     let text = answer(&[(3, 64, [930; 3])]);
     assert!(text.contains("too few client counts"), "{text}");
+    let text = answer(&[64, 65, 66].map(|clients| (3, clients, [930; 3])));
+    assert!(text.contains("show whether throughput saturates"), "{text}");
 }
 
 #[test]

@@ -227,7 +227,7 @@ async fn a_crash_during_the_recovery_is_not_called_a_hang() {
         .exits_with(1)
         .says(&["panic: planted"]);
     assert!(
-        !ended.stdout.contains("did not recover"),
+        !ended.unwrapped_stdout().contains("did not recover"),
         "{}",
         ended.stdout
     );

@@ -15,6 +15,8 @@ use crate::report::wording::phrases::{self, main_op};
 const NOT_TESTED: &str =
     "These results have too few client counts to show whether throughput saturates.";
 
+const NOT_SHOWN: &str = "These results do not show whether throughput saturates.";
+
 /// A step must multiply the clients by this much. A smaller one would make any curve look flat.
 const MIN_CLIENT_FACTOR: usize = 2;
 
@@ -71,7 +73,7 @@ impl<'c, 'a> Step<'c, 'a> {
         let cluster = phrases::replicas(context, self.to);
         let answer = match self.trend() {
             Trend::Grows => format!(
-                "With {cluster}, throughput has not saturated at {}, and the runs show no plateau.",
+                "With {cluster}, throughput has not saturated at {}.",
                 clients(self.from)
             ),
             Trend::Flat => format!(
@@ -112,6 +114,9 @@ pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
         .iter()
         .filter_map(|curve| Step::last_of(context, curve))
         .collect();
+    if steps.is_empty() {
+        return vec![NOT_SHOWN.to_owned()];
+    }
     steps.sort_by_key(|step| step.replicas() != MAIN_CLUSTER_SIZE);
     let mut sentences = Vec::new();
     for alike in grouped_by(steps, |step| (step.trend(), step.from.config().clients)) {

@@ -307,6 +307,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let outcome = self.outcome(target);
         if !is_throughput && self.outcome(THROUGHPUT) == Some(stats::Verdict::Slower) {
             let effect = match outcome {
+                None => return (CONTRADICTED, format!("{name} lowers throughput")),
                 Some(stats::Verdict::Faster) => format!("{better} {metric}, but also"),
                 Some(stats::Verdict::Slower) => format!("{worse} {metric} and"),
                 _ if is_unchanged => format!("{unchanged}, and"),
