@@ -3,13 +3,14 @@
 use std::fs;
 
 use serde_json::Value;
+use telegraft_analysis::report::query::PlotLayout;
 use telegraft_formats::results::{AuditResult, RunRow};
 use telegraft_test_support::{ensure_column, set_cells};
 use tempfile::TempDir;
 
 use super::{assert_order, draft, printed};
 use crate::fixtures::{Variant, steady_sweep};
-use crate::query::{query, table};
+use crate::query::{query, svg, table};
 
 /// Writes the trials of one open loop. Each has about 1,000 operations, which all take 1 ms unless
 /// `change` says otherwise.
@@ -64,6 +65,13 @@ fn late_trials_get_a_mark_and_one_warning_and_stay_invalid() {
     assert_order(warnings[0], &["2 of 3 runs", "12.3 ms"]);
     assert_order(&printed(&draft), &["write-heavy", "⚠ schedule lag"]);
     assert!(table_row(&dir).to_string().contains("schedule lag"));
+
+    let layout = PlotLayout {
+        x: "rate".to_owned(),
+        y: vec!["p50".to_owned()],
+        ..PlotLayout::default()
+    };
+    assert!(svg(&query(dir.path()), &layout).contains("includes an invalid run"));
 
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
     assert_eq!(json["configurations"][0]["valid_runs"], 1);

@@ -4,6 +4,8 @@
 //! mark, and one in a column of [`Role::Outcome`]. `tables/`, `plots/`, JSON, write-ups and
 //! `telegraft table` keep their blanks, because users ask for them by name.
 
+use telegraft_formats::results::NOTHING;
+
 use super::{Block, Cell, Column, ColumnKind, Document, Figure, Section, Table, UNKNOWN};
 
 /// What a column tells about its rows.
@@ -21,7 +23,7 @@ impl Cell {
     /// Whether the cell is a dash without a warning mark.
     pub(crate) fn is_blank(&self) -> bool {
         match self {
-            Cell::Text(text) => text == UNKNOWN,
+            Cell::Text(text) => text == UNKNOWN || text == NOTHING,
             cell => *cell == Cell::Unknown,
         }
     }

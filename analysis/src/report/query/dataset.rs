@@ -257,6 +257,8 @@ pub(crate) struct Annotations {
     /// The operation of all rows, if the user chose none.
     pub(crate) operation: Option<Op>,
     pub(crate) has_violation: bool,
+    /// Whether the values include an invalid run.
+    pub(crate) has_minor_flaw: bool,
     /// The conditions that a plot without caption and notes must name in its subtitle.
     pub(crate) essentials: Vec<String>,
 }

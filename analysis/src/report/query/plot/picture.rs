@@ -58,6 +58,9 @@ impl<'a> JsonPoint<'a> {
     }
 }
 
+/// Stands in a plot whose values include an invalid run.
+pub(super) const INVALID_RUN_WARNING: &str = "Warning: includes an invalid run.";
+
 impl<'a> Picture<'a> {
     pub(super) fn new(
         layout: &'a PlotLayout,
@@ -73,6 +76,8 @@ impl<'a> Picture<'a> {
             subtitle: layout.subtitle.clone().unwrap_or(scope),
             warning: if annotations.has_violation {
                 Some("Warning: these results have a consistency violation.".to_owned())
+            } else if annotations.has_minor_flaw {
+                Some(INVALID_RUN_WARNING.to_owned())
             } else {
                 None
             },

@@ -4,7 +4,7 @@ use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::FaultTarget;
 
 use super::lines::Lines;
-use super::picture::{JsonPoint, Picture, with_unit};
+use super::picture::{INVALID_RUN_WARNING, JsonPoint, Picture, with_unit};
 use super::{PlotLayout, seconds};
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
@@ -87,7 +87,7 @@ pub(crate) fn draw(
         picture
             .custom
             .warning
-            .get_or_insert("Warning: includes an invalid run.".to_owned());
+            .get_or_insert(INVALID_RUN_WARNING.to_owned());
     }
     picture.write(&json_points(&input, &axes), |custom| {
         timeline::draw_custom(&input, &axes, custom)

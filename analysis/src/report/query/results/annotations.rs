@@ -102,6 +102,7 @@ impl Results<'_> {
                 Some(operation(&groups))
             },
             has_violation: unverified_review.is_some_and(|review| review.consistent == Some(false)),
+            has_minor_flaw: included.iter().any(|run| run.minor_flaw().is_some()),
         }
     }
 

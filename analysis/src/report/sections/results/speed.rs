@@ -17,8 +17,9 @@ use crate::report::wording::phrases::{
 /// The maximum number of workloads in one sentence.
 const MAX_WORKLOADS: usize = 2;
 
-const CAPTION: &str = "\
-Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to Telegraft's server \
+const CAPTION: &str = "Successful operations per second, pooled over trials.";
+
+const CEILING_CAPTION: &str = " *Of ceiling*: throughput relative to Telegraft's server \
 without consensus, under the same load. Open loops have a given rate, and so no ceiling.";
 
 const COLUMNS: [Column; 11] = [
@@ -37,7 +38,10 @@ const COLUMNS: [Column; 11] = [
 
 /// Throughput by workload, operation and system.
 pub(crate) fn throughput(context: &Context<'_>) -> Table {
-    let mut table = context.table(TableId::Throughput, CAPTION, &context.all(), &COLUMNS);
+    let has_ceiling = |group| ceiling(group, &context.groups).is_some();
+    let caption =
+        CAPTION.to_owned() + &text_if(context.groups.iter().any(has_ceiling), CEILING_CAPTION);
+    let mut table = context.table(TableId::Throughput, &caption, &context.all(), &COLUMNS);
     for group in &context.groups {
         for op in group.operations() {
             let [rate, interval] = estimate(group.throughput(op));
