@@ -252,3 +252,19 @@ fn an_unclear_outcome_keeps_the_split_table_without_throughput() {
     let decided = write_log(dir.path(), log, "time=start,successes=status");
     assert_eq!(throughputs(&decided), "4.00 4.00");
 }
+
+#[test]
+fn the_caption_does_not_deny_that_an_unknown_column_has_the_outcome() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = "start,latency_ms,exception\n".to_owned();
+    for (nth, start) in steady(0, 3).enumerate() {
+        let exception = if nth % 7 == 0 { "IOException" } else { "" };
+        log += &format!("{start},{},{exception}\n", 10 + nth % 37);
+    }
+    let query = write_log(dir.path(), &log, TIME);
+    let report = ForeignReport::of_tables(&query.paths, query.choices.as_ref().unwrap());
+    let text = report.unwrap().terminal();
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let caption = "count all requests, because no column is read as the outcome.";
+    assert!(text.contains(caption), "{text}");
+}

@@ -105,7 +105,7 @@ fn caption(requests: &Requests, aggregates: &[Aggregate]) -> Text {
         "Latencies"
     };
     let counted = if !has_error_rate(aggregates) {
-        format!("{metrics} count all requests, because no column has the outcome.")
+        format!("{metrics} count all requests, because no column is read as the outcome.")
     } else if requests.jmeter_defaults.is_some() {
         format!("{metrics} count only successes, whereas JMeter counts failures too.")
     } else {
