@@ -68,6 +68,17 @@ fn check_stated_operands(row: &Value, ratio: &str) -> bool {
     stated.len() == 3
 }
 
+/// Whether a run is valid, or a benchmark run that was at most 100 ms late.
+fn is_included(run: &Value) -> bool {
+    let row = &run["operations"][0];
+    let is_a_little_late = run["verdict"] == "invalid:schedule-missed"
+        && row["schedule_lag_p99_us"]
+            .as_u64()
+            .is_some_and(|us| us <= 100_000)
+        && !text(&row["suite"]).starts_with("find-max");
+    run["valid"] == true || is_a_little_late
+}
+
 impl JsonReport {
     fn rows(&self, table: &str) -> &[Value] {
         list(&self.0["tables"][table]["rows"])
@@ -82,9 +93,9 @@ impl JsonReport {
         self.rows(table).iter().find(is_same)?[column].as_f64()
     }
 
-    /// Returns the valid runs of a system. The throughput table has the same order as
+    /// Returns the included runs of a system. The throughput table has the same order as
     /// `configurations`.
-    fn valid_runs(&self, workload: &Value, system: &Value) -> Vec<&Value> {
+    fn included_runs(&self, workload: &Value, system: &Value) -> Vec<&Value> {
         let mut systems = self
             .rows("throughput")
             .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
@@ -92,17 +103,14 @@ impl JsonReport {
             rows[0]["workload"] == *workload && text(&rows[0]["system"]) == text(system)
         });
         let names = list(&self.0["configurations"][at.unwrap()]["runs"]);
-        let is_valid_trial = |run: &&Value| names.contains(&run["name"]) && run["valid"] == true;
-        list(&self.0["runs"])
-            .iter()
-            .filter(is_valid_trial)
-            .collect()
+        let is_trial = |run: &&Value| names.contains(&run["name"]) && is_included(run);
+        list(&self.0["runs"]).iter().filter(is_trial).collect()
     }
 
-    /// Returns the valid results of `system` by trial, for the workload and operation of `row`.
+    /// Returns the included results of `system` by trial, for the workload and operation of `row`.
     fn results_by_trial(&self, row: &Value, system: &Value) -> BTreeMap<u64, Value> {
         let mut results = BTreeMap::new();
-        for run in self.valid_runs(&row["workload"], system) {
+        for run in self.included_runs(&row["workload"], system) {
             let operations = list(&run["operations"]);
             if let Some(result) = operations.iter().find(|result| result["op"] == row["op"]) {
                 results.insert(result["trial"].as_u64().unwrap(), result.clone());
@@ -160,7 +168,7 @@ impl JsonReport {
 
     fn throughput_is_pooled_over_trials(&self) {
         for row in self.rows("throughput") {
-            let runs = self.valid_runs(&row["workload"], &row["system"]);
+            let runs = self.included_runs(&row["workload"], &row["system"]);
             let values = |key: &str| -> Vec<f64> {
                 let rows = runs.iter().flat_map(|run| list(&run["operations"]));
                 let results = rows.filter(|result| result["op"] == row["op"]);
@@ -310,26 +318,26 @@ impl JsonReport {
     fn counts_add_up(&self) {
         let runs = list(&self.0["runs"]);
         let summary = &self.0["summary"];
-        let invalid = runs.iter().filter(|run| run["valid"] == false).count() as f64;
+        let excluded = runs.iter().filter(|run| !is_included(run)).count() as f64;
         for message in list(&summary["warnings"])
             .iter()
             .chain(list(&summary["notes"]))
         {
             let found = numbers(text(message));
             if text(message).contains(" invalid (see") {
-                assert_eq!(found[..2], [invalid, runs.len() as f64], "{message}");
+                assert_eq!(found[..2], [excluded, runs.len() as f64], "{message}");
             }
             if text(message).contains(" runs (invalid)") {
-                assert_eq!(found[..2], [invalid, runs.len() as f64], "{message}");
+                assert_eq!(found[..2], [excluded, runs.len() as f64], "{message}");
             }
         }
         let rows_by_configuration = self
             .rows("throughput")
             .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
-        let valid_trials: f64 = rows_by_configuration
+        let included: f64 = rows_by_configuration
             .map(|rows| numbers(text(&rows[0]["trials"]))[0])
             .sum();
-        assert_eq!(valid_trials + invalid, runs.len() as f64);
+        assert_eq!(included + excluded, runs.len() as f64);
     }
 }
 

@@ -263,7 +263,7 @@ fn the_caption_does_not_deny_that_an_unknown_column_has_the_outcome() {
     }
     let query = write_log(dir.path(), &log, TIME);
     let report = ForeignReport::of_tables(&query.paths, query.choices.as_ref().unwrap());
-    let text = report.unwrap().terminal();
+    let text = anstream::adapter::strip_str(&report.unwrap().terminal()).to_string();
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let caption = "count all requests, because no column is read as the outcome.";
     assert!(text.contains(caption), "{text}");

@@ -13,6 +13,8 @@ use super::{Block, Cell, Column, ColumnKind, Document, Figure, Section, Table, U
 pub(crate) enum Role {
     /// The leading text columns name a row, and the others have its values.
     ByPosition,
+    /// A value, although no number comes before it.
+    Value,
     /// A condition of the measurement, such as its length. It is no value.
     Condition,
     /// Whether the run succeeded. It is a value, even if it is a dash.
@@ -69,6 +71,7 @@ impl Table {
 fn is_value(column: &Column, cell: &Cell, is_leading: bool) -> bool {
     match column.role {
         Role::ByPosition => !is_leading && column.key != "trials" && !cell.is_blank(),
+        Role::Value => !cell.is_blank(),
         Role::Condition => false,
         Role::Outcome => true,
     }

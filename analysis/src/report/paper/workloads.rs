@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, span};
 use crate::number::all_digits;
-use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::document::{Cell, Column, Role, Table, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::load::replay;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
@@ -23,7 +23,7 @@ const MOSTLY_READS: f64 = 0.25;
 
 const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
-    Column::text("load", "load"),
+    Column::text("load", "load").with_role(Role::Value),
     Column::text("transport", "transport"),
     Column::text("operations", "operations"),
     Column::text("message", "message"),

@@ -69,6 +69,12 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
+        let includes_others = runs.iter().any(|run| run.minor_flaw().is_some());
+        let state = if includes_others {
+            "excluded as invalid"
+        } else {
+            "invalid"
+        };
         let reasons = runs.iter().filter(is_invalid).map(|run| {
             format!(
                 "{}: {}",
@@ -81,7 +87,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
             Audience::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
         let runs = phrases::capitalized(&some_of(invalid, total, "run"));
-        warnings.push(format!("{runs} {verb} invalid{details}."));
+        warnings.push(format!("{runs} {verb} {state}{details}."));
     }
     warnings.extend(runs.iter().filter_map(staggered_shards));
     warnings.extend(runs.iter().filter_map(uneven_shards));
