@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use telegraft_analysis::stats::{self, Estimate, NOISE};
 
-use super::{list, numbers, text};
+use super::{is_included, list, numbers, text};
 
 /// Precedes the CI of an inconclusive change in a paragraph that has already called the result
 /// inconclusive.
@@ -166,18 +166,14 @@ fn operations_and_seconds(row: &Value) -> (f64, f64) {
 /// trials that both have.
 fn ratios(report: &Value) -> Vec<Ratio<'_>> {
     let trials_of = |configuration: &Value| -> BTreeMap<u64, &Value> {
-        let is_valid_trial = |run: &&Value| {
-            list(&configuration["runs"]).contains(&run["name"]) && run["valid"] == true
-        };
-        let rows = list(&report["runs"])
-            .iter()
-            .filter(is_valid_trial)
-            .map(|run| {
-                let rows = list(&run["operations"]);
-                rows.iter()
-                    .find(|row| row["op"] == "all")
-                    .unwrap_or(&rows[0])
-            });
+        let is_trial =
+            |run: &&Value| list(&configuration["runs"]).contains(&run["name"]) && is_included(run);
+        let rows = list(&report["runs"]).iter().filter(is_trial).map(|run| {
+            let rows = list(&run["operations"]);
+            rows.iter()
+                .find(|row| row["op"] == "all")
+                .unwrap_or(&rows[0])
+        });
         rows.map(|row| (row["trial"].as_u64().unwrap(), row))
             .collect()
     };
