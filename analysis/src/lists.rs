@@ -77,7 +77,7 @@ pub(crate) fn counted(items: impl Iterator<Item = String>) -> String {
 /// without values.
 pub(crate) fn span(
     values: impl IntoIterator<Item = f64>,
-    digits: fn(f64) -> String,
+    digits: impl Fn(f64) -> String,
 ) -> Option<String> {
     let found = spread(values)?;
     Some(distinct([found.min, found.max].map(digits)).join(" to "))

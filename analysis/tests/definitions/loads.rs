@@ -87,6 +87,21 @@ fn tables_round_the_rates_of_replays_only_for_readers() {
 }
 
 #[test]
+fn the_saturation_of_replays_has_rounded_rates() {
+    let root = tempfile::tempdir().unwrap();
+    let paths = [("slow", '2', 296.5), ("fast", '4', 593.0)].map(|(name, speed, operations)| {
+        let suite = REPLAY.replace('2', &speed.to_string());
+        results(root.path(), name, &suite, move |row| {
+            set_replay(row);
+            row.target_rate_per_s = Some(operations / 3.0);
+        })
+    });
+    let report = markdown(&paths);
+    assert!(report.contains("highest sustained rate"), "{report}");
+    assert!(!report.contains("197.66"), "{report}");
+}
+
+#[test]
 fn a_count_that_equals_the_rate_of_a_replay_gets_no_decimals() {
     let root = tempfile::tempdir().unwrap();
     let paths = ["first", "second"].map(|name| {

@@ -16,12 +16,16 @@ use crate::report::document::Rounded;
 /// Returns the rate of an open loop. A replay has only a mean, which is rounded like a measured
 /// rate.
 pub(crate) fn offered_rate(row: &RunLine) -> Option<Number> {
-    let rate = row.target_rate_per_s?;
-    Some(if row.arrival == ArrivalModel::Trace {
-        Number::sig3(rate)
+    Some(rate_like(row, row.target_rate_per_s?))
+}
+
+/// Rounds an offered rate as that of `row` is rounded.
+pub(crate) fn rate_like(row: &RunLine, per_s: f64) -> Number {
+    if row.arrival == ArrivalModel::Trace {
+        Number::sig3(per_s)
     } else {
-        Number::setting(rate)
-    })
+        Number::setting(per_s)
+    }
 }
 
 /// Returns the rounded mean rate of a replay; `None` for other loads.

@@ -16,12 +16,13 @@ use crate::groups::pairing::{
 use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
-use crate::number::{Number, mean, sig3};
+use crate::number::{mean, sig3};
 use crate::report::document::{Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
 use crate::report::wording::election_timeouts;
+use crate::report::wording::load::rate_like;
 use crate::report::wording::varied::phrase;
 use crate::stats::NOISE;
 
@@ -272,9 +273,10 @@ fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {
         return None;
     };
     let saturation = Saturation::find(curve);
-    let sustained = saturation.sustained_per_s.map(Number::setting);
-    let overloaded = saturation.overloaded_per_s.map(Number::setting);
-    let unmeasured = unmeasured_rates(&saturation);
+    let row = curve.first()?.config();
+    let sustained = saturation.sustained_per_s.map(|rate| rate_like(row, rate));
+    let overloaded = saturation.overloaded_per_s.map(|rate| rate_like(row, rate));
+    let unmeasured = unmeasured_rates(row, &saturation);
     let at_least = if unmeasured.is_some() {
         "at least "
     } else {

@@ -1,14 +1,15 @@
 //! The saturation point and the peak throughput of each curve in a sweep of rates.
 
+use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::label;
 use crate::groups::faults::fault_free;
 use crate::groups::findings::Saturation;
 use crate::lists::span;
-use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::load::rate_like;
 
 const CAPTION: &str = "\
 Throughput saturates between the highest sustained rate and the first overloaded one. The limit \
@@ -32,11 +33,15 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut gaps = Vec::new();
     for curve in &curves {
         let saturation = Saturation::find(curve);
+        let row = curve[0].config();
+        let rate = |per_s: Option<f64>| {
+            per_s.map_or(Cell::Unknown, |per_s| Cell::Number(rate_like(row, per_s)))
+        };
         let name = match label(context, curve, Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
         };
-        if let Some(rates) = unmeasured_rates(&saturation) {
+        if let Some(rates) = unmeasured_rates(row, &saturation) {
             gaps.push(Text::warning(format!(
                 "No valid run at {rates} ops/s ({name}), so the sustained rate may be higher."
             )));
@@ -56,14 +61,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 }
 
 /// Names the rates without a valid run: `2,000` or `2,000 to 6,000`.
-pub(super) fn unmeasured_rates(saturation: &Saturation) -> Option<String> {
+pub(super) fn unmeasured_rates(row: &RunLine, saturation: &Saturation) -> Option<String> {
     span(saturation.unmeasured_per_s.iter().copied(), |rate| {
-        Number::setting(rate).to_string()
+        rate_like(row, rate).to_string()
     })
-}
-
-fn rate(per_s: Option<f64>) -> Cell {
-    per_s
-        .map(Number::setting)
-        .map_or(Cell::Unknown, Cell::Number)
 }
