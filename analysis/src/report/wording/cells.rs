@@ -95,7 +95,8 @@ pub(crate) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     let all = group.runs.len();
     let cell = Cell::Of(counted as u64, all as u64);
     match all.saturating_sub(counted) {
-        0 => Cell::text(all.to_string()),
+        // With an invalid run, the CSV file has the column `trials_of`, which programs may read.
+        0 if group.minor_flaws().is_empty() => Cell::text(all.to_string()),
         excluded if are_many(excluded, all) => cell.marked(),
         _ => cell,
     }
