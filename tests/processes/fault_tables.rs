@@ -184,17 +184,28 @@ fn check_phases(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
         let has_whole_seconds = from % 1e3 < 100.0 && to % 1e3 < 100.0;
         // The last phase includes the drain.
         let end_ms = if to < run_ms { to - to % 1e3 } else { f64::MAX };
-        let latencies = latencies_in(from - from % 1e3..end_ms);
+        let seconds = from - from % 1e3..end_ms;
+        let mut latencies = latencies_in(seconds.clone());
+        let has_successes = !latencies.is_empty();
+        // A kill breaks the sends in flight, and these rank as the slowest.
+        let failures = samples
+            .iter()
+            .filter(|send| !send.is_ok && seconds.contains(&send.done));
+        latencies.extend(failures.map(|_| f64::INFINITY));
         for (column, share) in [("p50_ms", 0.5), ("p99_ms", 0.99)] {
-            if !goes_on || !has_whole_seconds || latencies.is_empty() {
+            if !goes_on || !has_whole_seconds || !has_successes {
                 assert_eq!(row[column], Value::Null, "{row}");
                 continue;
             }
             let rank = (latencies.len() as f64 * share) as usize;
             let low = latencies[rank.saturating_sub(2)] * 0.99;
             let high = latencies[(rank + 1).min(latencies.len() - 1)] * 1.01;
+            let shown = match &row[column] {
+                cell if cell == ">timeout" => f64::INFINITY,
+                cell => number(cell),
+            };
             assert!(
-                (low..=high).contains(&number(&row[column])),
+                (low..=high).contains(&shown),
                 "{column} is not {low} to {high}: {row}"
             );
         }
