@@ -3,7 +3,8 @@
 //!
 //! `data/keys/NAME.txt` has the keys of revisions 8779f848 and 8dffa384 for one result directory.
 //! Nothing regenerates these files. Remove a line only if a new committed run no longer measures
-//! what it names. `values.rs` pins what the keys stand for.
+//! what it names. If such a run adds a column, pin the order in which the last release writes it.
+//! `values.rs` pins what the keys stand for.
 //!
 //! | line | what must exist |
 //! |---|---|
