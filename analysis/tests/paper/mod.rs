@@ -241,8 +241,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 35"),
-        ("replicas-table", "$-$35\\,\\% ($-$42 to $-$28)"),
+        ("abstract", "to 9 replicas lowers throughput by 40"),
+        ("replicas-table", "$-$40\\,\\% ($-$45 to $-$34)"),
         ("replicas-figure", "Set-up: 64 clients; "),
         ("actors-table", "CI"),
         ("threats", "shared one disk"),
@@ -255,20 +255,20 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
         ("method", "& 128 bytes & 0.2 s & 100 & 20 \\\\"),
         (
             "actors-answer",
-            "the time to commit is 75.2~ms, compared with 76.6",
+            "the time to commit is 44.6~ms, compared with 44.7",
         ),
-        ("conclusions", "but sends wait longer to be proposed"),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 8890"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 11000"),
+        ("conclusions", "so clients gain nothing here"),
+        ("replicas-table", "write-heavy & all & 5 & 64 & 15900"),
+        ("replicas-table", "read-heavy & all & 5 & 64 & 19000"),
         ("replicas-table", "read-heavy &"),
         ("elections-answer", "a separate experiment under load"),
         (
             "elections-answer",
-            "to 276~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
+            "to 322~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
         ),
         (
             "elections-answer",
-            "On average, an election takes 2.20 terms",
+            "On average, an election takes 2.50 terms",
         ),
     ] {
         assert!(
@@ -280,10 +280,10 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
     // In this run, only the intervals of the last two steps include 1.
     let steps = generated("replicas-table");
     for step in [
-        "\\num{0.774}, \\num{0.974}",
-        "\\num{0.800}, \\num{0.994}",
-        "\\num{0.774}, \\num{1.07}",
-        "\\num{0.821}, \\num{1.03}",
+        "\\num{0.752}, \\num{0.844}",
+        "\\num{0.763}, \\num{0.967}",
+        "\\num{0.853}, \\num{1.02}",
+        "\\num{0.854}, \\num{1.04}",
     ] {
         assert!(steps.contains(step), "{steps}");
     }
