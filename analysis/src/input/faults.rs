@@ -16,7 +16,9 @@ pub(crate) struct RunFault {
     pub(crate) start_ms: u64,
     /// When its replica returned, which may be at the end of the run.
     pub(crate) end_ms: Option<u64>,
-    /// Its longest gap in writes, if that is known.
+    /// When its longest gap in writes began, if that is known.
+    pub(crate) gap_start_ms: Option<u64>,
+    /// The length of that gap, if it is known.
     pub(crate) gap_ms: Option<f64>,
     /// Whether writes did not resume in the run.
     pub(crate) is_unended: bool,
@@ -71,6 +73,7 @@ impl RunFault {
             replica: row.replica,
             start_ms: row.start_ms,
             end_ms: row.end_ms,
+            gap_start_ms: row.gap_start_ms,
             gap_ms: row.gap_ms.map(|ms| ms as f64),
             is_unended: row.resumed == Some(false),
             lost_leader: role == Some(FaultTarget::Leader)

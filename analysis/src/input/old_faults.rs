@@ -71,6 +71,7 @@ pub(super) fn reconstruct(run: &Run, schedule: &[Fault]) -> Vec<RunFault> {
             replica: event.replica,
             start_ms,
             end_ms,
+            gap_start_ms: None,
             gap_ms: None,
             is_unended: false,
             lost_leader: lost_leader(run, event),

@@ -204,6 +204,7 @@ pub(super) fn timeline_input(seconds: u32) -> TimelinePlot {
         label: label.to_owned(),
         colour: Colour::Hue(hue),
         tenths: Vec::new(),
+        outages: Vec::new(),
         // One second lacks data and leaves a gap.
         seconds: (0..seconds)
             .filter(|second| *second != 40)

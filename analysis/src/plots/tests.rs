@@ -399,6 +399,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
                 colour: Colour::Hue(0),
                 seconds: seconds.collect(),
                 tenths: Vec::new(),
+                outages: Vec::new(),
             }],
             marks: vec![Mark {
                 at_s,
@@ -632,6 +633,7 @@ proptest! {
             colour,
             tenths,
             seconds: seconds.into_iter().map(second).collect(),
+            outages: Vec::new(),
         });
         check(&timeline::draw(&TimelinePlot { heading, series: series.collect(), marks }));
     }

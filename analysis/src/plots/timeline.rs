@@ -14,6 +14,7 @@ use super::time::{
     rate_curve,
 };
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
+use crate::lists::text_if;
 use crate::number::all_digits;
 
 /// The height of a panel, in pixels.
@@ -24,6 +25,10 @@ const PANEL_GAP: f64 = X_TICKS_HEIGHT + Y_NAME_HEIGHT + 8.0;
 
 /// A segment may begin this long before a fault: the resolution of the throughput.
 const RESOLUTION_S: f64 = 0.1;
+
+/// Says why a curve of a percentile lacks points.
+pub(crate) const OUTAGE_NOTE: &str = "A percentile is left out where an outage has already lasted longer than its value, \
+    because it omits the operations that are still waiting.";
 
 /// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]
@@ -43,6 +48,26 @@ pub(crate) struct Series {
     /// The start and the ops/s of each 100 ms bin. If there are any bins, they replace the
     /// throughput of `seconds`.
     pub(crate) tenths: Vec<(f64, f64)>,
+    pub(crate) outages: Vec<Outage>,
+}
+
+/// A time in which no write succeeded, in seconds since the measurement began.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Outage {
+    pub(crate) start_s: f64,
+    /// It is at most the end of the run.
+    pub(crate) end_s: f64,
+    /// Whether the outage was still running when the run ended.
+    pub(crate) outlasts_run: bool,
+}
+
+impl Outage {
+    /// Whether the outage is running at `at_s`, and has lasted longer than a latency of `ms`. The
+    /// last point of a curve may lie beyond the end of the run.
+    fn exceeds(&self, at_s: f64, ms: f64) -> bool {
+        let is_running = at_s <= self.end_s || self.outlasts_run;
+        is_running && (at_s.min(self.end_s) - self.start_s) * 1e3 > ms
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -76,7 +101,17 @@ pub(crate) struct Curves {
     pub(crate) lines: Vec<Segments>,
     /// The times at which a percentile is beyond the timeout.
     pub(crate) timeouts_s: Vec<Vec<f64>>,
+    /// Whether [`OUTAGE_NOTE`] applies.
+    pub(crate) omits_outage: bool,
     unit: &'static str,
+}
+
+/// The curve of one series.
+#[derive(Default)]
+struct Curve {
+    line: Segments,
+    timeouts_s: Vec<f64>,
+    omits_outage: bool,
 }
 
 impl TimelinePlot {
@@ -89,17 +124,34 @@ impl TimelinePlot {
         TimeAxis::covering(seconds.map(|second| second.at_s))
     }
 
+    /// Leaves the panel of the p99 out of what [`draw`] shows.
+    pub(crate) fn remove_p99(&mut self) {
+        for second in self
+            .series
+            .iter_mut()
+            .flat_map(|series| &mut series.seconds)
+        {
+            second.p99 = Latency::Unknown;
+        }
+    }
+
     pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
         let bucket_s = self.time_axis().bucket_s;
         let curve = |series| match quantity {
-            Quantity::Throughput => (throughput(series, bucket_s), Vec::new()),
+            Quantity::Throughput => throughput(series, bucket_s),
             Quantity::P50 => latency(series, bucket_s, |second| second.p50),
             Quantity::P99 => latency(series, bucket_s, |second| second.p99),
         };
-        let (lines, timeouts_s): (Vec<Segments>, _) = self.shown().iter().map(curve).unzip();
+        let curves: Vec<Curve> = self.shown().iter().map(curve).collect();
+        let omits_outage = curves.iter().any(|curve| curve.omits_outage);
+        let parts = curves
+            .into_iter()
+            .map(|curve| (curve.line, curve.timeouts_s));
+        let (lines, timeouts_s): (Vec<Segments>, _) = parts.unzip();
         Curves {
             lines: split_at_faults(&lines, &self.marks),
             timeouts_s,
+            omits_outage,
             unit: if quantity == Quantity::Throughput {
                 "ops/s"
             } else {
@@ -110,6 +162,14 @@ impl TimelinePlot {
 }
 
 impl Curves {
+    /// Returns the number of points of the longest curve, with those beyond the timeout.
+    pub(crate) fn max_points(&self) -> usize {
+        let curves = self.lines.iter().zip(&self.timeouts_s);
+        let counts =
+            curves.map(|(line, timeouts_s)| line.iter().flatten().count() + timeouts_s.len());
+        counts.max().unwrap_or(0)
+    }
+
     fn has_timeouts(&self) -> bool {
         self.timeouts_s.iter().any(|times| !times.is_empty())
     }
@@ -222,11 +282,14 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         panel_curves.draw(panel, input.shown(), &styles);
     }
 
-    let caption = caption(input, &marks, bucket_s, has_timeouts);
+    let mut caption = caption(input, &marks, bucket_s, has_timeouts);
+    if curves.iter().any(|curves| curves.omits_outage) {
+        caption.push(OUTAGE_NOTE.to_owned());
+    }
     let alt = if custom.is_standalone {
         format!("{}.{}", input.heading.title, marks.alt())
     } else {
-        alt(input.shown(), input.series.len(), &marks)
+        alt(input.shown(), input.series.len(), &marks, bucket_s)
     };
     input
         .heading
@@ -268,17 +331,22 @@ fn draw_beyond_timeout(panel: &Panel, timeouts_s: &[f64], paint: Paint, occupied
 fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: bool) -> Vec<String> {
     let mut shown = input.series.iter().take(MAX_SERIES);
     let has_tenths = shown.any(|series| !series.tenths.is_empty());
-    let mut caption = vec![if bucket_s > 1.0 {
-        format!(
-            "Each point covers the preceding {} s: mean throughput, and the worst 1 s p99.",
-            all_digits(bucket_s)
-        )
-    } else if has_tenths {
-        "Each p99 point covers the preceding second, and the last one also later responses."
-            .to_owned()
-    } else {
-        "Each point covers the preceding second.".to_owned()
-    }];
+    let has_p99 = has_p99(input.shown());
+    let mut caption = Vec::new();
+    if bucket_s > 1.0 {
+        caption.push(format!(
+            "Each point covers the preceding {} s: mean throughput{}.",
+            all_digits(bucket_s),
+            text_if(has_p99, ", and the worst 1 s p99")
+        ));
+    } else if !has_tenths {
+        caption.push("Each point covers the preceding second.".to_owned());
+    } else if has_p99 {
+        caption.push(
+            "Each p99 point covers the preceding second, and the last one also later responses."
+                .to_owned(),
+        );
+    }
     if has_tenths {
         caption.push(TENTHS_CAPTION.to_owned());
     } else if !input.marks.is_empty() {
@@ -294,20 +362,19 @@ fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: boo
     caption
 }
 
-fn throughput(series: &Series, bucket_s: f64) -> Segments {
+fn throughput(series: &Series, bucket_s: f64) -> Curve {
     let seconds = series
         .seconds
         .iter()
         .map(|second| (second.at_s, second.ops_per_s));
-    rate_curve(seconds, &series.tenths, bucket_s)
+    Curve {
+        line: rate_curve(seconds, &series.tenths, bucket_s),
+        ..Curve::default()
+    }
 }
 
 /// Returns the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
-fn latency(
-    series: &Series,
-    bucket_s: f64,
-    percentile: fn(&Second) -> Latency,
-) -> (Segments, Vec<f64>) {
+fn latency(series: &Series, bucket_s: f64, percentile: fn(&Second) -> Latency) -> Curve {
     let buckets = |value: fn(Latency) -> Option<f64>| {
         let seconds = series.seconds.iter();
         let points = seconds.map(|second| (second.at_s, value(percentile(second))));
@@ -326,10 +393,19 @@ fn latency(
     // In a bucket with a timeout, the largest known value is not the worst one.
     let mut known = buckets(Latency::ms);
     known.retain(|(at_s, _)| !timeouts_s.contains(at_s));
-    (segments(known.into_iter(), bucket_s * 1.5), timeouts_s)
+    let count_with_outages = known.len();
+    known.retain(|&(at_s, ms)| {
+        let mut outages = series.outages.iter();
+        !ms.is_some_and(|ms| outages.any(|outage| outage.exceeds(at_s, ms)))
+    });
+    Curve {
+        omits_outage: known.len() < count_with_outages,
+        line: segments(known.into_iter(), bucket_s * 1.5),
+        timeouts_s,
+    }
 }
 
-fn describe(series: &Series) -> String {
+fn describe(series: &Series, bucket_s: f64) -> String {
     let seconds = series.seconds.iter();
     let seconds = seconds.filter_map(|second| finite(second.ops_per_s?));
     let tenths = series.tenths.iter().filter_map(|&(_, rate)| finite(rate));
@@ -337,19 +413,25 @@ fn describe(series: &Series) -> String {
         [] => seconds.collect(),
         _ => tenths.collect(),
     };
-    let p99 = series.seconds.iter().filter_map(|second| second.p99.ms());
+    let p99 = latency(series, bucket_s, |second| second.p99);
     let Some(rates) = describe_rates(&ops) else {
         return format!("{}: no throughput data", series.label);
     };
-    let worst = match p99.reduce(f64::max) {
-        Some(ms) => format!("worst 1 s p99 {} ms", three_digits(ms)),
+    let p99_ms = p99.line.iter().flatten().map(|&(_, ms)| ms);
+    let worst = match p99_ms.reduce(f64::max) {
+        Some(ms) => format!(
+            "worst 1 s p99 {} ms{}",
+            three_digits(ms),
+            text_if(p99.omits_outage, " apart from the omitted seconds")
+        ),
         None => "no p99 data".to_owned(),
     };
     format!("{}: {rates}, {worst}", series.label)
 }
 
-fn alt(shown: &[Series], total: usize, marks: &Marks) -> String {
-    let described: Vec<String> = shown.iter().map(describe).collect();
+fn alt(shown: &[Series], total: usize, marks: &Marks, bucket_s: f64) -> String {
+    let described = shown.iter().map(|series| describe(series, bucket_s));
+    let described: Vec<String> = described.collect();
     if described.is_empty() {
         return format!("Throughput and p99 over time: no data.{}", marks.alt());
     }

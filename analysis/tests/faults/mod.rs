@@ -4,6 +4,7 @@ mod lag;
 mod old_results;
 mod several_trials;
 mod tables;
+mod timelines;
 
 use std::fs;
 use std::path::Path;
@@ -83,6 +84,11 @@ fn without_faults(trials: u32) -> TempDir {
 
 fn json(dir: &Path) -> Value {
     serde_json::from_str(&report::draft(&[dir.to_owned()]).unwrap().json().unwrap()).unwrap()
+}
+
+fn page(dir: &TempDir) -> String {
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    draft.report().markdown.clone()
 }
 
 fn numbers(text: &str) -> Vec<u32> {
@@ -570,4 +576,31 @@ fn a_warning_of_stalls_mentions_message_loss() {
         let mentions_loss = summary.contains("Every stall was in a run with message loss.");
         assert_eq!(mentions_loss, has_loss, "{summary}");
     }
+}
+
+#[test]
+fn an_added_replica_that_the_audit_did_not_read_is_named() {
+    for (audited, verdict) in [
+        ("3", "each audited replica (3 of 4) kept"),
+        ("4", "every replica kept"),
+    ] {
+        let dir = with_fault("add", "", &[run(3, 1, 0)]);
+        set_run_column(dir.path(), FIRST_RUN, "audited_replicas", audited);
+        let page = page(&dir);
+        assert!(page.contains(verdict), "{page}");
+    }
+}
+
+#[test]
+fn a_summary_of_several_open_loops_with_faults_names_the_offered_rate() {
+    let dir = with_fault("kill", "leader", &[run(3, 0, 800), run(5, 0, 800)]);
+    for run_id in [FIRST_RUN, "variant-1-t1"] {
+        set_run_column(dir.path(), run_id, "suite", "failover");
+        set_run_column(dir.path(), run_id, "arrival", "open");
+        set_run_column(dir.path(), run_id, "target_rate_per_s", "95");
+    }
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let summary = draft.styled_summary("");
+    let load = summary.lines().find(|line| line.contains("Load"));
+    assert!(load.unwrap().contains("95 ops/s offered"), "{summary}");
 }

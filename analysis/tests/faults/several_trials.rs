@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use telegraft_analysis::report;
 use telegraft_formats::results::{EventRow, OrOther, ResultDir, RunRow};
 use telegraft_formats::systems::System;
 use tempfile::TempDir;
 
+use super::page;
 use crate::fixtures::{Variant, sweep};
 use crate::paper::paper;
 use crate::set_run_column;
@@ -55,11 +55,6 @@ fn results(suite: &'static str, fault: &str, configurations: &[Configuration]) -
     let results = ResultDir::open(dir.path()).unwrap();
     results.append_events(&events).unwrap();
     dir
-}
-
-fn page(dir: &TempDir) -> String {
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
-    draft.report().markdown.clone()
 }
 
 #[test]

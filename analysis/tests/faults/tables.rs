@@ -19,21 +19,21 @@ const FAULTS_HEADER: &str = "schema_version,run_id,action,replica,role,planned_s
 
 /// The sends in each 100 ms of a second, and their latency in microseconds. Reads are as many, and
 /// take half as long.
-type Second = ([u32; 10], u64);
+pub(super) type Second = ([u32; 10], u64);
 
-const FAST: Second = ([50; 10], 1_000);
-const SLOW: Second = ([20; 10], 2_000);
-const STALLED: Second = ([0; 10], 0);
+pub(super) const FAST: Second = ([50; 10], 1_000);
+pub(super) const SLOW: Second = ([20; 10], 2_000);
+pub(super) const STALLED: Second = ([0; 10], 0);
 
-struct Trial<'a> {
+pub(super) struct Trial<'a> {
     /// Rows of `faults.csv` from the column `action` on.
-    faults: &'a [&'a str],
+    pub(super) faults: &'a [&'a str],
     /// Rows of `events.csv` from the column `at_s` on.
-    events: &'a [&'a str],
-    seconds: &'a [Second],
+    pub(super) events: &'a [&'a str],
+    pub(super) seconds: &'a [Second],
 }
 
-fn results(trials: &[Trial<'_>]) -> TempDir {
+pub(super) fn results(trials: &[Trial<'_>]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let duration_s = trials[0].seconds.len() as f64;
     let configure = move |row: &mut RunRow| {

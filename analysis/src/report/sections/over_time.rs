@@ -12,7 +12,8 @@ use crate::input::cluster::LagSample;
 use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
 use crate::lists::{present, text_if};
-use crate::plots::{self, Colour, MAX_LINES};
+use crate::plots::timeline::{Quantity, TimelinePlot};
+use crate::plots::{self, Colour, Heading, MAX_LINES};
 use crate::report::document::{Figure, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, run_name};
@@ -21,6 +22,9 @@ use crate::report::wording::context::Context;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
+
+/// Fewer points show no change over time, so the paper omits their panel.
+const MIN_P99_POINTS_IN_PAPER: usize = 3;
 
 /// Selects the runs to plot: first one run with faults of each configuration, then one run of each
 /// workload.
@@ -50,7 +54,8 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
 
 pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
     let runs = plotted_runs(context).into_iter();
-    timelines(runs.filter(|run| run.has_faults()))
+    let runs = runs.filter(|run| run.has_faults());
+    runs.filter_map(report_timeline).collect()
 }
 
 /// Plots a trial of each system that the answer on faults describes, or else of the first
@@ -71,9 +76,9 @@ fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
     let has_seconds = |run: &&Run| run.timeline.is_some();
     let mut trials = group.included_runs.iter().copied();
     let Some(median) = median_trial(trials.clone()).filter(has_seconds) else {
-        return timelines(trials.find(has_seconds).into_iter()).pop();
+        return trials.find_map(paper_timeline);
     };
-    let mut figure = timelines(std::iter::once(median)).pop()?;
+    let mut figure = paper_timeline(median)?;
     let count = group.per_trial(Run::gap_after_faults_ms).len();
     if count > 1 {
         let lower = text_if(count.is_multiple_of(2), "lower ");
@@ -90,45 +95,55 @@ fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
 
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {
     let runs = plotted_runs(context).into_iter();
-    timelines(runs.filter(|run| !run.has_faults()))
+    let runs = runs.filter(|run| !run.has_faults());
+    runs.filter_map(report_timeline).collect()
+}
+
+fn report_timeline(run: &Run) -> Option<Figure> {
+    Some(timeline_figure(run, timeline_data(run)?))
+}
+
+fn paper_timeline(run: &Run) -> Option<Figure> {
+    let mut input = timeline_data(run)?;
+    if input.curves(Quantity::P99).max_points() < MIN_P99_POINTS_IN_PAPER {
+        input.remove_p99();
+    }
+    Some(timeline_figure(run, input))
+}
+
+/// Returns the seconds and the events of a run, without a heading.
+fn timeline_data(run: &Run) -> Option<TimelinePlot> {
+    let operations = run.timeline.as_ref()?.operations.keys();
+    Some(TimelinePlot {
+        heading: Heading::default(),
+        series: operations.filter_map(|op| series(run, op)).collect(),
+        marks: marks(run),
+    })
 }
 
 /// Plots throughput and p99 over time.
-fn timelines<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Figure> {
-    let mut figures = Vec::new();
-    for run in runs {
-        let Some(timeline) = &run.timeline else {
-            continue;
-        };
-        let series = timeline.operations.keys().filter_map(|op| series(run, op));
-        let series: Vec<_> = series.collect();
-        let subject = plots::timeline::subject(&series);
-        let input = plots::timeline::TimelinePlot {
-            heading: heading(
-                format!("timeline-{}", run.name),
-                format!("{subject} over time: {}", run_name(run).shown()),
-            ),
-            series,
-            marks: marks(run),
-        };
-        let caption = "One run, from the start of the measurement window.";
-        let mut figure = Figure::from_plot(plots::timeline::draw(&input), caption);
-        // Only a system with metrics reports its leader in each second.
-        if run.config().promises().has(Promise::Metrics)
-            && run.positions.is_empty()
-            && !input.marks.is_empty()
-        {
-            figure = figure.with_note(Text::plain(" Leader changes are detected up to 1 s late."));
-        }
-        let note = match election_timeout(run.config()) {
-            Some(timeout) if run.has_faults() => {
-                Text::plain(format!(" {}: {timeout}.", run.config().system))
-            }
-            _ => Text::default(),
-        };
-        figures.push(figure.with_note(note));
+fn timeline_figure(run: &Run, mut input: TimelinePlot) -> Figure {
+    let subject = plots::timeline::subject(&input.series);
+    input.heading = heading(
+        format!("timeline-{}", run.name),
+        format!("{subject} over time: {}", run_name(run).shown()),
+    );
+    let caption = "One run, from the start of the measurement window.";
+    let mut figure = Figure::from_plot(plots::timeline::draw(&input), caption);
+    // Only a system with metrics reports its leader in each second.
+    if run.config().promises().has(Promise::Metrics)
+        && run.positions.is_empty()
+        && !input.marks.is_empty()
+    {
+        figure = figure.with_note(Text::plain(" Leader changes are detected up to 1 s late."));
     }
-    figures
+    let note = match election_timeout(run.config()) {
+        Some(timeout) if run.has_faults() => {
+            Text::plain(format!(" {}: {timeout}.", run.config().system))
+        }
+        _ => Text::default(),
+    };
+    figure.with_note(note)
 }
 
 /// Plots the lag of followers over time.

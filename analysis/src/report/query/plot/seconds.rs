@@ -2,9 +2,10 @@
 
 use telegraft_formats::results::{EventKind, LAST_WRITE};
 
+use crate::input::faults::RunFault;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
-use crate::plots::timeline::{Second, Series};
+use crate::plots::timeline::{Outage, Second, Series};
 use crate::plots::{Mark, MarkKind};
 use crate::report::wording::cells::latency_in_plot;
 use crate::report::wording::colours;
@@ -45,6 +46,24 @@ pub(crate) fn series(run: &Run, op: &Op) -> Option<Series> {
         } else {
             timeline.tenths(op, duration_s).unwrap_or_default()
         },
+        outages: run
+            .faults
+            .iter()
+            .filter_map(|fault| outage(run, fault))
+            .collect(),
+    })
+}
+
+/// Returns the outage that a fault caused, if its time is known.
+fn outage(run: &Run, fault: &RunFault) -> Option<Outage> {
+    let outage = run.outage_of(fault).filter(|outage| outage.ms > 0.0)?;
+    let start_ms = fault.gap_start_ms? as f64;
+    let end_s = (start_ms + outage.ms) / 1e3;
+    let duration_s = run.config().duration_s;
+    Some(Outage {
+        start_s: start_ms / 1e3,
+        end_s: end_s.min(duration_s),
+        outlasts_run: outage.is_unended || end_s >= duration_s,
     })
 }
 

@@ -12,6 +12,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty, text_if};
 use crate::plots::timeline::{self, Axes, Quantity, SECONDS, Series, TimelinePlot};
 use crate::plots::{Colour, Mark, MarkKind};
+use crate::report::document::Text;
 use crate::report::query::dataset::{Dataset, MetricInfo, Row};
 use crate::report::query::results::TRIAL;
 use crate::report::query::selection::Selection;
@@ -22,6 +23,9 @@ pub(crate) const TIME: &str = "time";
 
 /// Equal faults of different runs share a mark if they are at most so many seconds apart.
 const SAME_FAULT_S: f64 = 0.2;
+
+/// The short form of [`timeline::OUTAGE_NOTE`].
+const OUTAGE_SUBTITLE: &str = "no percentile while operations still wait in an outage";
 
 pub(crate) fn draw(
     mut selection: Selection<'_>,
@@ -81,7 +85,12 @@ pub(crate) fn draw(
         });
     }
     // Invalid runs are drawn too, so the warnings on pooled latencies do not apply.
-    let annotations = lines.annotate(&selection, &[]);
+    let mut annotations = lines.annotate(&selection, &[]);
+    let mut quantities = axes.panels.iter().map(|(quantity, _)| *quantity);
+    if quantities.any(|quantity| input.curves(quantity).omits_outage) {
+        annotations.essentials.push(OUTAGE_SUBTITLE.to_owned());
+        annotations.notes.push(Text::plain(timeline::OUTAGE_NOTE));
+    }
     let mut picture = Picture::new(layout, &selection, annotations);
     if runs.iter().any(|run| !run.valid()) {
         picture
