@@ -291,7 +291,7 @@ fn speed_and_latency_describe_the_users_program() {
 
 #[test]
 fn an_slo_is_judged_on_the_valid_trials_together() {
-    let warnings = |slow_trials: u32, verdict: &'static str| {
+    let results = |slow_trials: u32, verdict: &'static str| {
         let trials = variant(move |row| {
             row.slo = "met".into();
             if row.trial <= slow_trials {
@@ -300,12 +300,31 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
                 row.verdict = verdict.into();
             }
         });
-        let (_dir, draft) = reported(3, &[trials]);
+        reported(3, &[trials])
+    };
+    let warnings = |slow_trials, verdict| {
+        let (_dir, draft) = results(slow_trials, verdict);
         draft.summary().warnings.join(" ")
     };
     assert!(!warnings(1, "valid").contains("SLO"));
     assert!(warnings(2, "valid").starts_with("⚠ The only configuration missed an SLO."));
     assert!(!warnings(2, "invalid:generator-saturated").contains("SLO"));
+
+    let (dir, draft) = results(2, "valid");
+    let path = dir.path().join("results");
+    let miss = "missed an SLO with its 3 trials pooled: send: ";
+    assert!(draft.report().markdown.contains(miss));
+    let threats = crate::paper::paper(&path)("threats");
+    for expected in ["A service-level objective (SLO) is", miss] {
+        assert!(threats.contains(expected), "{threats}");
+    }
+    // Without histograms, each trial is judged alone.
+    fs::remove_dir_all(path.join("latency")).unwrap();
+    let markdown = report::write(&path).unwrap().markdown;
+    assert!(
+        markdown.contains("missed an SLO in 2 of 3 trials"),
+        "{markdown}"
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Whether a run is valid: its audit, its verdict, and whether it is complete.
 
-use telegraft_formats::results::{AuditResult, RunLine, RunVerdict, Word as _};
+use telegraft_formats::results::{AuditResult, EventKind, RunLine, RunVerdict, Word as _};
 
 use super::{Run, Shards};
 use crate::input::audit_row::is_violation;
@@ -37,12 +37,14 @@ impl Run {
     }
 
     /// Returns the number of audited replicas and of all replicas, if the audit did not read all of
-    /// them.
+    /// them. The replicas that were added during the run count too.
     pub(crate) fn audited_in_part(&self) -> Option<(usize, usize)> {
         let row = self.config();
         let audited = row.audited_replicas?;
-        if self.audited() && audited < row.replicas {
-            Some((audited, row.replicas))
+        let added = self.events.iter().filter(|row| row.event == EventKind::Add);
+        let replicas = row.replicas.saturating_add(added.count());
+        if self.audited() && audited < replicas {
+            Some((audited, replicas))
         } else {
             None
         }

@@ -27,8 +27,8 @@ use crate::report::output::table::latex::escape;
 use crate::report::output::{own_files, values};
 use crate::report::sections::compose::compose;
 use crate::report::sections::left_out::Hidden;
-use crate::report::sections::results::places;
 use crate::report::sections::results::versions::Versions;
+use crate::report::sections::results::{actors, places};
 use crate::report::sections::summary::{self, Summary};
 use crate::report::sections::{threats, warnings};
 use crate::report::wording::audience::Audience;
@@ -134,6 +134,9 @@ pub fn write_paper_with(
     let mut macros = values + &subject_macros(&context) + &switches.collect::<String>();
     if places::has_sites(&context) {
         macros += &define("HasSites", "");
+    }
+    if !actors::verdicts(&context).is_empty() {
+        macros += &define("HasActorControls", "");
     }
     if criterion.is_some() {
         macros += &define(microbench::SWITCH, "");

@@ -81,9 +81,10 @@ const METHOD: [&str; 3] = [
      waits for a response before its next request. In an open \
      loop, requests are scheduled independently of responses, which avoids coordinated omission.",
     "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all trials, including slow ones, unless a note excludes one as invalid. \
-     In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
-     logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
-     pooled value. Measured rates and times are rounded to 3 significant digits.",
+     In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on a \
+     logarithmic scale, with one value per trial, and needs at least 3 trials. For throughput, outages and other means, its standard error \
+     comes from the delta method. For a percentile, it comes from the logarithms of the per-trial values, and the CI widens when slow \
+     trials shift the pooled value. Measured rates and times are rounded to 3 significant digits.",
     "Comparisons pair trials that ran close together in time, to control for drift in the machine's performance. Unpaired trials are dropped; without \
      any pairs, Welch's interval is used. Because one stall can dominate a pooled percentile, percentiles are compared by their \
      geometric mean over trials. So a ratio can differ from the quotient of the pooled values in the tables. \

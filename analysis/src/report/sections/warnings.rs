@@ -230,15 +230,7 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
     let mut warnings: Vec<_> = imprecise
         .map(|shortfall| phrases::capitalized(&shortfall.text) + ".")
         .collect();
-    let judged = slos::verdicts(context);
-    let missed = judged
-        .iter()
-        .filter(|result| !result.misses.is_empty())
-        .count();
-    if missed > 0 {
-        let missed = some_of(missed, context.groups.len(), "configuration");
-        warnings.push(phrases::capitalized(&missed) + " missed an SLO.");
-    }
+    warnings.extend(slos::warning(context, audience));
     warnings.extend(minor_flaws::warnings(&context.data.runs));
     warnings.extend(disturbed::warnings(context, audience));
     warnings

@@ -2,6 +2,7 @@
 
 use telegraft_formats::results::PositionRow;
 
+use super::growth::has_unfinished_join;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::input::run::Run;
@@ -237,6 +238,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     );
     table.rows = rows;
     let runs = || groups.iter().flat_map(|group| &group.included_runs);
+    let unfinished = runs().filter(|run| !run.positions.is_empty() && has_unfinished_join(run));
+    let unfinished = listed(unfinished.map(|run| &run.name), "and");
+    if !unfinished.is_empty() {
+        table.notes.push(Text::plain(format!(
+            "In {unfinished}, a new replica had not caught up when the run ended, so its staleness in ms is a lower bound."
+        )));
+    }
     let scraped = || runs().filter(|run| run.cluster.is_some());
     if scraped().any(|run| !run.has_complete_lag()) {
         table.notes.push(Text::plain(

@@ -38,7 +38,7 @@ const COLUMN_CAPTIONS: [(&str, &str); 4] = [
     ),
     (
         "memory_mb",
-        "*Memory*: the peak of the sum over the replicas, without trials on a reused cluster. ",
+        "*Memory*: the peak of the sum over the replicas, including added ones, without trials on a reused cluster. ",
     ),
 ];
 

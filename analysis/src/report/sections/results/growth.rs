@@ -233,8 +233,21 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 latency_cell(Some(result.worst_p99_ms)),
             ]);
         }
+        if has_unfinished_join(run) {
+            table.notes.push(Text::plain(format!(
+                "In {}, the run ended before a new replica had caught up, so that task has no duration.",
+                run.name
+            )));
+        }
     }
     table
+}
+
+/// Whether the run ended before one of its new replicas became a voter.
+pub(super) fn has_unfinished_join(run: &Run) -> bool {
+    let is_unfinished =
+        |phase: &Phase| matches!(phase.task, Task::Join | Task::Replace) && phase.to_s.is_none();
+    phases(&run.events).iter().any(is_unfinished)
 }
 
 /// An election or another outage is not the cost of a new replica.

@@ -5,20 +5,50 @@ use crate::input::run::Run;
 use crate::input::slo::pooled_slo_misses;
 use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
+use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::pluralize;
+use crate::report::wording::phrases::{capitalized, some_of};
+
+const DEFINITION: &str = "A service-level objective (SLO) is a bound that a workload sets on latency, throughput or errors.";
+
+/// The paper names the misses of at most so many configurations.
+const MAX_NAMED_IN_PAPER: usize = 3;
 
 /// The verdict on a configuration whose workload has SLOs.
-pub(crate) struct SloVerdict<'c, 'a> {
+struct SloVerdict<'c, 'a> {
     group: &'c Group<'a>,
-    trials: usize,
+    basis: Basis,
     /// The SLOs that it missed.
-    pub(crate) misses: Vec<String>,
+    misses: Vec<String>,
+}
+
+/// What a configuration was judged on.
+#[derive(Clone, Copy)]
+enum Basis {
+    Pooled { trials: usize },
+    SingleTrials { missed: usize, trials: usize },
+}
+
+impl SloVerdict<'_, '_> {
+    fn miss_sentence(&self) -> String {
+        let basis = match self.basis {
+            Basis::Pooled { trials } => format!("with its {trials} trials pooled"),
+            Basis::SingleTrials { missed, trials } => {
+                format!("in {}", some_of(missed, trials, "trial"))
+            }
+        };
+        format!(
+            "{}: {} missed an SLO {basis}: {}.",
+            self.group.config().workload,
+            self.group.system(),
+            self.misses.join("; ")
+        )
+    }
 }
 
 /// Judges each configuration as `telegraft bench` does: on its valid trials together, or else on
 /// each trial alone.
-pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
+fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
     context
         .groups
         .iter()
@@ -42,10 +72,45 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
     if runs.is_empty() {
         return None;
     }
+    let trials = runs.len();
+    let basis = if pooled_misses.is_some() {
+        Basis::Pooled { trials }
+    } else {
+        let has_miss = |run: &&&Run| run.rows.iter().any(|row| row.slo.misses().is_some());
+        let missed = runs.iter().filter(has_miss).count();
+        Basis::SingleTrials { missed, trials }
+    };
     Some(SloVerdict {
         group,
-        trials: runs.len(),
+        basis,
         misses: pooled_misses.unwrap_or(trial_misses),
+    })
+}
+
+/// Counts the configurations that missed an SLO. The paper lacks the [`findings`], so there the
+/// warning explains the term, and names the misses.
+pub(crate) fn warning(context: &Context<'_>, audience: Audience) -> Option<String> {
+    let mut missed = verdicts(context);
+    missed.retain(|verdict| !verdict.misses.is_empty());
+    if missed.is_empty() {
+        return None;
+    }
+    let count = capitalized(&some_of(
+        missed.len(),
+        context.groups.len(),
+        "configuration",
+    ));
+    Some(match audience {
+        Audience::User => format!("{count} missed an SLO."),
+        Audience::Examiner => {
+            let named = missed.iter().take(MAX_NAMED_IN_PAPER);
+            let sentences: Vec<String> = named.map(SloVerdict::miss_sentence).collect();
+            let selection = text_if(sentences.len() < missed.len(), ", including these");
+            format!(
+                "{DEFINITION} {count} missed one{selection}. {}",
+                sentences.join(" ")
+            )
+        }
     })
 }
 
@@ -54,15 +119,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let (met, missed): (Vec<_>, Vec<_>) = verdicts(context)
         .into_iter()
         .partition(|verdict| verdict.misses.is_empty());
-    let sentences = missed.iter().map(|verdict| {
-        let trials = pluralize(verdict.trials, "trial");
-        format!(
-            "{}: {} missed an SLO in {trials}: {}.",
-            verdict.group.config().workload,
-            verdict.group.system(),
-            verdict.misses.join("; ")
-        )
-    });
+    let sentences = missed.iter().map(SloVerdict::miss_sentence);
     let shows_invalid_runs = met
         .iter()
         .any(|verdict| !verdict.group.minor_flaws().is_empty());

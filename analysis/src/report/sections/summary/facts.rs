@@ -114,12 +114,9 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
 
 /// For example `64 clients, 128-byte messages, fsync on a majority (chat: 90-byte messages)`.
 fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
-    // The rate of an open loop is in its row.
-    let already_named = [columns, &[Setting::Rate]].concat();
     let mut common = Vec::new();
     let mut exceptions = Vec::new();
-    for SharedSettings { indexes, phrases } in non_default_settings(context, groups, &already_named)
-    {
+    for SharedSettings { indexes, phrases } in non_default_settings(context, groups, columns) {
         if indexes.len() == groups.len() {
             common.extend(phrases);
         } else {
@@ -145,12 +142,6 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
             common.insert(0, groups[0].config().system.to_string());
         }
-    } else if let [group] = groups
-        && group.has_faults()
-        && has_unnamed_value(Key::Of(Setting::Rate), group)
-    {
-        // A fault may lower the throughput, so the row does not show the offered rate.
-        common.insert(0, varied::phrase(Key::Of(Setting::Rate), group));
     }
     common.extend(defaults(context, groups, columns));
     exceptions.extend(phrases::fallback_reads(context, groups));
@@ -210,21 +201,29 @@ struct SharedSettings {
     phrases: Vec<String>,
 }
 
-/// Returns the settings that differ from their defaults, except those in `already_named`.
+/// Returns the settings that differ from their defaults, except those that have `columns`.
 fn non_default_settings(
     context: &Context<'_>,
     groups: &[&Group<'_>],
-    already_named: &[Setting],
+    columns: &[Setting],
 ) -> Vec<SharedSettings> {
+    // The rate of an open loop is in its row.
+    let already_named = [columns, &[Setting::Rate]].concat();
+    let is_rate_named = context.is_sweep() || columns.contains(&Setting::Rate);
     // Among closed loops, readers would mistake an offered rate for the maximum throughput.
     let has_closed = groups.iter().any(|group| !group.is_open());
     let mut by_group = Vec::new();
     for group in groups {
-        let mut settings = phrases::settings(context, group, already_named);
+        let mut settings = phrases::settings(context, group, &already_named);
         if let Some(replay) = replay(context, group) {
             settings.insert(0, replay);
         } else if has_closed && group.is_open() {
             settings.insert(0, "open loop".to_owned());
+        }
+        // A fault changes the throughput, so the row does not show the offered rate.
+        let rate = Key::Of(Setting::Rate);
+        if group.has_faults() && !is_rate_named && has_unnamed_value(rate, group) {
+            settings.insert(0, varied::phrase(rate, group));
         }
         by_group.push(settings);
     }

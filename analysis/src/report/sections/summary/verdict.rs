@@ -119,6 +119,7 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
         has_system_file(run.config())
             && run.config().audited_replicas.is_none_or(|count| count == 1)
     };
+    let partial = cluster_runs().filter_map(Run::audited_in_part).count();
     let replicas = match replicas_audited_in_part(cluster_runs()) {
         None => "every replica".to_owned(),
         Some(_) if cluster_runs().all(has_only_leader) => {
@@ -126,6 +127,10 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
         }
         Some(counts) => match systems_audited_in_part(cluster_runs()) {
             Some(names) => format!("each audited replica ({counts} for {names})"),
+            None if partial < audited => format!(
+                "each audited replica ({counts} in {})",
+                pluralize(partial, "run")
+            ),
             None => format!("each audited replica ({counts})"),
         },
     };

@@ -388,7 +388,7 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
         None => format!("the p50 staleness was {p50} and the p99 {p99}"),
     };
     Some(Text::plain(format!(
-        "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. Reads \
+        "A local read returns one replica's state, which may be stale. Of {} such reads of a room, {behind}. Reads \
          were stale by up to {} in one room.{worst_run_note}",
         count(reads),
         pluralize(messages.max as usize, "message"),
