@@ -227,6 +227,26 @@ fn the_priority_mailbox_is_judged_by_commit_time_and_shows_the_other_waits() {
     }
 }
 
+#[test]
+fn the_table_in_the_paper_has_the_time_to_commit() {
+    let lanes = Overload {
+        stages_us: &[("commit", 200.0)],
+        ..BASELINE
+    };
+    let fifo = Overload {
+        is_fifo: true,
+        stages_us: &[("commit", 400.0)],
+        ..BASELINE
+    };
+    let results = results_of(&[lanes, fifo]);
+    let table = crate::paper::paper(&results.path().join("results"))("actors-table");
+    let rows = table
+        .lines()
+        .filter(|line| line.contains("64 clients") && line.contains(" & "));
+    let commit_ms: Vec<&str> = rows.map(|row| row.rsplit(" & ").nth(1).unwrap()).collect();
+    assert_eq!(commit_ms, ["0.200", "0.400"], "{table}");
+}
+
 fn with_setting(setting: Setting, value: &'static str, sends: u64) -> Overload {
     Overload {
         changed_setting: Some((setting, value)),

@@ -5,8 +5,8 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes, load,
-    overloaded, rounded_value, value_over_trials,
+    COMMIT, DEPTH, FSYNCS, HEARTBEAT, REJECTIONS, RunMetric, conditions, elections, has_lanes,
+    load, overloaded, rounded_value, value_over_trials,
 };
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
@@ -51,7 +51,7 @@ const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
 };
 const COMMIT_TIME: NamedMetric = NamedMetric {
     name: "the mean time from proposal to commit",
-    measure: RunMetric::Stages(&["commit"]),
+    measure: COMMIT,
     unit: "ms",
 };
 const MAILBOX_WAIT: NamedMetric = NamedMetric {

@@ -15,7 +15,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::cluster::ActorMetrics;
 use crate::input::run::{Run, sum};
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
@@ -38,6 +38,9 @@ Each replica serves requests on at least 4 threads. The default priority mailbox
 and log messages before client requests; `fifo` is a single queue. *Batch*: messages that the leader's actor dequeues at once. \
 *Heartbeat*: time from sending a heartbeat until the first response is processed (a trial's highest per-second p99). Batch, rejections, \
 heartbeat and the leader's fsyncs are means over trials.";
+
+/// Explains the column that only the table in a paper has.
+const COMMIT_CAPTION: &str = " *Commit*: mean time from proposal to commit, averaged over trials.";
 
 /// Explains the columns that the table in a paper leaves out.
 const DETAILS: &str = " \
@@ -65,7 +68,7 @@ const COLUMNS: [Column; 17] = [
     Column::interval("p99_95_ms", "p99 95 % CI", "ms"),
 ];
 
-const PAPER_COLUMNS: [Column; 10] = [
+const PAPER_COLUMNS: [Column; 12] = [
     Column::text("settings", "settings"),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::confidence_interval("ops_per_s_95", "ops/s"),
@@ -76,6 +79,8 @@ const PAPER_COLUMNS: [Column; 10] = [
     Column::number("batch", "batch", ""),
     Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("syncs_per_s", "fsyncs", "1/s"),
+    Column::number("commit_ms", "commit", "ms"),
+    Column::confidence_interval("commit_95_ms", "ms"),
 ];
 
 /// A metric that each run measures.
@@ -94,6 +99,7 @@ const BATCH: RunMetric = RunMetric::OfActor(ActorMetrics::mean_batch);
 const REJECTIONS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.per_s());
 const FSYNCS: RunMetric = RunMetric::OfActor(|actor| actor.fsyncs.per_s());
 const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
+const COMMIT: RunMetric = RunMetric::Stages(&["commit"]);
 
 impl RunMetric {
     fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
@@ -124,12 +130,16 @@ fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
 /// Returns throughput, p99 and heartbeat delay, each with its confidence interval.
 fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
     let op = main_op(group);
-    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.value(run, group)?, 1.0)));
     [
         cells::estimate(group.throughput(op)),
         cells::measurement(&group.measure(op, Metric::P99)),
-        cells::estimate(stats::rate(&heartbeats)),
+        mean_with_interval(group, HEARTBEAT),
     ]
+}
+
+fn mean_with_interval(group: &Group<'_>, metric: RunMetric) -> [Cell; 2] {
+    let trials = group.per_trial(|run| Some((metric.value(run, group)?, 1.0)));
+    cells::estimate(stats::rate(&trials))
 }
 
 /// Returns the value of [`value_over_trials`], rounded as in the tables.
@@ -251,7 +261,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 pub(crate) fn paper_table(context: &Context<'_>) -> Table {
     let groups = overloaded(context);
     let is_one_experiment = is_one_experiment(&groups);
-    let mut table = context.table(TableId::Actors, CAPTION, &groups, &PAPER_COLUMNS);
+    let has_commit = groups
+        .iter()
+        .any(|group| value_over_trials(group, COMMIT).is_some());
+    let caption = CAPTION.to_owned() + &text_if(has_commit, COMMIT_CAPTION);
+    let mut table = context.table(TableId::Actors, &caption, &groups, &PAPER_COLUMNS);
     for group in groups {
         let name = if is_one_experiment {
             conditions(group, None)
@@ -264,6 +278,7 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
             [BATCH, REJECTIONS, FSYNCS]
                 .map(|metric| Cell::number(value_over_trials(group, metric))),
         );
+        row.extend(mean_with_interval(group, COMMIT));
         table.row(row);
     }
     table
