@@ -1,5 +1,6 @@
 //! The texts of the paper, and the wording of reports.
 
+mod exam;
 mod preconditions;
 mod saturation;
 mod subject;
@@ -198,111 +199,6 @@ fn the_conclusions_follow_from_the_data() {
 }
 
 #[test]
-fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five_lessons() {
-    let exam = crate::committed("exam");
-    let generated = paper(&exam);
-    let directory = exam.file_name().unwrap().to_str().unwrap();
-    for expected in [
-        directory,
-        "machine with",
-        "over loopback",
-        "no write succeeds for",
-        "fault injection. Under faults, no acknowledged message was lost",
-    ] {
-        assert!(generated("abstract").contains(expected), "{expected}");
-    }
-    let abstract_text = generated("abstract");
-    let words = abstract_text.split([' ', '~']);
-    let numbers: Vec<_> = words
-        .filter(|word| word.contains(char::is_numeric) && *word != "p99")
-        .collect();
-    assert!(numbers.len() <= 12, "{numbers:?}");
-    let threats = generated("threats");
-    let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
-    assert_eq!(titles.len(), 5, "{threats}");
-    for (title, expected) in titles
-        .iter()
-        .zip(["One machine", "Short trials", "Emulated"])
-    {
-        assert!(title.starts_with(expected), "{threats}");
-    }
-    assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
-    let conclusions = generated("conclusions");
-    assert_eq!(conclusions.matches("\\item").count(), 5, "{conclusions}");
-    for condition in ["After a leader crash", "faults of the stress test"] {
-        assert!(conclusions.contains(condition), "{conclusions}");
-    }
-
-    for (name, expected) in [
-        ("abstract", "adding a log and consensus lowers throughput"),
-        (
-            "consistency-answer",
-            "a total order of the messages that is consistent with every response",
-        ),
-        ("consistency-answer", "The fault types were kill, "),
-        ("abstract", "competition for CPUs"),
-        ("abstract", "to 9 replicas lowers throughput by 40"),
-        ("replicas-table", "$-$40\\,\\% ($-$45 to $-$34)"),
-        ("replicas-figure", "Set-up: 64 clients; "),
-        ("actors-table", "CI"),
-        ("threats", "shared one disk"),
-        ("method", "follows a warm-up of "),
-        ("method", "Faults in stress: a seeded schedule."),
-        (
-            "method",
-            "Faults in elections: leader kills after the load.",
-        ),
-        ("method", "& 128 bytes & 0.2 s & 100 & 20 \\\\"),
-        (
-            "actors-answer",
-            "the time to commit is 44.6~ms, compared with 44.7",
-        ),
-        ("conclusions", "so clients gain nothing here"),
-        ("replicas-table", "write-heavy & all & 5 & 64 & 15900"),
-        ("replicas-table", "read-heavy & all & 5 & 64 & 19000"),
-        ("replicas-table", "read-heavy &"),
-        ("elections-answer", "a separate experiment under load"),
-        (
-            "elections-answer",
-            "to 322~ms (timeout 150--155~ms) with 5 replicas, 1~ms RTT",
-        ),
-        (
-            "elections-answer",
-            "On average, an election takes 2.50 terms",
-        ),
-    ] {
-        assert!(
-            generated(name).contains(expected),
-            "{expected} in {}",
-            generated(name)
-        );
-    }
-    // In this run, only the intervals of the last two steps include 1.
-    let steps = generated("replicas-table");
-    for step in [
-        "\\num{0.752}, \\num{0.844}",
-        "\\num{0.763}, \\num{0.967}",
-        "\\num{0.853}, \\num{1.02}",
-        "\\num{0.854}, \\num{1.04}",
-    ] {
-        assert!(steps.contains(step), "{steps}");
-    }
-    // The rows with a CPU limit have neither p50 nor p99.
-    for (cpus, is_omitted) in [("0.1", true), ("all", false)] {
-        let start = format!("write-heavy & {cpus} & 3 &");
-        let row = steps.lines().find(|row| row.starts_with(&start)).unwrap();
-        assert_eq!(row.contains("& {--} & {--} &"), is_omitted, "{row}");
-    }
-    assert!(!generated("elections-table").contains("p99"));
-
-    let method = generated("method");
-    let (before, _) = method.split_once(" workloads (").unwrap();
-    let (_, rows) = method.split_once("\\midrule").unwrap();
-    let rows = rows.split("\\bottomrule").next().unwrap().matches("\\\\\n");
-    assert!(before.ends_with(&format!(" {}", rows.count())), "{method}");
-}
-
-#[test]
 fn the_section_on_speed_has_every_part_of_the_plot_of_workloads() {
     let workload = |clients: usize| -> Variant {
         Box::new(move |row| {
@@ -422,6 +318,7 @@ fn the_paper_credits_telegraft_and_names_the_questions_without_data() {
         "{values}"
     );
     assert!(!values.contains("IsOwnProgram"), "{values}");
+    assert!(!values.contains("HasActorControls"), "{values}");
     assert!(generated("abstract").contains("Telegraft, an existing chat"));
     for name in ["actors-answer", "consistency-answer", "latency-answer"] {
         let text = generated(name);
