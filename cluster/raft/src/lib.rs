@@ -32,7 +32,7 @@
 //! "thesis" is Ongaro's dissertation.
 //!
 //! **Members** change with entries of the log, which count as soon as a replica has them. While voters
-//! change, a majority of the old ones and one of the new ones must agree to everything (joint
+//! change, every decision needs a majority of the old voters and a majority of the new ones (joint
 //! consensus, §6). A new member is a learner first: it receives the log and does not count.
 //!
 //! # How it is driven
