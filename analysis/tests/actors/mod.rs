@@ -243,8 +243,8 @@ fn the_table_in_the_paper_has_the_time_to_commit() {
     let rows = table
         .lines()
         .filter(|line| line.contains("64 clients") && line.contains(" & "));
-    let commit_ms: Vec<&str> = rows.map(|row| row.rsplit(" & ").nth(1).unwrap()).collect();
-    assert_eq!(commit_ms, ["0.200", "0.400"], "{table}");
+    let commit_ms: Vec<&str> = rows.map(|row| row.rsplit(" & ").next().unwrap()).collect();
+    assert_eq!(commit_ms, ["0.200 \\\\", "0.400 \\\\"], "{table}");
 }
 
 fn with_setting(setting: Setting, value: &'static str, sends: u64) -> Overload {

@@ -235,7 +235,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         }
         if has_unfinished_join(run) {
             table.notes.push(Text::plain(format!(
-                "In {}, the run ended before a new replica had caught up, so that task has no duration.",
+                "In {}, the run ended before a new replica had caught up, so the duration of that join is unknown.",
                 run.name
             )));
         }

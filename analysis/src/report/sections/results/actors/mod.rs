@@ -68,7 +68,7 @@ const COLUMNS: [Column; 17] = [
     Column::interval("p99_95_ms", "p99 95 % CI", "ms"),
 ];
 
-const PAPER_COLUMNS: [Column; 12] = [
+const PAPER_COLUMNS: [Column; 11] = [
     Column::text("settings", "settings"),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::confidence_interval("ops_per_s_95", "ops/s"),
@@ -80,7 +80,6 @@ const PAPER_COLUMNS: [Column; 12] = [
     Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("syncs_per_s", "fsyncs", "1/s"),
     Column::number("commit_ms", "commit", "ms"),
-    Column::confidence_interval("commit_95_ms", "ms"),
 ];
 
 /// A metric that each run measures.
@@ -130,16 +129,12 @@ fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
 /// Returns throughput, p99 and heartbeat delay, each with its confidence interval.
 fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
     let op = main_op(group);
+    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.value(run, group)?, 1.0)));
     [
         cells::estimate(group.throughput(op)),
         cells::measurement(&group.measure(op, Metric::P99)),
-        mean_with_interval(group, HEARTBEAT),
+        cells::estimate(stats::rate(&heartbeats)),
     ]
-}
-
-fn mean_with_interval(group: &Group<'_>, metric: RunMetric) -> [Cell; 2] {
-    let trials = group.per_trial(|run| Some((metric.value(run, group)?, 1.0)));
-    cells::estimate(stats::rate(&trials))
 }
 
 /// Returns the value of [`value_over_trials`], rounded as in the tables.
@@ -275,10 +270,9 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
         let mut row = vec![Cell::Text(name).marked_if(cells::needs_mark(group))];
         row.extend(estimates(group).concat());
         row.extend(
-            [BATCH, REJECTIONS, FSYNCS]
+            [BATCH, REJECTIONS, FSYNCS, COMMIT]
                 .map(|metric| Cell::number(value_over_trials(group, metric))),
         );
-        row.extend(mean_with_interval(group, COMMIT));
         table.row(row);
     }
     table
