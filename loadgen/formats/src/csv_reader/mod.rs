@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `head.rs` | the line with the column names |
 //! | `records.rs` | splitting the text into records |
+//! | `quotes.rs` | the quotation marks of a record |
 //! | `field.rs` | deserializing a record into a struct |
 //! | `number.rs` | numbers |
 //! | `error.rs` | errors |
@@ -18,6 +19,7 @@ mod error;
 mod field;
 mod head;
 pub(crate) mod number;
+mod quotes;
 mod records;
 
 use std::borrow::Cow;

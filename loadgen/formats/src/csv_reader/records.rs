@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
 use super::error::Cause;
+use super::quotes::{check_quotes, remove_paddings};
 use super::utf8_or_windows_1252;
 
 /// The longest record in bytes. A message of 64 KiB fits, even if it consists of doubled quotation
@@ -201,17 +202,24 @@ impl<R: Read> Records<R> {
     }
 
     /// Checks the quotation marks and the size of the record at `next`, which is `bytes` long.
+    /// Removes the spaces after its closing quotation marks.
     fn check(&mut self, bytes: usize) -> Result<(), Cause> {
         let raw = &self.text[self.next..self.next + bytes];
         self.has_line_break = raw.ends_with(b"\n") || raw.ends_with(b"\r");
-        if raw.contains(&b'"') {
-            check_quotes(raw, self.separator)?;
-        }
+        let paddings = if raw.contains(&b'"') {
+            check_quotes(raw, self.separator)?
+        } else {
+            Vec::new()
+        };
         if bytes > MAX_RECORD_BYTES {
             return Err(Cause::TooLong(MAX_RECORD_BYTES));
         }
         if self.field_count == MAX_FIELDS {
             return Err(Cause::TooManyFields(MAX_FIELDS));
+        }
+        if !paddings.is_empty() {
+            let ends = &mut self.ends[..self.field_count];
+            remove_paddings(&paddings, &mut self.fields, ends);
         }
         Ok(())
     }
@@ -278,54 +286,6 @@ fn find_in_block(block: &[u8], wanted: u8) -> u64 {
     words.iter().rfold(0, |bits, word| {
         (bits << 8) | (u64::from_le_bytes(*word).wrapping_mul(GATHER) >> 56)
     })
-}
-
-/// Checks that quotation marks are only around whole fields, or doubled inside of them. Programs
-/// disagree about other quotation marks: MySQL, for example, writes `\"`.
-fn check_quotes(raw: &[u8], separator: u8) -> Result<(), Cause> {
-    let mut rest = raw;
-    loop {
-        if let Some(quoted) = rest.strip_prefix(b"\"") {
-            rest = match after_closing_quote(quoted) {
-                Some(after) => after,
-                None if raw.iter().any(|byte| is_line_break(*byte)) => {
-                    return Err(Cause::OpenQuote);
-                }
-                // Without a line break, this is the file's last line, and it was cut off.
-                None => return Err(Cause::HalfWritten),
-            };
-        } else {
-            let end = rest
-                .iter()
-                .position(|byte| *byte == separator || is_line_break(*byte));
-            let (field, after) = rest.split_at(end.unwrap_or(rest.len()));
-            if field.contains(&b'"') {
-                return Err(Cause::StrayQuote);
-            }
-            rest = after;
-        }
-        match rest.split_first() {
-            Some((byte, after)) if *byte == separator => rest = after,
-            Some((byte, _)) if !is_line_break(*byte) => return Err(Cause::StrayQuote),
-            _ => return Ok(()),
-        }
-    }
-}
-
-/// Returns the bytes after the first quotation mark that is not doubled.
-fn after_closing_quote(mut quoted: &[u8]) -> Option<&[u8]> {
-    loop {
-        let quote = quoted.iter().position(|byte| *byte == b'"')?;
-        let after = &quoted[quote + 1..];
-        match after.strip_prefix(b"\"") {
-            Some(rest) => quoted = rest,
-            None => return Some(after),
-        }
-    }
-}
-
-fn is_line_break(byte: u8) -> bool {
-    matches!(byte, b'\n' | b'\r')
 }
 
 /// Returns the number of line breaks in a text.

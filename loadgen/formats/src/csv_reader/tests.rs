@@ -237,13 +237,32 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
     for (bad, message) in [
         ("a\"b\",1,1,", "inside a field"),
         (" \"ada\",1,1,", "inside a field"),
-        ("\"ada\" ,1,1,", "inside a field"),
+        ("\"ada\" b,1,1,", "inside a field"),
+        ("\"ada\" \"b\",1,1,", "inside a field"),
         ("\"ada,1,1,", "is not closed"),
     ] {
         let (rows, errors) =
             read(format!("name,count,share,note\n{bad}\nbob,7,12.25,\n").as_bytes());
         assert_eq!(rows, [(3, new_row("bob", 7, 12.25, ""))], "{bad}");
         assert!(errors.concat().contains(message), "{errors:?}");
+    }
+}
+
+#[test]
+fn spaces_after_a_closing_quote_are_not_part_of_the_field() {
+    let typed = "\"name\" |count|share|\"note\" \n\
+                 \"ada\"  |\"120\" |0.5|\"\" \r\n\
+                 \"böb \" |7|12.25|\"a, \"\"b\"\" \nc\"   \n\
+                 eve|1|1.5|\"last\" ";
+    let expected = [
+        (2, new_row("ada", 120, 0.5, "")),
+        (3, new_row("böb ", 7, 12.25, "a, \"b\" \nc")),
+        (5, new_row("eve", 1, 1.5, "last")),
+    ];
+    for separator in [",", ";", "\t", "\t,"] {
+        let text = typed.replace(" |", &format!(" {separator}"));
+        let text = text.replace('|', &separator[separator.len() - 1..]);
+        assert_eq!(rows(text), expected, "{separator:?}");
     }
 }
 
