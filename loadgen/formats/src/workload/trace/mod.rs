@@ -30,6 +30,7 @@ mod busiest;
 mod columns;
 mod date_order;
 mod error;
+mod hashing;
 mod layout;
 mod local_time;
 mod merge;

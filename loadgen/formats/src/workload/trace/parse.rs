@@ -1,13 +1,12 @@
 //! Reading of recordings: rows become steps, and names become numbers.
 
 use std::collections::HashMap;
-use std::io::{self, Read};
-
-use xxhash_rust::xxh3::Xxh3;
+use std::io::Read;
 
 use super::columns::NamedOperation;
 use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
+use super::hashing::HashingReader;
 use super::layout::{self, Layout};
 use super::other_format::{OtherFormat, START_BYTES};
 use super::row::RowValues;
@@ -30,10 +29,7 @@ pub(super) fn parse(
     send_bytes: u32,
     max_lines: u64,
 ) -> Result<(Trace, Understood), ParseError> {
-    let mut input = HashingReader {
-        input,
-        hash: Xxh3::new(),
-    };
+    let mut input = HashingReader::new(input);
     let mut start = Vec::new();
     let read = input.by_ref().take(START_BYTES).read_to_end(&mut start);
     read.map_err(ParseError::Io)?;
@@ -68,7 +64,7 @@ pub(super) fn parse(
             .map_err(|error| ParseError::Line(line, error))?;
     }
     drop(reader);
-    rows.finish(selection, input.hash.digest(), header_line)
+    rows.finish(selection, input.digest(), header_line)
 }
 
 /// The parser's state: the steps and names from the rows read so far.
@@ -241,20 +237,6 @@ impl NameNumbers {
         self.names.push(name.to_owned());
         self.numbers.insert(name.into(), number);
         Ok(number)
-    }
-}
-
-/// A reader that hashes the bytes that it passes on.
-struct HashingReader<R> {
-    input: R,
-    hash: Xxh3,
-}
-
-impl<R: Read> Read for HashingReader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.input.read(buffer)?;
-        self.hash.update(&buffer[..read]);
-        Ok(read)
     }
 }
 

@@ -1,13 +1,16 @@
 //! The set-up file beside a recording: the users, rooms and messages that existed before its load.
 
 use std::collections::{HashMap, HashSet};
+use std::fmt;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::io::{self, BufReader, ErrorKind, Read as _, Write as _};
+use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64;
+use serde::de::{self, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
+use super::hashing::HashingReader;
 use super::record::replace_file;
 use super::{MAX_NAMES, RecordError, Trace, TraceError};
 use crate::csv_reader::truncated;
@@ -25,8 +28,10 @@ pub struct SetUp {
     /// The size of each of these messages.
     pub prefill_bytes: usize,
     /// The names of the users.
+    #[serde(deserialize_with = "read_users")]
     pub users: Vec<String>,
     /// The rooms.
+    #[serde(deserialize_with = "read_rooms")]
     pub rooms: Vec<SetUpRoom>,
     /// The XXH3 hash of the file that it was read from.
     #[serde(skip)]
@@ -39,7 +44,55 @@ pub struct SetUpRoom {
     /// The room's name.
     pub name: String,
     /// The members, as indexes in [`SetUp::users`].
+    #[serde(deserialize_with = "read_members")]
     pub members: Vec<u32>,
+}
+
+fn read_users<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<String>, D::Error> {
+    list.deserialize_seq(BoundedList::of("users"))
+}
+
+fn read_rooms<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<SetUpRoom>, D::Error> {
+    list.deserialize_seq(BoundedList::of("rooms"))
+}
+
+fn read_members<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<u32>, D::Error> {
+    list.deserialize_seq(BoundedList::of("members in a room"))
+}
+
+/// Reads a list of at most [`MAX_NAMES`] items. It stops at the next one, because short items take
+/// many times more memory than their text.
+struct BoundedList<T> {
+    what: &'static str,
+    item: PhantomData<T>,
+}
+
+impl<T> BoundedList<T> {
+    fn of(what: &'static str) -> Self {
+        BoundedList {
+            what,
+            item: PhantomData,
+        }
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for BoundedList<T> {
+    type Value = Vec<T>;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "a list of {}", self.what)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Vec<T>, A::Error> {
+        let mut items = Vec::new();
+        while let Some(item) = list.next_element()? {
+            if items.len() == MAX_NAMES {
+                return Err(de::Error::custom(Damage::TooMany(self.what)));
+            }
+            items.push(item);
+        }
+        Ok(items)
+    }
 }
 
 /// Why a set-up file cannot be used.
@@ -48,13 +101,13 @@ enum Damage {
     #[error("it is not a regular file of at most {} MiB", MAX_FILE_BYTES >> 20)]
     NoSmallFile,
     #[error(transparent)]
-    Json(#[from] serde_json::Error),
+    Json(serde_json::Error),
     #[error("prefill is above {}", PREFILL.end())]
     Prefill,
     #[error("prefill_bytes is not from {} to {}", MESSAGE_BYTES.start(), MESSAGE_BYTES.end())]
     PrefillBytes,
-    #[error("it has more than {MAX_NAMES} {0}s")]
-    TooManyNames(&'static str),
+    #[error("it has more than {MAX_NAMES} {0}")]
+    TooMany(&'static str),
     #[error("it lists the {0} {1:?} twice")]
     SameName(&'static str, String),
     #[error("member {1} of the room {0:?} is not an index in users")]
@@ -100,13 +153,14 @@ impl SetUp {
         if !metadata.is_file() || metadata.len() > MAX_FILE_BYTES {
             return Err(Damage::NoSmallFile.into());
         }
-        let mut bytes = Vec::new();
-        File::open(path)?
-            .take(MAX_FILE_BYTES)
-            .read_to_end(&mut bytes)?;
-        let mut set_up: SetUp = serde_json::from_slice(&bytes).map_err(Damage::from)?;
+        let mut file = HashingReader::new(File::open(path)?.take(MAX_FILE_BYTES));
+        let mut set_up: SetUp = match serde_json::from_reader(BufReader::new(&mut file)) {
+            Ok(set_up) => set_up,
+            Err(error) if error.is_io() => return Err(error.into()),
+            Err(error) => return Err(Damage::Json(error).into()),
+        };
         set_up.check()?;
-        set_up.hash = xxh3_64(&bytes);
+        set_up.hash = file.digest();
         Ok(set_up)
     }
 
@@ -128,7 +182,7 @@ impl SetUp {
         Ok(())
     }
 
-    fn room_names(&self) -> impl ExactSizeIterator<Item = &String> {
+    fn room_names(&self) -> impl Iterator<Item = &String> {
         self.rooms.iter().map(|room| &room.name)
     }
 
@@ -171,11 +225,8 @@ impl SetUp {
 
 fn check_names<'a>(
     what: &'static str,
-    mut names: impl ExactSizeIterator<Item = &'a String>,
+    mut names: impl Iterator<Item = &'a String>,
 ) -> Result<(), Damage> {
-    if names.len() > MAX_NAMES {
-        return Err(Damage::TooManyNames(what));
-    }
     let mut seen = HashSet::new();
     match names.find(|name| !seen.insert(*name)) {
         Some(name) => Err(Damage::SameName(what, truncated(name))),
@@ -201,4 +252,45 @@ fn prepend<'a>(first: impl Iterator<Item = &'a String>, names: &mut Vec<String>)
         numbers.push(u32::try_from(index).expect("names are bounded"));
     }
     numbers
+}
+
+#[cfg(test)]
+mod tests {
+    use xxhash_rust::xxh3::xxh3_64;
+
+    use super::*;
+
+    fn read(text: &str) -> io::Result<SetUp> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, text).unwrap();
+        SetUp::read(file.path())
+    }
+
+    #[test]
+    fn the_hash_covers_the_whole_file() {
+        let json = r#"{"prefill": 0, "prefill_bytes": 32, "users": [], "rooms": []}"#;
+        let text = json.to_owned() + &"\n".repeat(20_000);
+        assert_eq!(read(&text).unwrap().hash, xxh3_64(text.as_bytes()));
+    }
+
+    #[test]
+    fn a_long_list_is_refused_before_its_end_is_read() {
+        for (start, item, what) in [
+            (r#"{"users": ["#, r#""ada","#, "users"),
+            (r#"{"rooms": ["#, r#"{"name": "", "members": []},"#, "rooms"),
+            (r#"{"rooms": [{"members": ["#, "0,", "members in a room"),
+        ] {
+            let error_with = |count| {
+                let unfinished = start.to_owned() + &item.repeat(count);
+                read(&unfinished).unwrap_err().to_string()
+            };
+            let error = error_with(100_000);
+            assert!(error.contains("EOF while parsing"), "{error}");
+            let error = error_with(100_001);
+            assert!(
+                error.contains(&format!("more than 100000 {what}")),
+                "{error}"
+            );
+        }
+    }
 }
