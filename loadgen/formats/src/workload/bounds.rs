@@ -58,7 +58,7 @@ pub const MIN_DURATION: Duration = Duration::from_millis(1);
 pub const REPLICAS: RangeInclusive<usize> = 1..=99;
 /// Trials: how often every configuration is run.
 pub const TRIALS: RangeInclusive<u32> = 1..=1_000;
-/// The most runs of a suite. A report of this many takes 8 s and 300 MB.
+/// The most runs of a suite. A report keeps them all in memory.
 pub const MAX_RUNS: u64 = 10_000;
 /// The largest seed of a first trial. The last trial's seed, which is higher by up to 999, must fit
 /// too.
