@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use telegraft_formats::results::GeneratorRow;
 
 use crate::harness::{slot, until};
-use crate::hosts::{hosts_file, nothing_stays, start};
+use crate::hosts::{GENERATOR, hosts_file, nothing_stays, start};
 use crate::launched::kill;
 use crate::runs::{Results, assert_sound, due, file, known, path_in, run};
 
@@ -165,6 +165,20 @@ async fn kill_generator_and_resume(waits: u64) {
     assert_sound(results.only());
     assert_eq!(generator_rows(&results).len(), 2);
     assert!(results.text("tables/generators.md").contains("| g2 |"));
+    nothing_stays(dir.path()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recording_that_cannot_be_written_fails_before_the_load_of_a_generator_host() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let hosts = hosts_file(dir.path(), GENERATOR);
+    let [recording, out] = ["missing/day.csv", "out"].map(|name| path_in(dir.path(), name));
+    let options = "--systems telegraft --replicas 1 --trials 1 --warmup 0s --duration 200ms";
+    let command = format!("bench send-only {options} --record {recording}");
+    let ended = start(&command, &hosts, &out).ended().await;
+    ended.exits_with(1).says(&[&recording, "No such file"]);
+    assert_eq!(Results::open(&out).runs(), [""; 0]);
     nothing_stays(dir.path()).await;
 }
 

@@ -10,7 +10,7 @@ use telegraft_cluster::say;
 use telegraft_formats::results::{FailureKind, FailureRow, ResultsError};
 use telegraft_formats::suite::Suite;
 use telegraft_formats::systems::System;
-use telegraft_formats::workload::trace::SetUp;
+use telegraft_formats::workload::trace::{Recording, SetUp};
 use telegraft_generator::audit;
 use telegraft_generator::driver::Installed;
 
@@ -248,6 +248,11 @@ impl RunList {
     ) -> Result<SuiteTotals, JobError> {
         let destination = self.record.take();
         if let Some(file) = &destination {
+            // The file is written after the run, so test now whether that is possible. An
+            // unfinished recording leaves no files.
+            if let Some(run_id) = self.ids.first() {
+                Recording::begin(file, 1).map_err(JobError::in_run(run_id))?;
+            }
             self.record = Some(RECORDING.into());
             self.record_destination = Some(file.display().to_string());
         }
