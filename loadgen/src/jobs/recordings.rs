@@ -123,8 +123,8 @@ impl Replayed {
         results.write_json(FILE, self)
     }
 
-    /// Checks that the suite in `directory` was begun with the same contents, set-ups and
-    /// schedules. The files may have moved.
+    /// Checks that the suite in `directory` was begun with the same contents and set-ups. The files
+    /// may have moved.
     pub(super) fn check(&self, directory: &Path) -> Result<(), JobError> {
         let resume_error = |reason| JobError::Resume {
             directory: directory.to_owned(),
@@ -141,20 +141,30 @@ impl Replayed {
             if let Some(changed) = current.changed_path(&before) {
                 return Err(resume_error(ResumeError::RecordingChanged(changed)));
             }
-            let was_spread = |name| {
-                before
-                    .iter()
-                    .any(|earlier| earlier.spread_in.contains(name))
-            };
-            if !current.spread_in.iter().all(was_spread) {
-                return Err(JobError::Suite(SuiteError::Override(format!(
-                    "cannot resume {}: it replayed the equal times of {file} as bursts, and this version spreads them, \
-                     so the runs would not be comparable. Start a new suite",
-                    directory.display()
-                ))));
-            }
         }
         Ok(())
+    }
+
+    /// Checks that the suite in `directory` spread the times that these files' replays spread.
+    pub(super) fn check_spreading(&self, directory: &Path) -> Result<(), JobError> {
+        let before = Replayed::read(directory).map_err(|error| JobError::Resume {
+            directory: directory.to_owned(),
+            reason: error.into(),
+        })?;
+        let was_spread = |name: &String| {
+            before
+                .iter()
+                .any(|earlier| earlier.spread_in.contains(name))
+        };
+        let differs = |current: &&HashedFile| !current.spread_in.iter().all(was_spread);
+        match self.0.iter().find(differs) {
+            None => Ok(()),
+            Some(HashedFile { file, .. }) => Err(JobError::Suite(SuiteError::Override(format!(
+                "cannot resume {}: it replayed the equal times of {file} as bursts, and this version spreads them, \
+                 so the runs would not be comparable. Start a new suite",
+                directory.display()
+            )))),
+        }
     }
 
     /// Returns no files if the results are older than their list.

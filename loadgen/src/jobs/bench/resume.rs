@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::{
-    AuditResult, FailureKind, LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine,
-    RunRow, RunVerdict,
+    AuditResult, FailureKind, FailureRow, LaterEnvironment, Probed, Recorded, ResultDir,
+    ResultsError, RunLine, RunRow, RunVerdict,
 };
 use telegraft_formats::suite::{self, HostList, Overrides};
 use telegraft_formats::systems::System;
@@ -18,6 +18,7 @@ use super::leftovers::Leftovers;
 use super::plan::Plan;
 use super::prepared::PreparedSuite;
 use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reuse};
+use crate::jobs::recordings::Replayed;
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
@@ -45,8 +46,10 @@ pub(super) async fn interrupted_suite(
     checks::validate_runs(job, &plan.runs)?;
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
 
-    let (results, finished) = prepare_directory(directory, &plan, job).map_err(resume_error)?;
-    plan.finished = finished;
+    let stored = StoredRuns::read(directory, &plan, job).map_err(resume_error)?;
+    plan.finished.clone_from(&stored.finished);
+    check_spreading(&plan, job, directory).await?;
+    let results = stored.make_room(&plan, job).map_err(resume_error)?;
     let machines = Arc::new(Machines::new(None));
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
     let mut installed = Vec::new();
@@ -128,33 +131,76 @@ fn read_stored_suite(
     Ok((nonce, overrides))
 }
 
-/// Locks `directory`, and removes what is in the way of the planned runs that it lacks. Nothing is
-/// changed until everything is checked.
-///
-/// Returns the directory, and the ids of the runs that are finished already.
-fn prepare_directory(
-    directory: &Path,
-    plan: &Plan,
-    job: &Job,
-) -> Result<(ResultDir, BTreeSet<String>), ResumeError> {
-    let results = ResultDir::open_to_write(directory)?;
-    let planned = &plan.ids_left();
-    let unaudited = if job.repeat_unaudited {
-        failures::unaudited(&results)?
-    } else {
-        Vec::new()
-    };
-    let mut repeated = unaudited.iter().map(|row| row.run_id.clone()).collect();
-    let recorded = Recorded::read_without(&results, planned, &repeated);
-    let recorded = recorded.map_err(|problems| ResumeError::Rows {
-        problems,
-        suite: directory.join(SUITE_FILE),
-    })?;
-    let mut finished = recorded.whole().clone();
-    let violations = failures::recorded(&results, FailureKind::Violation)?;
-    finished.extend(violations.into_iter().map(|row| row.run_id));
-    let missing = planned - &finished;
-    if !missing.is_empty() {
+/// Refuses to add runs with spread times to runs that had bursts.
+async fn check_spreading(plan: &Plan, job: &Job, directory: &Path) -> Result<(), JobError> {
+    let left = plan
+        .runs_left()
+        .map(|run| (&run.settings.workload, run.replay.as_ref()));
+    let checked = Replayed::from_runs(left).check_spreading(directory);
+    // With a precision, the plan also has runs that may never be needed.
+    if checked.is_err()
+        && let Some(rounds) = plan.rounds
+        && rounds
+            .are_finished(plan, directory, job.measure_width)
+            .await
+    {
+        return Ok(());
+    }
+    checked
+}
+
+/// The runs in a locked result directory. Reading them changes nothing, so a resume can still be
+/// refused.
+struct StoredRuns {
+    results: ResultDir,
+    recorded: Recorded,
+    /// The ids of the runs that are finished already.
+    finished: BTreeSet<String>,
+    /// The runs without an audit that the user wants to repeat.
+    unaudited: Vec<FailureRow>,
+}
+
+impl StoredRuns {
+    fn read(directory: &Path, plan: &Plan, job: &Job) -> Result<StoredRuns, ResumeError> {
+        let results = ResultDir::open_to_write(directory)?;
+        let planned = &plan.ids_left();
+        let unaudited = if job.repeat_unaudited {
+            failures::unaudited(&results)?
+        } else {
+            Vec::new()
+        };
+        let repeated = unaudited.iter().map(|row| row.run_id.clone()).collect();
+        let recorded = Recorded::read_without(&results, planned, &repeated);
+        let recorded = recorded.map_err(|problems| ResumeError::Rows {
+            problems,
+            suite: directory.join(SUITE_FILE),
+        })?;
+        let mut finished = recorded.whole().clone();
+        let violations = failures::recorded(&results, FailureKind::Violation)?;
+        finished.extend(violations.into_iter().map(|row| row.run_id));
+        Ok(StoredRuns {
+            results,
+            recorded,
+            finished,
+            unaudited,
+        })
+    }
+
+    /// Removes what is in the way of the plan's remaining runs, and returns the directory. Nothing
+    /// is changed until everything is checked.
+    fn make_room(self, plan: &Plan, job: &Job) -> Result<ResultDir, ResumeError> {
+        let StoredRuns {
+            results,
+            recorded,
+            finished,
+            unaudited,
+        } = self;
+        let missing = plan.ids_left();
+        if missing.is_empty() {
+            return Ok(results);
+        }
+        let mut repeated: BTreeSet<String> =
+            unaudited.iter().map(|row| row.run_id.clone()).collect();
         let errors = failures::recorded(&results, FailureKind::Error)?;
         let failed = errors.into_iter().map(|row| row.run_id);
         repeated.extend(failed.filter(|run| missing.contains(run)));
@@ -179,8 +225,8 @@ fn prepare_directory(
             }
         }
         leftovers.clear()?;
+        Ok(results)
     }
-    Ok((results, finished))
 }
 
 /// Returns the ids of the runs whose audit found an error or was not possible. Their data is kept.

@@ -11,6 +11,7 @@ use telegraft_formats::suite::{MOST_ROUNDS, Suite, SuiteError};
 use telegraft_formats::workload::bounds::MAX_RUNS;
 
 use super::SuiteTotals;
+use super::plan::Plan;
 use super::prepared::{PrecisionProgress, PreparedSuite, RunList};
 use crate::hosts::blocking;
 use crate::jobs::JobError;
@@ -89,6 +90,31 @@ impl Rounds {
         )
     }
 
+    /// Returns the round that the job must complete before it measures a width.
+    fn first_round(self, plan: &Plan) -> u32 {
+        let runs = plan.runs.iter();
+        let finished = runs.filter(|run| plan.finished.contains(&run.id));
+        finished
+            .map(|run| run.trial)
+            .fold(self.min_trials, u32::max)
+    }
+
+    /// Whether the results in `directory` need no further run.
+    pub(super) async fn are_finished(
+        self,
+        plan: &Plan,
+        directory: &Path,
+        measure: MeasureWidth,
+    ) -> bool {
+        let round = self.first_round(plan);
+        if plan.runs_left().any(|run| run.trial <= round) {
+            return false;
+        }
+        let directory = directory.to_owned();
+        let width = blocking(move || measure(&directory)).await;
+        width.is_none_or(|width| width <= self.target_width)
+    }
+
     /// Executes rounds until the target width is reached, a run fails, or no round is left.
     pub(super) async fn execute_until_precise(
         self,
@@ -100,16 +126,9 @@ impl Rounds {
         if !context.quiet {
             say!("{}", self.describe());
         }
-        let finished = plan
-            .runs
-            .iter()
-            .filter(|run| plan.finished.contains(&run.id));
-        let first_round = finished
-            .map(|run| run.trial)
-            .fold(self.min_trials, u32::max);
         let mut totals = SuiteTotals::default();
         let mut remaining_ids = list.ids.clone();
-        for round in first_round..=self.max_trials {
+        for round in self.first_round(plan)..=self.max_trials {
             let round_runs: BTreeSet<String> = plan
                 .runs
                 .iter()
