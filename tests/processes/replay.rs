@@ -343,6 +343,10 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
             "the times are whole seconds, so all operations of a second are scheduled at once",
         ),
         (
+            "offset,user,room,text\n0,ada,a,hi\n7,ada,a,hi\n7,bob,a,hi\n",
+            "the times are whole seconds, so all operations of a second are scheduled at once",
+        ),
+        (
             "ts,user,room,text\n1772366401,ada,Café,hi\n1772366402,bob,cafe,hi\n",
             "\"Café\" and \"cafe\" look alike, but count as two rooms",
         ),
@@ -357,6 +361,20 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
         let output = run(&["load", "--replay", &export, "--explain"]).await;
         let stderr = output.exits_with(0).stderr;
         assert_eq!(stderr, format!("warning: {export}: {warning}\n"));
+    }
+}
+
+#[tokio::test]
+async fn exact_offsets_cause_no_warning_of_bursts() {
+    let dir = TempDir::new().expect("a directory");
+    for text in [
+        "offset,user,operation,room,size\n7.000000,ada,send,a,40\n7.000000,bob,send,a,40\n",
+        "offset,user,room,text\n7,ada,a,hi\n7,bob,a,hi\n7.5,ada,a,hi\n",
+        "offset,user,room,text\n7,ada,a,hi\n8,bob,a,hi\n",
+    ] {
+        let export = file(dir.path(), "export.csv", text);
+        let output = run(&["load", "--replay", &export, "--explain"]).await;
+        assert_eq!(output.exits_with(0).stderr, "", "{text}");
     }
 }
 
@@ -457,6 +475,30 @@ async fn a_replay_begins_with_the_recorded_set_up() {
     assert_ne!(hashes[0], hashes[1]);
 }
 
+/// Imitates earlier versions, which stored only a replayed file and its hash.
+fn forget_spreading(out: &str) {
+    let list = format!("{out}/recordings.json");
+    let stored = fs::read_to_string(&list).expect("it exists");
+    fs::write(&list, stored.replace("spread_in", "unknown")).expect("it is written");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn bursts_that_reached_their_precision_can_be_resumed() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let text = "ts,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n";
+    let export = file(dir.path(), "export.csv", text);
+    let out = path_in(dir.path(), "out");
+    let replay = ["bench", "--replay", &export, "--speed", "5", "--out", &out];
+    let output = run(&[&replay[..], &ONE_RUN, &["--precision", "99%"]].concat()).await;
+    output.exits_by_schedule();
+    let runs = Results::open(&out).text("runs.csv");
+    forget_spreading(&out);
+    run(&["bench", "--resume", &out]).await.exits_by_schedule();
+    assert_eq!(Results::open(&out).text("runs.csv"), runs);
+}
+
 #[tokio::test]
 async fn spread_times_are_reported_and_never_resume_bursts() {
     let _slot = slot().await;
@@ -471,10 +513,8 @@ async fn spread_times_are_reported_and_never_resume_bursts() {
     let report = Results::open(&out).text("report.md");
     assert!(report.contains("timestamps spread"), "{report}");
 
-    // Earlier versions stored only the file and its hash.
-    let list = format!("{out}/recordings.json");
-    let stored = fs::read_to_string(&list).expect("it exists");
-    fs::write(&list, stored.replace("spread_in", "unknown")).expect("it is written");
+    forget_spreading(&out);
+    run(&["bench", "--resume", &out]).await.exits_by_schedule();
     add_trial(&out);
     let refused = run(&["bench", "--resume", &out]).await;
     refused.exits_with(2).says(&["this version spreads them"]);

@@ -633,6 +633,42 @@ fn the_busiest_window_is_chosen_before_its_rows_are_spread() {
     assert_eq!(timeline.count(), 4_000);
 }
 
+fn scenario_of(text: &str) -> Scenario {
+    let (_dir, overrides) = write_export(text, "", None);
+    let workload = suite::load_workload("", &overrides).unwrap();
+    let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unwrap();
+    Scenario::with_replay(workload, 1, Some(replay)).unwrap()
+}
+
+#[test]
+fn the_first_spread_row_moves_to_the_start_only_if_a_run_would_have_none() {
+    let scenario = scenario_of(&tied_export("time", &[0, 60], 3));
+    let schedule = |length| -> Vec<(u64, u32)> {
+        let timeline = scenario.timeline(1, Duration::ZERO, length).unwrap();
+        timeline.map(|step| (step.due_ns, step.user)).collect()
+    };
+    let first_ns = scenario.trace().unwrap().steps[0].due_ns;
+    let until_first = Duration::from_nanos(first_ns);
+    let short = Duration::from_millis(100);
+    assert!(short < until_first);
+    assert_eq!(schedule(short), [(0, 0)]);
+    assert_eq!(scenario.offered_per_s(Duration::ZERO, short), Some(10.0));
+    assert_eq!(schedule(until_first), [(0, 0)]);
+    assert_eq!(
+        schedule(Duration::from_nanos(first_ns + 1)),
+        [(first_ns, 0)]
+    );
+
+    let exact = scenario_of("offset,user\n5,ada\n5,bob\n");
+    assert_eq!(exact.timeline(1, Duration::ZERO, short).unwrap().count(), 0);
+}
+
+#[test]
+fn whole_offsets_do_not_lengthen_a_replay() {
+    let scenario = scenario_of("offset,user\n0,ada\n0,bob\n60,ada\n");
+    assert_eq!(scenario.length(), Some(Duration::from_millis(60_001)));
+}
+
 #[test]
 fn offsets_and_finer_times_are_not_spread() {
     let times = ["1772366401", "1772366401", "1772366402"];

@@ -13,10 +13,11 @@ use telegraft_formats::workload::trace::{
     SetUp, SetUpRoom, Trace, TraceError, Understood, median_send_bytes, read_selected,
 };
 use telegraft_formats::workload::{
-    Arrival, Kind, Popularity, Spacing, Stage, Targets, Think, Workload,
+    Arrival, Kind, Popularity, Spacing, Stage, Step, Targets, Think, Workload,
 };
 
 use crate::plan::draw::DrawError;
+use crate::plan::timeline::scale_by_speed;
 use crate::plan::{ClientPlan, Drawn, Mix, People, Rate, StepSource, Timeline};
 
 /// The most entries in the room lists of all closed-loop clients. An entry needs four bytes.
@@ -55,6 +56,30 @@ impl Replay {
     /// The hash of the recording's set-up file, if it has one.
     pub fn set_up_hash(&self) -> Option<u64> {
         self.set_up.as_ref().map(|set_up| set_up.hash)
+    }
+
+    /// The state in which the recorded load began, if the recording has a set-up file.
+    pub fn set_up(&self) -> Option<&SetUp> {
+        self.set_up.as_deref()
+    }
+
+    /// Returns the operations for a run of this `length`. If spreading has delayed all of them
+    /// beyond its end, the run gets the first one at its start.
+    fn trace_for_run(&self, length: Duration, speed: f64) -> Arc<Trace> {
+        let is_late =
+            |step: &Step| u128::from(scale_by_speed(step.due_ns, speed)) >= length.as_nanos();
+        match self.trace.steps.first() {
+            Some(first) if self.is_spread && is_late(first) => Arc::new(Trace {
+                steps: vec![Step {
+                    due_ns: 0,
+                    ..*first
+                }],
+                users: self.trace.users.clone(),
+                rooms: self.trace.rooms.clone(),
+                ..*self.trace
+            }),
+            _ => Arc::clone(&self.trace),
+        }
     }
 
     /// Returns the population: users are members of the rooms that they use, and of those that the
@@ -211,9 +236,9 @@ impl Scenario {
         duration: Duration,
     ) -> Result<Timeline, ScenarioError> {
         let end_ns = u64::try_from((warmup + duration).as_nanos()).expect("runs are bounded");
-        let source = match (&self.workload.arrival, self.trace()) {
-            (Arrival::Trace { speed, .. }, Some(trace)) => StepSource::Recorded {
-                trace: Arc::clone(trace),
+        let source = match (&self.workload.arrival, &self.replay) {
+            (Arrival::Trace { speed, .. }, Some(replay)) => StepSource::Recorded {
+                trace: replay.trace_for_run(warmup + duration, *speed),
                 speed: *speed,
             },
             (
@@ -258,7 +283,7 @@ impl Scenario {
     /// Returns the expected number of operations per second that are due; none in a closed loop.
     pub fn offered_per_s(&self, warmup: Duration, duration: Duration) -> Option<f64> {
         let seconds = duration.as_secs_f64();
-        match (&self.workload.arrival, self.trace()) {
+        match (&self.workload.arrival, &self.replay) {
             (Arrival::Open { stages, .. }, _) => {
                 let from = warmup.as_secs_f64();
                 let arrivals = Rate::new(stages, warmup).expected(from, from + seconds);
@@ -268,7 +293,8 @@ impl Scenario {
                 });
                 Some(arrivals / seconds + polls_per_s)
             }
-            (Arrival::Trace { speed, .. }, Some(trace)) => {
+            (Arrival::Trace { speed, .. }, Some(replay)) => {
+                let trace = replay.trace_for_run(warmup + duration, *speed);
                 let steps_before = |moment: Duration| {
                     let nanos = moment.mul_f64(*speed).as_nanos();
                     trace
@@ -356,7 +382,7 @@ impl Scenario {
 
     /// Returns the size of the messages with which the rooms are filled before the load.
     pub fn prefill_bytes(&self) -> usize {
-        match self.replay().and_then(|replay| replay.set_up.as_ref()) {
+        match self.replay().and_then(Replay::set_up) {
             Some(set_up) => set_up.prefill_bytes,
             None => self.workload.message_bytes.typical(),
         }

@@ -318,7 +318,7 @@ impl Iterator for Timeline {
     }
 }
 
-fn scale_by_speed(due_ns: u64, speed: f64) -> u64 {
+pub(super) fn scale_by_speed(due_ns: u64, speed: f64) -> u64 {
     if speed == 1.0 {
         due_ns
     } else {

@@ -91,7 +91,8 @@ impl Understood {
         let divides_all = |resolution: &Duration| {
             times().all(|ns| u128::from(ns).is_multiple_of(resolution.as_nanos()))
         };
-        if clock != Clock::Offset {
+        // Telegraft's own recordings have exact offsets, even if these are whole seconds.
+        if clock != Clock::Offset || !self.layout.is_recording {
             self.resolution = [MINUTE, SECOND]
                 .into_iter()
                 .find(divides_all)
@@ -99,7 +100,7 @@ impl Understood {
         }
         let first = trace.steps[0];
         let last = trace.steps[trace.steps.len() - 1];
-        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.resolution;
+        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.covered_by_a_time();
         if !self.layout.is_recording {
             for (meaning, names) in [(Meaning::User, &trace.users), (Meaning::Room, &trace.rooms)] {
                 if let Some(warning) = lookalike_warning(meaning, names) {
@@ -116,12 +117,21 @@ impl Understood {
         // minute that it touches.
         let rounded_ns = length
             .as_nanos()
-            .checked_next_multiple_of(self.resolution.as_nanos());
+            .checked_next_multiple_of(self.covered_by_a_time().as_nanos());
         let window = rounded_ns.map_or(length, Duration::from_nanos_u128);
         self.span = self.span.min(window);
         let length = duration_text(length);
         let subject = format!("Only its busiest window of {length} is replayed. That");
         self.record_contents(&subject, trace);
+    }
+
+    /// Returns the length of time that one time in the file stands for. Seconds from the start are
+    /// exact.
+    fn covered_by_a_time(&self) -> Duration {
+        match self.clock {
+            Clock::Offset => Duration::ZERO,
+            Clock::Utc | Clock::Local => self.resolution,
+        }
     }
 
     /// Records whether the steps that are replayed have equal times.
