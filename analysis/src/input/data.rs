@@ -1,6 +1,6 @@
 //! Everything that was read of one result directory or several.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{
     Environment, FailureRow, LogStorage, Percentile, ProbeRow, Problem, ResultsError, SyncStalls,
@@ -103,6 +103,12 @@ impl Source {
     pub(crate) fn has_spread_times(&self, workload: &str) -> bool {
         let mut names = self.recordings.iter().flat_map(|file| &file.spread_in);
         names.any(|name| name == workload)
+    }
+
+    /// Whether `file` is known to have been replayed without a set-up file.
+    pub(crate) fn lacks_set_up(&self, file: &Path) -> bool {
+        let mut recordings = self.recordings.iter();
+        recordings.any(|recording| recording.file == file && recording.set_up_xxh3.is_none())
     }
 
     /// Whether `find-max` wrote the directory.

@@ -55,14 +55,36 @@ fn the_summary_of_a_replay_names_its_file_window_speed_and_rounded_rate() {
     let root = tempfile::tempdir().unwrap();
     let paths = [replay(root.path(), "old", "")];
     let notes = json(&paths)["summary"]["notes"].to_string();
-    let expected = "replay of the busiest 600 s of day.csv at 2× speed (mean 98.8 ops/s), \
-                    a median message of 128 bytes";
+    let expected = "replay of the busiest 600 s of day.csv at 2× speed (mean 98.8 ops/s, \
+                    rooms started empty), a median message of 128 bytes";
     assert!(notes.contains(expected), "{notes}");
     let report = markdown(&paths);
     assert!(
         !report.contains("98.83") && !report.contains("timestamps spread"),
         "{report}"
     );
+}
+
+#[test]
+fn empty_rooms_are_named_only_for_reads_without_a_set_up() {
+    let root = tempfile::tempdir().unwrap();
+    let says_empty = |path: PathBuf| markdown(&[path]).contains("rooms started empty");
+    assert!(says_empty(replay(root.path(), "bare", "")));
+    assert!(!says_empty(replay(
+        root.path(),
+        "set-up",
+        r#", "set_up_xxh3": "0b""#
+    )));
+    for (operation, expected) in [("inbox", true), ("join", false)] {
+        let path = replay(root.path(), operation, "");
+        let runs = fs::read_to_string(path.join("runs.csv")).unwrap();
+        fs::write(
+            path.join("runs.csv"),
+            runs.replace(",read,", &format!(",{operation},")),
+        )
+        .unwrap();
+        assert_eq!(says_empty(path), expected, "{operation}");
+    }
 }
 
 #[test]

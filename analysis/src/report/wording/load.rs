@@ -1,8 +1,8 @@
 //! Describes what the settings of a run do not say about its load: the replayed file, and the polls.
 
-use telegraft_formats::results::{ArrivalModel, RunLine};
+use telegraft_formats::results::{ArrivalModel, Operation, RunLine};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Arrival, printable};
+use telegraft_formats::workload::{Arrival, Kind, printable};
 
 use super::context::Context;
 use crate::groups::group::Group;
@@ -60,6 +60,7 @@ pub(crate) fn replay(context: &Context<'_>, group: &Group<'_>) -> Option<String>
         return None;
     }
     let mut text = "replay".to_owned();
+    let mut lacks_set_up = false;
     if let Some(workload) = context.workload(group)
         && let Arrival::Trace { file, speed, .. } = &workload.arrival
     {
@@ -69,12 +70,25 @@ pub(crate) fn replay(context: &Context<'_>, group: &Group<'_>) -> Option<String>
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         text += &format!(" of {}", printable(&name));
         text += &text_if(*speed != 1.0, format!(" at {}× speed", all_digits(*speed)));
+        lacks_set_up = context.source(group).lacks_set_up(file);
     }
     let mean = replay_rate(row).map(|rate| format!("mean {rate} ops/s"));
     let is_spread = context.source(group).has_spread_times(&row.workload);
     let spread = text_if(is_spread, "equal timestamps spread at random");
-    let details = join_non_empty([mean.unwrap_or_default(), spread], ", ");
+    let empty = text_if(lacks_set_up && has_reads(group), "rooms started empty");
+    let details = join_non_empty([mean.unwrap_or_default(), spread, empty], ", ");
     Some(text + &text_if(!details.is_empty(), format!(" ({details})")))
+}
+
+/// Whether a group read rooms or inboxes, whose cost depends on the messages in them.
+fn has_reads(group: &Group<'_>) -> bool {
+    let mut rows = group.runs.iter().flat_map(|run| &run.rows);
+    rows.any(|row| {
+        matches!(
+            row.op.known(),
+            Some(Operation::Kind(Kind::Read | Kind::Inbox))
+        )
+    })
 }
 
 /// For example `200 polls/s`; `None` if the run's workload does not poll.
