@@ -46,6 +46,34 @@ async fn the_exam_is_estimated_at_about_twenty_minutes() {
     assert!((17.0..=23.0).contains(&minutes), "{minutes}");
 }
 
+/// On two cores of a 2 GHz Xeon, `growth` took 29 minutes, of which its loads took 12.
+#[tokio::test]
+async fn the_estimate_includes_the_prefill() {
+    let minutes = estimated_minutes("growth").await;
+    assert!((26.0..=32.0).contains(&minutes), "{minutes}");
+}
+
+#[tokio::test]
+async fn the_estimate_of_a_replay_includes_the_prefill_of_its_set_up() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let day = file(
+        dir.path(),
+        "day.csv",
+        "offset,user,operation,room,size\n0,ada,read,a,50\n",
+    );
+    let set_up = r#"{"prefill": 6000, "prefill_bytes": 32, "users": ["ada"], "rooms": [{"name": "a", "members": [0]}]}"#;
+    file(dir.path(), "day.csv.setup.json", set_up);
+    let text = format!(
+        "systems = ['telegraft']\nreplicas = [3]\nworkloads = ['day']\ntrials = 1\nrtt = '100ms'\n\
+         warmup = '0s'\nduration = '1s'\n[workload.day]\narrival = {{ model = 'trace', file = '{day}' }}\n"
+    );
+    // One room is filled sequentially, and 6,000 round trips take ten minutes.
+    assert_eq!(
+        estimated_minutes(&file(dir.path(), "mine.toml", &text)).await,
+        10.0
+    );
+}
+
 /// A stored suite has no pilot runs, so the measured time begins with the first run.
 #[tokio::test]
 async fn the_estimate_is_within_a_fifth_of_the_committed_exam() {

@@ -7,6 +7,7 @@ use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Arrival, Think, Transport, counted};
 
 use super::plan::Plan;
+use super::set_up_time::SetUpWrites;
 use super::{reuse, stress};
 use crate::jobs::run::PlannedRun;
 
@@ -14,7 +15,7 @@ use crate::jobs::run::PlannedRun;
 struct Overhead {
     /// The start of a cluster, with its first election and its fsync check.
     cluster_start_s: f64,
-    /// The set-up and the audit of a load.
+    /// The set-up and the audit of a load with a small population.
     set_up_and_audit_s: f64,
     /// The restart after an election.
     restart_s: f64,
@@ -39,8 +40,6 @@ const USER_PROGRAM_OVERHEAD: Overhead = Overhead {
 const SITUATION_S: f64 = 9.0;
 /// The load of a built-in system's pilot run, if the planned times are long enough.
 const PILOT_LOAD_S: f64 = 1.0;
-/// The most concurrent requests of a set-up.
-const SET_UP_CONCURRENCY: usize = 64;
 
 fn overhead_for(system: System) -> Overhead {
     if system.file().is_some() {
@@ -50,21 +49,11 @@ fn overhead_for(system: System) -> Overhead {
     }
 }
 
-/// The time that emulated delays add to the set-up, in which the clients create users, rooms and
-/// memberships.
-fn set_up_delay_s(settings: &RunSettings) -> f64 {
-    if !settings.system.promises().has(Promise::Accounts) {
-        return 0.0;
-    }
-    let concurrency = match settings.workload.arrival {
-        Arrival::Closed { clients, .. } => clients.clamp(1, SET_UP_CONCURRENCY),
-        _ => SET_UP_CONCURRENCY,
-    };
-    let population = &settings.workload.population;
-    let writes = population.users * (1 + population.rooms_per_user) + population.rooms;
-    let cluster = settings.conditions.cluster;
-    let delay = cluster.network.round_trip + cluster.sync_time;
-    delay.as_secs_f64() * writes.div_ceil(concurrency) as f64
+/// Estimates the set-up and the audit of a run.
+fn set_up_and_audit_s(run: &PlannedRun) -> f64 {
+    let writes = SetUpWrites::of(run);
+    let small_population_s = overhead_for(run.settings.system).set_up_and_audit_s;
+    small_population_s.max(writes.work_s()) + writes.delay_s(&run.settings)
 }
 
 /// Whether the run stores so many messages that reading them back takes about as long as the load.
@@ -87,13 +76,11 @@ fn has_long_audit(settings: &RunSettings) -> bool {
 /// Estimates the pilot runs of the built-in systems. Those of a user's program last until it is
 /// warm, which cannot be predicted.
 fn estimate_pilots(pilots: &[&PlannedRun]) -> Duration {
-    let overhead_s = BUILT_IN_OVERHEAD.cluster_start_s + BUILT_IN_OVERHEAD.set_up_and_audit_s;
+    let start_and_load_s = BUILT_IN_OVERHEAD.cluster_start_s + PILOT_LOAD_S;
     pilots
         .iter()
         .filter(|run| run.settings.system.file().is_none())
-        .map(|run| {
-            Duration::from_secs_f64(overhead_s + set_up_delay_s(&run.settings) + PILOT_LOAD_S)
-        })
+        .map(|run| Duration::from_secs_f64(start_and_load_s + set_up_and_audit_s(run)))
         .sum()
 }
 
@@ -117,7 +104,7 @@ pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
         let settings = &run.settings;
         let overhead = overhead_for(settings.system);
         let load_s = (settings.warmup + settings.duration).as_secs_f64();
-        seconds += load_s + overhead.set_up_and_audit_s + set_up_delay_s(settings);
+        seconds += load_s + set_up_and_audit_s(run);
         if has_long_audit(settings) {
             seconds += load_s;
         }

@@ -34,6 +34,7 @@ mod resume;
 mod reuse;
 mod rounds;
 pub(crate) mod runner;
+mod set_up_time;
 mod stress;
 
 use std::path::PathBuf;
