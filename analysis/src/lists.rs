@@ -102,3 +102,21 @@ pub(crate) fn join_non_empty(parts: impl IntoIterator<Item = String>, separator:
     let filled: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     filled.join(separator)
 }
+
+/// Starts a sentence with a capital letter.
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut chars = text.chars();
+    match chars.next() {
+        Some(first) => first.to_uppercase().collect::<String>() + chars.as_str(),
+        None => String::new(),
+    }
+}
+
+/// Lists the first `max` names, and counts the others: `a; b; and 3 more`.
+pub(crate) fn up_to(max: usize, mut names: Vec<String>) -> String {
+    if names.len() > max {
+        let others = names.split_off(max).len();
+        names.push(format!("and {others} more"));
+    }
+    join_non_empty(names, "; ")
+}

@@ -17,6 +17,7 @@ mod definitions;
 mod faults;
 mod fixtures;
 mod keys;
+mod marks;
 mod page;
 mod paper;
 mod query;
@@ -318,13 +319,17 @@ fn trials_are_pooled_and_never_averaged() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("results");
     // Two trials have 100 operations of 1 ms each, and one has 100 of 100 ms. The pooled p50 is 1
-    // ms and the p90 100 ms; averages would be 34 ms.
+    // ms and the p90 100 ms; averages would be 34 ms. The slow trial counts as a stall.
     fixtures::trials(&path, &[1_000, 1_000, 100_000], 0);
     let report = report::write(&path).unwrap();
-    let latency = line_with(&report.markdown, "| write-heavy | send | telegraft ×3 |", 1);
+    let latency = line_with(
+        &report.markdown,
+        "| write-heavy | send | ⚠ telegraft ×3 |",
+        1,
+    );
     assert_eq!(
         latency,
-        "| write-heavy | send | telegraft ×3 | 1.00 | 100 | 100 | ⚠ 100 | 100 | 300 |"
+        "| write-heavy | send | ⚠ telegraft ×3 | 1.00 | 100 | 100 | ⚠ 100 | 100 | 300 |"
     );
 }
 

@@ -1,6 +1,6 @@
 //! The timed faults of a benchmark run, from its events.
 
-use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::results::{EventKind, EventRow, RunVerdict};
 use telegraft_formats::workload::{Fault, FaultTarget};
 
 use super::group::Group;
@@ -48,6 +48,21 @@ pub(crate) fn is_one_failover(run: &Run) -> bool {
     };
     let has_leader_returned = duration_s(run, fault).is_some() && !run.lost_leader();
     hits_leader(fault) && !has_leader_returned && !run.lost_quorum()
+}
+
+/// Whether the leader changed more often than a planned fault hit it.
+pub(crate) fn has_unplanned_election(run: &Run) -> bool {
+    // A leader without a quorum steps down.
+    if run.lost_quorum() {
+        return false;
+    }
+    let planned = injected(run).filter(|fault| hits_leader(fault));
+    // Without events.csv, the number of faults is unknown.
+    let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
+    // A lost host interrupts its run, and the loss of its replicas explains an election.
+    let may_have_lost_host =
+        run.config().hosts.is_some() && run.line().verdict == RunVerdict::Interrupted;
+    !is_unknown && !may_have_lost_host && run.leader_changes() > planned.count() as u64
 }
 
 /// Whether a valid trial lost its quorum. The schedule of faults then decides the outage.

@@ -88,7 +88,7 @@ impl Saturation {
 }
 
 /// Returns the throughput as `table` shows it, which includes the runs with errors.
-fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
+pub(crate) fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
     let with_error_runs = group.with_usable_invalid_runs(Metric::AchievedPerS);
     with_error_runs.as_ref().unwrap_or(group).ok_per_s(ALL)
 }

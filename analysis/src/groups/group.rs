@@ -11,6 +11,7 @@ use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
+use super::distortion::{self, DistortedRun};
 use super::metric::{Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use super::{cpu, id};
@@ -44,6 +45,8 @@ pub(crate) struct Group<'a> {
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
     pub(crate) settings: Settings,
+    /// See [`Group::distortions`].
+    pub(super) distorted_runs: Vec<DistortedRun>,
     cache: Cache,
 }
 
@@ -80,6 +83,7 @@ impl<'a> Group<'a> {
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
             runs,
+            distorted_runs: Vec::new(),
             cache: Cache::default(),
         }
     }
@@ -344,6 +348,7 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::new).collect();
     label_groups(&mut groups, data);
     label_derived_settings(&mut groups);
+    distortion::decide(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
         let position = workloads.len();

@@ -35,7 +35,7 @@ impl<'a> Group<'a> {
         if counted.len() == self.included_runs.len() {
             return None;
         }
-        let mut extended = Group::new(self.runs.clone());
+        let mut extended = self.part(self.runs.clone());
         extended.included_runs = counted;
         Some(extended)
     }

@@ -14,6 +14,8 @@
 //! | `leading.rs` | the metric that each kind of experiment is about |
 //! | `search.rs` | the highest rate that `find-max` found for a configuration |
 //! | `findings.rs` | the peaks, and the effects of the settings |
+//! | `distortion.rs` | why its values need a mark, decided once for all outputs |
+//! | `disturbance.rs` | the disturbed trials, and whether that was harmless |
 //! | `stalls.rs` | the trials in which an operation waited very long |
 //! | `steady_state.rs` | the configurations and trials that did not reach a steady state |
 //! | `limit.rs`, `causes.rs` | what limited a run, and what disturbed several |
@@ -22,6 +24,8 @@
 pub(crate) mod causes;
 pub(crate) mod cpu;
 pub(crate) mod differences;
+pub(crate) mod distortion;
+pub(crate) mod disturbance;
 pub(crate) mod faults;
 pub(crate) mod findings;
 pub(crate) mod group;

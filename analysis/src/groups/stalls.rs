@@ -2,10 +2,15 @@
 
 use telegraft_formats::results::{LatencyUs, RunRow};
 
+use super::disturbance::was_suspended;
+use super::group::Group;
 use super::settings::CLOSED;
 use crate::input::data::Data;
 use crate::input::op::ALL;
 use crate::input::run::{Run, known_us};
+
+/// The only stage in `stages.csv` that followers report too.
+pub(crate) const LOG_WRITE: &str = "log_write";
 
 /// The shortest wait that is called a stall, in microseconds.
 const STALL_US: u64 = 100_000;
@@ -16,6 +21,42 @@ const THROTTLING_US: u64 = 200_000;
 
 /// A stall is at least this multiple of the median response time of the best trial.
 const STALL_MEDIANS: u64 = 20;
+
+/// A trial in which an operation waited very long.
+pub(crate) struct Stall<'a> {
+    pub(crate) run: &'a Run,
+    pub(crate) wait_ms: f64,
+}
+
+impl Stall<'_> {
+    /// Returns each replica's p99 of log writes in milliseconds, if it is at least half the wait.
+    pub(crate) fn slow_log_writes_ms(&self) -> Vec<f64> {
+        let rows = self.run.stages.iter().filter(|row| row.stage == LOG_WRITE);
+        let p99_ms = rows.filter_map(|row| Some(row.p99_us? as f64 / 1e3));
+        p99_ms.filter(|ms| *ms >= self.wait_ms / 2.0).collect()
+    }
+}
+
+/// Returns the stalls of a group's included trials.
+pub(crate) fn stalls<'a>(group: &Group<'a>, data: &Data) -> Vec<Stall<'a>> {
+    let trials: Vec<(&'a Run, Waits)> = group
+        .included_runs
+        .iter()
+        .filter_map(|&run| Some((run, Waits::from_run(run, data)?)))
+        .collect();
+    let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
+    let mut stalls = Vec::new();
+    for (run, waits) in trials {
+        if waits.has_stall(stall_us) && !was_suspended(run) {
+            let wait_ms = match waits.longest_us {
+                Some(us) => us as f64 / 1e3,
+                None => run.config().duration_s * 1e3,
+            };
+            stalls.push(Stall { run, wait_ms });
+        }
+    }
+    stalls
+}
 
 /// How long the operations of a trial waited.
 #[derive(Clone, Copy, Debug)]

@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH};
 use super::legend::{Legend, Symbol};
 use super::scale::Scale;
 use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap};
-use super::{Drawing, REPORT_PRODUCER};
+use super::{Drawing, REPORT_PRODUCER, marked_label};
 use crate::lists::text_if;
 
 /// The minimum height of a panel in a plot of a given size, in pixels.
@@ -19,6 +19,10 @@ pub(crate) struct Custom {
     pub(crate) subtitle: String,
     /// A warning at the end of the legend.
     pub(crate) warning: Option<String>,
+    /// Explanations of marks, which follow the warning.
+    pub(crate) notes: Vec<String>,
+    /// The indexes of the series whose names get a dagger.
+    pub(crate) marked_series: Vec<usize>,
     /// The plot's width, in pixels.
     pub(crate) width: Option<f64>,
     /// The plot's height, in pixels. It is exceeded if the panels would have no room.
@@ -50,11 +54,15 @@ impl Custom {
         self.log.map(|[_, y]| y)
     }
 
+    /// `entries` must begin with the series.
     pub(super) fn header(&self, mut entries: Vec<(Symbol, String)>) -> Header {
         let width = self.width.unwrap_or(WIDTH);
+        for (nth, (_, label)) in entries.iter_mut().enumerate() {
+            *label = marked_label(label, self.marked_series.contains(&nth));
+        }
         entries.retain(|(_, label)| !label.is_empty());
-        if let Some(warning) = &self.warning {
-            entries.push((Symbol::None, warning.clone()));
+        for text in self.warning.iter().chain(&self.notes) {
+            entries.push((Symbol::None, text.clone()));
         }
         Header {
             title: wrap(&self.title, width - 4.0, FontStyle::Bold),

@@ -28,6 +28,8 @@ pub(crate) struct Point {
     /// The median response time, if it is known.
     pub(crate) p50_ms: Option<f64>,
     pub(crate) ok_per_s: Option<f64>,
+    /// Whether the values may be distorted.
+    pub(crate) is_marked: bool,
 }
 
 /// Draws the plot. Only the first ten series are drawn.
@@ -88,6 +90,11 @@ fn draw_series(
         let [bound, value] = [bound, value].map(three_digits);
         labelled(&series.label, &format!("{value} {unit} at {bound} ms"))
     });
+    for point in series.points.iter().filter(|point| point.is_marked) {
+        if let (Some(x), Some(y)) = (finite(point.floor_ms), value(point).and_then(finite)) {
+            panel.canvas.dagger(panel.at(x, y), style.line);
+        }
+    }
 }
 
 fn alt(shown: &[Series], omitted: usize) -> String {

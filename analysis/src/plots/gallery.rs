@@ -82,6 +82,7 @@ fn replica_point(replicas: usize, trials: [f64; 3], spread: f64) -> sweep::Point
             value,
             interval: Some((value - spread, value + spread)),
         }),
+        is_marked: false,
         trials: trials.to_vec(),
     }
 }
@@ -378,6 +379,7 @@ fn floor_plot() -> Plot {
                 floor_ms,
                 p50_ms: Some(floor_ms + above_ms),
                 ok_per_s: Some(ok_per_s / (floor_ms + above_ms)),
+                is_marked: false,
             })
             .to_vec(),
     };

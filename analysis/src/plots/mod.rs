@@ -18,6 +18,7 @@
 mod canvas;
 mod custom;
 mod drawing;
+mod footnote;
 mod legend;
 mod panel;
 mod pdf;
@@ -47,6 +48,7 @@ use std::fmt;
 pub(crate) use canvas::WIDTH;
 pub(crate) use custom::Custom;
 pub(crate) use drawing::{Drawing, PIXELS_PER_CM};
+pub(crate) use footnote::{footnote, marked_label};
 pub(crate) use legend::MAX_SERIES;
 pub(crate) use png::PNG_SCALE;
 pub(crate) use style::Colour;

@@ -31,6 +31,8 @@ pub(crate) struct Point {
     pub(crate) latency: Latency,
     /// Whether it met the SLO; none if it is invalid.
     pub(crate) meets: Option<bool>,
+    /// Whether the latency may be distorted.
+    pub(crate) is_marked: bool,
 }
 
 /// Draws the plot.
@@ -120,6 +122,9 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
         };
         let at = (panel.pixel_x(point.offered_per_s), y);
         canvas.draw_marker(at, style.shape, style.paint, style.hollow, 4.6);
+        if point.is_marked {
+            canvas.dagger(at, style.paint);
+        }
         canvas.tooltip(at, format!("{}: {}", describe(point), style.label));
     }
     let described: Vec<String> = points.iter().map(describe).collect();

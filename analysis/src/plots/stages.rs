@@ -81,6 +81,10 @@ impl StageMeans {
         means_ms.map(|ms| Some(finite(ms?)?.max(0.0)))
     }
 
+    pub(crate) fn has_values(&self) -> bool {
+        self.stages().iter().any(Option::is_some)
+    }
+
     /// The lines of the label, which has the numbers on its right.
     fn label_lines(&self) -> Vec<String> {
         let room = WIDTH - 40.0 - width(&sum_text(self));
@@ -100,7 +104,7 @@ impl StageMeans {
 /// Draws the plot, with a bar for each configuration that has a value.
 pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
     let mut configurations = configurations.to_vec();
-    configurations.retain(|configuration| configuration.stages().iter().any(Option::is_some));
+    configurations.retain(StageMeans::has_values);
     let ends = configurations.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
         let log_write_end_ms = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);

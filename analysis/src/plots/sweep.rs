@@ -88,6 +88,8 @@ pub(crate) struct Point {
     /// An index into [`Sweep::x_labels`].
     pub(crate) x_index: usize,
     pub(crate) value: PointValue,
+    /// Whether the value may be distorted.
+    pub(crate) is_marked: bool,
     /// The value of each trial, if they are to be drawn.
     pub(crate) trials: Vec<f64>,
 }
@@ -462,7 +464,7 @@ fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
 }
 
 /// Whether a confidence interval extends beyond the vertical axis of its panel.
-fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
+pub(crate) fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
     input.quantities.iter().any(|quantity| {
         let y = input.y_scale(&quantity.axis, custom);
         let mut bounds = quantity.all_points().flat_map(Point::ci_bounds);
@@ -625,6 +627,9 @@ impl SeriesLayout<'_> {
             let position = (x, self.panel.frame.top + 7.0);
             canvas.hollow_marker(position, Marker::Up, solid, 6.0);
             canvas.tooltip(position, (self.tooltip)(point));
+            if point.is_marked {
+                canvas.dagger(position, solid);
+            }
         }
         let Some(estimate) = point.estimate() else {
             return;
@@ -681,6 +686,9 @@ impl SeriesLayout<'_> {
             canvas.hollow_marker((x, top), Marker::Circle, solid, 5.0);
         } else if self.bar_width.is_none() {
             canvas.marker((x, top), self.style.shape, solid, 4.6);
+        }
+        if point.is_marked {
+            canvas.dagger((x, top), solid);
         }
         if self.bar_width.is_none() {
             canvas.tooltip((x, top), (self.tooltip)(point));

@@ -335,7 +335,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
                     value: x.max(0.1),
                     interval: None,
                 }),
-                trials: Vec::new(),
+                ..sweep::Point::default()
             });
         let mut input = Sweep {
             x_labels: x_values.iter().map(f64::to_string).collect(),
@@ -526,10 +526,11 @@ fn sweep_point() -> impl Strategy<Value = sweep::Point> {
         1 => Just(PointValue::BeyondTimeout),
         1 => Just(PointValue::Unknown),
     ];
-    let parts = (0..8_usize, value, vec(any_number(), 0..4));
-    parts.prop_map(|(x_index, value, trials)| sweep::Point {
+    let parts = (0..8_usize, value, any::<bool>(), vec(any_number(), 0..4));
+    parts.prop_map(|(x_index, value, is_marked, trials)| sweep::Point {
         x_index,
         value,
+        is_marked,
         trials,
     })
 }
@@ -601,7 +602,7 @@ proptest! {
         (measure, limit_ms, highest_passing_per_s) in (label(), option::of(any_number()), option::of(any_number())),
         points in vec((any_number(), latency(), option::of(any::<bool>())), 0..8),
     ) {
-        let point = |(offered_per_s, latency, meets)| search::Point { offered_per_s, latency, meets };
+        let point = |(offered_per_s, latency, meets)| search::Point { offered_per_s, latency, meets, is_marked: meets == Some(false) };
         let points = points.into_iter().map(point).collect();
         check(&search::draw(&heading, &search::Probes { measure, limit_ms, highest_passing_per_s, points }));
     }
@@ -611,7 +612,7 @@ proptest! {
         heading in heading(),
         series in vec((label(), colour(), vec((any_number(), option::of(any_number()), option::of(any_number())), 0..8)), 0..12),
     ) {
-        let point = |(floor_ms, p50_ms, ok_per_s)| floor::Point { floor_ms, p50_ms, ok_per_s };
+        let point = |(floor_ms, p50_ms, ok_per_s)| floor::Point { floor_ms, p50_ms, ok_per_s, is_marked: true };
         let series = series.into_iter().map(|(label, colour, points)| floor::Series {
             label,
             colour,

@@ -139,7 +139,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
             keys,
         ));
     };
-    Ok(match &table.rows[row_index][column_index] {
+    Ok(match table.rows[row_index][column_index].without_doubts() {
         Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
         cell => escape(&cell.shown()),
     })

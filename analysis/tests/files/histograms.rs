@@ -111,7 +111,8 @@ fn histograms_of_another_precision_are_used() {
     );
     // The slowest operation of all trials, as the upper bound of its bucket.
     report(copy.path());
-    let start = "| write-heavy | send | telegraft ×3 |";
+    // The slow trial counts as a stall.
+    let start = "| write-heavy | send | ⚠ telegraft ×3 |";
     let row = crate::table_row(copy.path(), "latency", start);
     assert!(row.contains("| 127 |"), "{row}");
 }

@@ -77,7 +77,10 @@ fn versions_are_compared_by_their_interleaved_trials() {
         ("versions-answer.tex", "(ratio 4.00, 95\\,\\% CI "),
         ("versions-answer.tex", "median latency is 75\\,\\% lower"),
         ("versions-answer.tex", "No stress run has tested it."),
-        ("versions-table.tex", "& 1370 & 5500 & 4.00"),
+        (
+            "versions-table.tex",
+            "& $\\dagger$\\,\\num{1370} & 5500 & $\\dagger$\\,\\num{4.00}",
+        ),
         (
             "versions-table.tex",
             "(the load generator missed its schedule)",

@@ -29,7 +29,7 @@ pub(crate) fn query(path: &Path) -> Query {
     }
 }
 
-fn filtered(path: &Path, filters: &str) -> Query {
+pub(crate) fn filtered(path: &Path, filters: &str) -> Query {
     let filters = filters.split_whitespace().map(|text| text.parse().unwrap());
     Query {
         filters: filters.collect(),

@@ -117,7 +117,8 @@ fn percentiles_of_shards_match_the_latencies() {
         .map(|timing| timing.response_us)
         .collect();
     send.sort_unstable();
-    let row = "| write-heavy | send | telegraft ×3 |";
+    // The slowest operations count as a stall.
+    let row = "| write-heavy | send | ⚠ telegraft ×3 |";
     let latency = table(sharded.dir.path(), "latency");
     let cells = latency.lines().find(|line| line.starts_with(row)).unwrap();
     let cells: Vec<&str> = cells.split('|').map(str::trim).collect();
@@ -251,7 +252,7 @@ fn shards_with_different_clocks_are_reported_with_the_rate_of_their_common_time(
     let warning = "| ⚠ they began 30.0 s apart |";
     assert!(report.markdown.contains(warning), "{}", report.markdown);
     // 8,191 sends in 10 s, as without the gap.
-    let row = "| write-heavy | send | telegraft ×3 | 819 |";
+    let row = "| write-heavy | send | ⚠ telegraft ×3 | 819 |";
     let text = table(dir.path(), "throughput");
     assert!(text.contains(row), "{text}");
 }

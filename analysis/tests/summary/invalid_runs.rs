@@ -63,7 +63,10 @@ fn late_trials_get_a_mark_and_one_warning_and_stay_invalid() {
     let warnings: Vec<_> = warnings.iter().filter(on_lag).collect();
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert_order(warnings[0], &["2 of 3 runs", "12.3 ms"]);
-    assert_order(&printed(&draft), &["write-heavy", "⚠ schedule lag"]);
+    assert_order(
+        &printed(&draft),
+        &["write-heavy", "⚠ includes invalid runs (schedule lag)"],
+    );
     assert!(table_row(&dir).to_string().contains("schedule lag"));
 
     let layout = PlotLayout {
@@ -71,7 +74,7 @@ fn late_trials_get_a_mark_and_one_warning_and_stay_invalid() {
         y: vec!["p50".to_owned()],
         ..PlotLayout::default()
     };
-    assert!(svg(&query(dir.path()), &layout).contains("includes an invalid run"));
+    assert!(svg(&query(dir.path()), &layout).contains("† includes invalid runs (schedule lag)"));
 
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
     assert_eq!(json["configurations"][0]["valid_runs"], 1);
@@ -125,7 +128,10 @@ fn a_load_that_lost_a_replica_shows_its_values_as_not_audited() {
         "{text}"
     );
     let summary = printed(&draft(dir.path()));
-    assert_order(&summary, &["2,750", "⚠ not audited"]);
+    assert_order(
+        &summary,
+        &["2,750", "⚠ includes invalid runs (not audited)"],
+    );
 }
 
 #[test]

@@ -82,18 +82,22 @@ fn a_distorted_row_is_marked_and_its_headline_has_the_ci() {
     let page = &draft.report().markdown;
     for (workload, is_marked) in [("noisy", true), ("write-heavy", false)] {
         let row = crate::line_with(page, &format!("| {workload} | 3 |"), 0);
-        assert_eq!(row.ends_with("| ⚠ may be distorted |"), is_marked, "{row}");
+        assert_eq!(
+            row.ends_with("| ⚠ may be distorted by CPU steal |"),
+            is_marked,
+            "{row}"
+        );
     }
     assert_order(
         &printed(&draft),
-        &["noisy 3 ⚠", "Marked rows: ⚠ may be distorted."],
+        &["noisy 3 ⚠", "Marked rows: ⚠ may be distorted by CPU steal."],
     );
     let headline = [
         "p50 1.",
         "ms (95 % CI ",
         "p99 ",
         "ms (95 % CI ",
-        "may be distorted).",
+        "may be distorted by CPU steal).",
     ];
     let answers = draft.summary().answers.iter();
     let answers: String = answers.map(|answer| answer.text.as_str()).collect();

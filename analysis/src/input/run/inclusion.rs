@@ -26,6 +26,14 @@ impl Run {
         self.valid() || self.minor_flaw().is_some()
     }
 
+    /// Whether the run is invalid only because the job was interrupted. That has one warning, and
+    /// casts no doubt on the other trials, so their rows get no mark.
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.line().verdict == RunVerdict::Interrupted
+            && self.is_complete()
+            && self.audit_ok_or_skipped()
+    }
+
     /// Returns the flaw of a run that is invalid, but included.
     pub(crate) fn minor_flaw(&self) -> Option<MinorFlaw> {
         match self.sole_verdict()? {

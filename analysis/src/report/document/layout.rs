@@ -125,7 +125,7 @@ fn fold_in_place(block: Block) -> Vec<Block> {
 fn folded_table(table: Table) -> Option<Block> {
     let rows = &table.rows;
     let is_marked =
-        rows.iter().flatten().any(Cell::is_marked) || table.notes.iter().any(Text::is_marked);
+        rows.iter().flatten().any(Cell::is_marked) || table.all_notes().iter().any(Text::is_marked);
     let mark = if is_marked { &format!(" {MARK}") } else { "" };
     let plural = text_if(rows.len() != 1, "s");
     let name = table.title();

@@ -3,6 +3,7 @@
 mod blanks;
 mod brief;
 mod column_key;
+pub(crate) mod doubts;
 mod layout;
 mod rounding;
 mod table;
@@ -11,6 +12,7 @@ mod titles;
 
 pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
+pub(crate) use doubts::Doubt;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use rounding::Rounded;
 pub(crate) use table::{

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use telegraft_formats::results::Percentile;
 
 use super::blanks::Role;
+use super::doubts::Doubt;
 use super::text::Text;
 use crate::number::Number;
 
@@ -22,7 +23,7 @@ pub(crate) struct Table {
     pub(crate) conditions: String,
     pub(crate) columns: Vec<Column>,
     pub(crate) rows: Vec<Vec<Cell>>,
-    /// Explanations of marks in the table.
+    /// Explanations of marks in the table. Outputs print [`Table::all_notes`].
     pub(crate) notes: Vec<Text>,
     /// Limitations of the measurements. A report lists them in its findings and warnings, and a
     /// paper beside its answers.
@@ -94,6 +95,9 @@ pub(crate) enum Cell {
     Of(u64, u64),
     /// A cell with [`MARK`] before it.
     Marked(Box<Cell>),
+    /// A value that may be distorted, or the name of a row of such values. Readers see it with
+    /// [`MARK`], and programs get the cell inside. It is never inside another cell.
+    Doubted(Box<Cell>, Vec<Doubt>),
     /// Text with [`MARK`] at one of its parts, for example `8 → 64⚠`.
     PartlyMarked {
         shown: String,
@@ -276,7 +280,10 @@ impl Cell {
 
     /// Puts [`MARK`] before the cell.
     pub(crate) fn marked(self) -> Self {
-        Cell::Marked(Box::new(self))
+        match self {
+            Cell::Doubted(cell, doubts) => cell.marked().with_doubts(doubts),
+            cell => Cell::Marked(Box::new(cell)),
+        }
     }
 
     /// Returns the cell if `is_wanted`, and else an unknown one.
@@ -298,15 +305,19 @@ impl Cell {
         if is_marked { self.marked() } else { self }
     }
 
-    /// Whether the cell has a warning mark. The same character in a user's text does not count.
+    /// Whether the cell has a warning mark besides that of its doubts. The same character in a
+    /// user's text does not count.
     pub(crate) fn is_marked(&self) -> bool {
-        matches!(self, Cell::Marked(_) | Cell::PartlyMarked { .. })
+        matches!(
+            self.without_doubts(),
+            Cell::Marked(_) | Cell::PartlyMarked { .. }
+        )
     }
 
     /// Returns the cell without its warning marks.
     pub(crate) fn unmarked(&self) -> Cell {
         match self {
-            Cell::Marked(cell) => cell.unmarked(),
+            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.unmarked(),
             Cell::PartlyMarked { unmarked, .. } => Cell::text(unmarked),
             cell => cell.clone(),
         }
@@ -315,7 +326,7 @@ impl Cell {
     /// Replaces the text. A mark stays, and so do the replicas of a system.
     fn set_text(&mut self, text: &str) {
         match self {
-            Cell::Marked(cell) => cell.set_text(text),
+            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.set_text(text),
             Cell::System(name, _) => text.clone_into(name),
             Cell::PartlyMarked { .. } => *self = Cell::text(text).marked(),
             _ => *self = Cell::text(text),
@@ -333,7 +344,8 @@ impl Cell {
             Cell::Unknown => UNKNOWN.to_owned(),
             Cell::System(name, _) => name.clone(),
             Cell::Of(count, all) => format!("{count}/{all}"),
-            Cell::Marked(cell) => format!("{MARK} {}", cell.shown()),
+            Cell::Doubted(cell, _) if cell.is_marked() => cell.shown(),
+            Cell::Marked(cell) | Cell::Doubted(cell, _) => format!("{MARK} {}", cell.shown()),
         }
     }
 }

@@ -80,7 +80,7 @@ fn line_plot(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) ->
                     .iter()
                     .position(|number| Some(*number) == parameter(benchmark))?,
                 value: PointValue::Known(drawn_estimate(group, estimate(benchmark)?)),
-                trials: Vec::new(),
+                ..Point::default()
             })
         };
         let points = curves

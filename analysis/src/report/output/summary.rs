@@ -6,7 +6,7 @@ use telegraft_formats::systems::System;
 use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{
-    Block, Cell, Column, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN,
+    Block, Cell, Column, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN, doubts,
 };
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
 use crate::report::sections::topics::Headline;
@@ -57,14 +57,14 @@ impl Summary {
             .warnings
             .split_at(self.warnings.len() - layout.warnings_below);
         let main = table(&self.rows);
-        let results = match &layout.results {
-            Some(results) => with_notes(results),
-            None => styled_table(&main) + &self.row_notes(),
+        let (results, mut explained) = match &layout.results {
+            Some(results) => (with_notes(results), results.doubts()),
+            None => (styled_table(&main) + &self.row_notes(), self.doubts()),
         };
         let extra_tables: Vec<String> = layout
             .secondary_tables
             .iter()
-            .filter_map(titled_table)
+            .filter_map(|table| titled_table(table, &mut explained))
             .collect();
         let omitted_table_warnings: String = layout
             .omitted_table_warnings
@@ -90,18 +90,27 @@ impl Summary {
         ])
     }
 
+    /// Returns the doubts on the values of the main table.
+    fn doubts(&self) -> Vec<Doubt> {
+        let mut all: Vec<Doubt> = self
+            .rows
+            .iter()
+            .flat_map(|row| row.doubts.clone())
+            .collect();
+        if table(&self.rows).position("ceiling").is_some() {
+            all.extend(self.rows.iter().flat_map(|row| row.ceiling_doubts.clone()));
+        }
+        all
+    }
+
     /// Explains the marks below the table, because a terminal has no room for another column.
     fn row_notes(&self) -> String {
-        let marked = self.rows.iter().filter(|row| row.remark.is_marked());
-        let remarks: Vec<String> = marked.map(|row| row.remark.shown()).collect();
-        let remarks = match distinct(&remarks)[..] {
-            [] => String::new(),
-            [only] => note(&format!("Marked rows: {only}.")),
-            _ => note(&format!(
-                "Marked rows, from the top: {}.",
-                remarks.join("; ")
-            )),
-        };
+        let mut reasons = distinct(self.rows.iter().flat_map(|row| row.remarks.clone()));
+        reasons.extend(doubts::reasons(&self.doubts()));
+        let remarks = text_if(
+            !reasons.is_empty(),
+            note(&format!("Marked rows: {MARK} {}.", reasons.join("; "))),
+        );
         let is_sparse = self.rows.iter().any(|row| !row.sparse.is_empty());
         remarks + &text_if(is_sparse, note(FEW_SAMPLES))
     }
@@ -192,9 +201,14 @@ fn note(text: &str) -> String {
     painted(NOTE, &wrap(text, ""))
 }
 
-fn titled_table(table: &Table) -> Option<String> {
+/// Gives only the reasons for marks that earlier tables have not `explained`, and adds them there.
+fn titled_table(table: &Table, explained: &mut Vec<Doubt>) -> Option<String> {
     let table = table.for_terminal()?;
-    let notes: Vec<String> = table.notes.iter().map(Text::terminal).collect();
+    let mut new_doubts = table.doubts();
+    new_doubts.retain(|new| explained.iter().all(|old| old.distortion != new.distortion));
+    let notes = [doubts::notes(&new_doubts), table.notes.clone()].concat();
+    let notes: Vec<String> = notes.iter().map(Text::terminal).collect();
+    explained.extend(new_doubts);
     Some(format!(
         "{}:\n{}{}",
         table.title(),
@@ -206,8 +220,8 @@ fn titled_table(table: &Table) -> Option<String> {
 /// Gives each note its own lines, because each explains another mark.
 fn with_notes(table: &Table) -> String {
     let notes = table
-        .notes
-        .iter()
+        .all_notes()
+        .into_iter()
         .map(|text| painted(NOTE, &wrap(&text.terminal(), "  ")));
     styled_table(table) + &notes.collect::<String>()
 }
@@ -337,7 +351,8 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     throughput.column.role = Role::Outcome;
     let ceiling = |row: &Row| {
         row.of_ceiling.map_or(UNKNOWN.to_owned(), |fraction| {
-            format!("{} %", percent_of_ceiling(fraction))
+            let share = Cell::text(format!("{} %", percent_of_ceiling(fraction)));
+            share.with_doubts(row.ceiling_doubts.clone()).shown()
         })
     };
     let mut columns = vec![
@@ -365,7 +380,7 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
 /// Formats the throughput, for example `18,800 (16,700–21,000)`. An open loop gets no interval.
 fn rate(row: &Row) -> String {
     let [rate, interval] = estimate(row.ops_per_s);
-    let rate = rate.marked_if(row.remark.is_marked()).shown();
+    let rate = rate.marked_if(row.remark().is_marked()).shown();
     match interval {
         Cell::Interval(low, high) if !row.open_loop => format!("{rate} ({low}–{high})"),
         _ => rate,

@@ -344,7 +344,9 @@ mod tests {
             directory: None,
             is_main: true,
             interrupted: None,
-            remark: Cell::Unknown,
+            doubts: Vec::new(),
+            ceiling_doubts: Vec::new(),
+            remarks: Vec::new(),
         }
     }
 

@@ -6,11 +6,12 @@ use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::faults::has_unknown_outage;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
 use crate::lists::{listed, present, text_if};
 use crate::number::{percent_off, sig3, signed_percent};
+use crate::report::document::doubts;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
@@ -20,7 +21,7 @@ use crate::report::sections::results::{
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
-use crate::report::wording::{caveats, site};
+use crate::report::wording::{caveats, cells, site};
 
 /// A time is much longer than another from this factor on.
 const MUCH_LONGER: f64 = 1.5;
@@ -45,10 +46,12 @@ impl Conclusion {
         lesson: String,
         reasons: impl IntoIterator<Item = Option<String>>,
     ) -> Option<Conclusion> {
+        let mut caveats = doubts::sentences(&cells::doubts(groups));
+        caveats.extend(caveats::sentences(context, groups));
         Some(Conclusion {
             lesson,
             reasons: reasons.into_iter().flatten().collect(),
-            caveats: caveats::sentences(context, groups),
+            caveats,
         })
     }
 }
@@ -292,7 +295,11 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
     let (mut others, losses) = other_losses(context, group);
     let lesson = effect(context, group, CONSENSUS, comparison) + &losses;
     others.push(group);
-    Conclusion::new(
+    let ceilings = others
+        .iter()
+        .filter_map(|other| ceiling(other, &context.groups));
+    let ceiling_doubts = cells::doubts(&ceilings.collect::<Vec<_>>());
+    let mut conclusion = Conclusion::new(
         context,
         &others,
         lesson,
@@ -301,7 +308,11 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
             other_causes(context, group, comparison),
             single,
         ],
-    )
+    )?;
+    conclusion
+        .caveats
+        .extend(doubts::sentences(&ceiling_doubts));
+    Some(conclusion)
 }
 
 /// Gives the part of the `loss` against the ceiling that a single replica already has.

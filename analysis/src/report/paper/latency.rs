@@ -66,7 +66,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         for op in group.operations() {
             let pooled = group.latencies(op, "");
             let mut row = vec![
-                Cell::text(&group.config().workload),
+                Cell::text(&group.config().workload).with_doubts(cells::doubts(&[group])),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
                 Cell::text(Setting::Rtt.amount(group.config())),

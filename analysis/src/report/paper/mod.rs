@@ -88,7 +88,7 @@ pub fn write_paper_with(
     data.unused.clear();
     // Only a comparison or sweep of systems and the macros see all results.
     let all_systems = Context::new(&all_data);
-    let mut context = Context::new(&data);
+    let mut context = all_systems.part(&data);
     context.is_part_of_sweep = sweep::compares_systems(&all_systems);
     let mut summary = Summary::new(&context);
     let subject_verdict = summary.verdict.clone();

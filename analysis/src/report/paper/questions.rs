@@ -504,10 +504,13 @@ fn without_redundant_p99(table: Table) -> Table {
     table.without_columns(|column, _| is_max && column.key == "p99_ms")
 }
 
-/// Drops the column with the names of the runs or systems if they are all the same.
+/// Drops the column with the names of the runs or systems if they are all the same, and have no
+/// mark for a distortion.
 fn without_constant_names(table: Table) -> Table {
     table.without_columns(|column, cells| {
         ["run", "system"].contains(&column.key.as_ref())
-            && cells.iter().all(|cell| *cell == cells[0])
+            && cells
+                .iter()
+                .all(|cell| *cell == cells[0] && !cell.is_doubted())
     })
 }

@@ -119,15 +119,15 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
         let is_unlimited = config.cpus().is_none();
         table.row(vec![
-            Cell::text(&config.workload),
+            Cell::text(&config.workload).with_doubts(cells::doubts(&[group])),
             Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
             Cell::text(Setting::Cpus.amount(config)).only_if(has_cpu_limits),
             Cell::text(config.replicas.to_string()),
             Cell::count(config.clients as u64),
             rate,
-            ratio,
+            ratio.with_doubts(cells::doubts(smaller.copied().as_slice())),
             interval,
-            total,
+            total.with_doubts(cells::doubts(smallest.copied().as_slice())),
             cells::latency(cells::response(group, op, P50)).only_if(is_unlimited),
             cells::percentile(group, op, P99).only_if(is_unlimited),
             Cell::number(leader_cpu_us_per_op(group)),

@@ -137,7 +137,7 @@ pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option
         let pooled = group.latencies(op, "");
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Transport]);
         table.row(vec![
-            Cell::text(&row.workload),
+            Cell::text(&row.workload).with_doubts(cells::doubts(&[group])),
             Cell::text(settings.join(", ")).only_if(!settings.is_empty()),
             Cell::text(phrases::transport(group)),
             Cell::text(row.replicas.to_string()),

@@ -66,12 +66,14 @@ pub(super) fn table(context: &Context<'_>, sizes: &[&Group<'_>]) -> Table {
             };
             let pooled = group.latencies(op, "");
             table.row(vec![
-                Cell::text(&group.config().workload),
+                Cell::text(&group.config().workload).with_doubts(cells::doubts(&[group])),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
                 Cell::number(group.ok_per_s(op)),
                 cells::pooled(pooled.as_deref(), P50),
-                p50_change.map_or(Cell::Unknown, Cell::Text),
+                p50_change
+                    .map_or(Cell::Unknown, Cell::Text)
+                    .with_doubts(cells::doubts(&[smallest])),
                 cells::pooled(pooled.as_deref(), P99),
             ]);
         }

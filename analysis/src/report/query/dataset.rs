@@ -4,12 +4,13 @@ use telegraft_formats::results::{NOTHING, SettingValue};
 use telegraft_formats::settings::Setting;
 
 use super::Filter;
+use crate::groups::distortion::Distortion;
 use crate::groups::metric::Metric;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::lists::grouped_by;
-use crate::report::document::Text;
+use crate::report::document::{Doubt, Text};
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -43,6 +44,11 @@ pub(crate) trait Dataset {
     fn annotate(&self, rows: &[Row]) -> Annotations;
     /// Returns what the commands print on stderr.
     fn warnings(&self, rows: &[Row]) -> Vec<String>;
+
+    /// Says why all values of a row may be distorted. A [`Reading`] has that in its flags.
+    fn distortions(&self, _row: Row) -> Vec<Distortion> {
+        Vec::new()
+    }
 
     /// Whether a ratio shows the effect of the `changed` dimension alone. The rows agree in all
     /// other settings that both have.
@@ -204,12 +210,10 @@ pub(crate) enum Flag {
     InvalidReferenceRuns,
     #[strum(to_string = "invalid runs with errors included")]
     RunsWithErrors,
-    #[strum(to_string = "runs with schedule lag included")]
-    ScheduleLag,
-    #[strum(to_string = "overloaded")]
-    Overloaded,
-    #[strum(to_string = "may be distorted")]
-    Distorted,
+    #[strum(to_string = "{0}")]
+    Distorted(Distortion),
+    #[strum(to_string = "{0} (baseline)")]
+    DistortedReference(Distortion),
     #[strum(to_string = "writes resumed only after the run's end lifted a fault")]
     LiftedFault,
     #[strum(to_string = "an audit failed")]
@@ -228,6 +232,16 @@ pub(crate) enum Flag {
     NoRatio,
     #[strum(to_string = "the baseline differs in other conditions too")]
     NotComparable,
+}
+
+impl Flag {
+    /// Returns the distortion of the value, or of its ratio's reference.
+    pub(super) fn distortion(self) -> Option<Distortion> {
+        match self {
+            Flag::Distorted(distortion) | Flag::DistortedReference(distortion) => Some(distortion),
+            _ => None,
+        }
+    }
 }
 
 /// An item of the set-up that a caption lists.
@@ -257,8 +271,10 @@ pub(crate) struct Annotations {
     /// The operation of all rows, if the user chose none.
     pub(crate) operation: Option<Op>,
     pub(crate) has_violation: bool,
-    /// Whether the values include an invalid run.
-    pub(crate) has_minor_flaw: bool,
+    /// Why values may be distorted. The `notes` do not say that.
+    pub(crate) doubts: Vec<Doubt>,
+    /// The indexes of the lines that a plot marks as a whole.
+    pub(crate) marked_lines: Vec<usize>,
     /// The conditions that a plot without caption and notes must name in its subtitle.
     pub(crate) essentials: Vec<String>,
 }

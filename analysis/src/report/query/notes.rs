@@ -7,9 +7,9 @@ use super::dataset::{Annotations, Condition, Dimension, Flag, MetricInfo, Row, l
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
-use crate::lists::{distinct, grouped_by, join_non_empty};
-use crate::report::document::Text;
+use crate::lists::{distinct, grouped_by, join_non_empty, up_to};
 use crate::report::document::text::one_line;
+use crate::report::document::{Doubt, Text};
 use crate::report::wording::election_timeouts;
 use crate::report::wording::phrases::capitalized;
 
@@ -106,7 +106,13 @@ impl Selection<'_> {
         if !self.is_for_report && !scope.is_empty() {
             annotations.scope = Text::plain(format!(" Selection: {scope}."));
         }
-        for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
+        let mut flagged = self.flagged(metrics);
+        for &row in &self.rows {
+            let flags = self.flags(row, metrics);
+            annotations.doubts.extend(doubts(row, &flags, shown));
+        }
+        flagged.retain(|value| value.flag.distortion().is_none());
+        for same_flag in grouped_by(flagged, |value| value.flag) {
             annotations
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
@@ -135,6 +141,22 @@ impl Selection<'_> {
             annotations.notes.push(note);
         }
         annotations
+    }
+
+    /// Returns the flags of the values that a row has. Without metrics, as in a plot over time,
+    /// returns its distortions.
+    pub(super) fn flags(&self, row: Row, metrics: &[MetricInfo]) -> Vec<Flag> {
+        if metrics.is_empty() {
+            let distortions = self.dataset.distortions(row).into_iter();
+            return distortions.map(Flag::Distorted).collect();
+        }
+        let readings = metrics
+            .iter()
+            .filter_map(|metric| self.ratio_or_value(row, metric))
+            .filter(|reading| {
+                reading.estimate.is_some() || reading.flags.contains(&Flag::BeyondTimeout)
+            });
+        readings.flat_map(|reading| reading.flags).collect()
     }
 
     fn flagged<'m>(&self, metrics: &'m [MetricInfo]) -> Vec<Flagged<'m>> {
@@ -174,6 +196,20 @@ fn phrases(conditions: &[Condition]) -> Vec<String> {
         .collect()
 }
 
+/// Returns the doubts among the flags of a row's value. The `shown` dimensions name the row.
+pub(super) fn doubts(row: Row, flags: &[Flag], shown: &[&Dimension]) -> Vec<Doubt> {
+    let doubt = |flag: &Flag| {
+        Some(Doubt {
+            distortion: flag.distortion()?,
+            subject: match flag {
+                Flag::DistortedReference(_) => "the baseline".to_owned(),
+                _ => one_line(&label(row, shown)),
+            },
+        })
+    };
+    flags.iter().filter_map(doubt).collect()
+}
+
 /// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`
 fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) -> Text {
     let mut note = match values[0].flag {
@@ -187,11 +223,8 @@ fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) 
     }
     if !shown.is_empty() {
         let rows = distinct(values.iter().map(|value| value.row));
-        let names = rows.iter().take(MAX_NAMED).map(|row| label(*row, shown));
-        note += &format!(": {}", join_non_empty(names, "; "));
-        if rows.len() > MAX_NAMED {
-            note += &format!("; and {} more", rows.len() - MAX_NAMED);
-        }
+        let names = rows.iter().map(|row| label(*row, shown)).collect();
+        note += &format!(": {}", up_to(MAX_NAMED, names));
     }
     Text::warning(note + ".")
 }

@@ -127,8 +127,9 @@ impl Selection<'_> {
         {
             for flag in divisor.flags {
                 match flag {
-                    // An overloaded reference does not make this row overloaded.
-                    Flag::Overloaded => {}
+                    Flag::Distorted(distortion) if !flags.contains(&flag) => {
+                        flags.push(Flag::DistortedReference(distortion));
+                    }
                     Flag::InvalidRuns if row != reference => flags.push(Flag::InvalidReferenceRuns),
                     _ => flags.push(flag),
                 }

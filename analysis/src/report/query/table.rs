@@ -4,11 +4,14 @@ use super::QueryError;
 use super::dataset::{
     Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition, same_name,
 };
+use super::notes;
 use super::selection::Selection;
 use crate::lists::{join_non_empty, listed};
 use crate::number::Number;
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown, key_with};
+use crate::report::document::{
+    Cell, Column, ColumnKind, Table, Text, are_unknown, doubts, key_with,
+};
 use crate::report::wording::cells;
 use crate::report::wording::phrases::capitalized;
 
@@ -61,6 +64,8 @@ struct Builder<'a> {
     table: Table,
     selection: &'a Selection<'a>,
     format: TableFormat,
+    /// The dimensions that name a value in a note.
+    shown: &'a [&'a Dimension],
     /// The flags in each line.
     flags: Vec<Vec<String>>,
 }
@@ -81,7 +86,8 @@ pub(crate) fn build_with_messages(
         TableFormat::Text => false,
         TableFormat::Markdown | TableFormat::Latex | TableFormat::Json => note.is_marked(),
     };
-    messages.extend(table.notes.iter().filter(is_repeated).map(Text::terminal));
+    let notes = table.all_notes();
+    messages.extend(notes.iter().filter(is_repeated).map(Text::terminal));
     Ok((table, messages))
 }
 
@@ -101,8 +107,8 @@ pub(super) fn build(
         .into_iter()
         .partition(|dimension| dimension.follows_from(column_dimensions, &selection.rows));
     let row_dimensions = [row_dimensions, &other_dimensions].concat();
-    let mut annotations =
-        selection.annotate(&metrics, &[&row_dimensions, column_dimensions].concat());
+    let shown = [&row_dimensions, column_dimensions].concat();
+    let mut annotations = selection.annotate(&metrics, &shown);
     let caption = annotations
         .caption
         .then(annotations.trials)
@@ -129,8 +135,14 @@ pub(super) fn build(
         },
         selection,
         format: layout.format,
+        shown: &shown,
         flags: vec![Vec::new(); lines.len()],
     };
+    // Plain cells do not carry their doubts.
+    if builder.is_machine_readable() {
+        let notes = doubts::notes(&annotations.doubts);
+        builder.table.notes.splice(..0, notes);
+    }
     for dimension in row_dimensions {
         builder.add_setting(dimension, &lines);
     }
@@ -175,6 +187,19 @@ fn latex_name(file: &str) -> String {
     match join_non_empty(words.map(str::to_owned), "-") {
         name if name.is_empty() => "results".to_owned(),
         name => name,
+    }
+}
+
+/// Returns a value as readers see it, without the mark for a distortion.
+fn flagged_cell(value: Cell, flags: &[Flag]) -> Cell {
+    match value {
+        _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
+        Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
+            Cell::text(format!("≥{}", bound.rounded_down()))
+        }
+        // A dash cannot carry doubts.
+        Cell::Unknown => value.marked_if(!flags.is_empty()),
+        value => value.marked_if(flags.iter().any(|flag| flag.distortion().is_none())),
     }
 }
 
@@ -264,14 +289,16 @@ impl Builder<'_> {
         };
         self.add_readings(
             column.clone(),
-            rows.iter().map(|row| selection.read((*row)?, metric)),
+            rows,
+            |row| selection.read(row, metric),
             digits,
         );
         if selection.reference_label().is_some() {
             let column = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
             self.add_readings(
                 column,
-                rows.iter().map(|row| selection.ratio((*row)?, metric)),
+                rows,
+                |row| selection.ratio(row, metric),
                 Digits::Ratio,
             );
         }
@@ -280,14 +307,15 @@ impl Builder<'_> {
     fn add_readings(
         &mut self,
         column: Column,
-        readings: impl Iterator<Item = Option<Reading>>,
+        rows: &[Option<Row>],
+        read: impl Fn(Row) -> Option<Reading>,
         digits: Digits,
     ) {
         let is_machine_readable = self.is_machine_readable();
         let mut values = Vec::new();
         let mut intervals = Vec::new();
-        for (reading, line_flags) in readings.zip(&mut self.flags) {
-            let Reading { estimate, flags } = reading.unwrap_or_default();
+        for (row, line_flags) in rows.iter().zip(&mut self.flags) {
+            let Reading { estimate, flags } = row.and_then(&read).unwrap_or_default();
             let [mut value, interval] = cells::estimate(estimate);
             if let Cell::Number(count) = &mut value
                 && digits == Digits::Count
@@ -297,13 +325,11 @@ impl Builder<'_> {
                 count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
             }
             line_flags.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
-            values.push(match value {
-                plain if is_machine_readable => plain,
-                _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
-                Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
-                    Cell::text(format!("≥{}", bound.rounded_down()))
+            values.push(match row {
+                Some(row) if !is_machine_readable => {
+                    flagged_cell(value, &flags).with_doubts(notes::doubts(*row, &flags, self.shown))
                 }
-                value => value.marked_if(!flags.is_empty()),
+                _ => value,
             });
             intervals.push(match interval {
                 Cell::Interval(low, high) if digits == Digits::Ratio => {

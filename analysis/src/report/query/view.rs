@@ -130,7 +130,8 @@ impl<'a> View<'a> {
     fn figure(&self, layout: &PlotLayout, heading: Heading) -> Result<Figure, QueryError> {
         let (mut input, annotations) = Plotter::new(self.select()?, layout)?.build()?;
         input.heading = heading;
-        let mut figure = Figure::from_plot(sweep::draw(&input), "").with_note(annotations.trials);
+        let mut figure = Figure::from_marked_plot(sweep::draw(&input), "", &annotations.doubts)
+            .with_note(annotations.trials);
         figure.caption = annotations.caption.trim_start();
         figure.command = command::plot(&self.inputs, &self.query, layout);
         if input.has_ceiling() {

@@ -1,30 +1,24 @@
-//! Trials that stalled, drifted or were disturbed from outside.
+//! The sentences on trials that stalled, drifted or were disturbed from outside.
 //!
 //! The results include these trials. They get a warning if they may have distorted a result, and a
 //! note otherwise.
 
 use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::settings::Setting;
 
 use super::warnings::advice;
 use crate::groups::causes::{Disturbance, summarise};
+use crate::groups::disturbance::{DisturbanceKind, drifting_runs, relevant_runs};
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
-use crate::groups::stalls::Waits;
-use crate::groups::steady_state::{self, unsteady_runs};
+use crate::groups::stalls::{Stall, stalls};
+use crate::groups::steady_state;
 use crate::input::run::Run;
-use crate::lists::{distinct, join_non_empty, listed, text_if};
-use crate::number::{Number, sig3, signed_percent};
+use crate::lists::{distinct, join_non_empty, listed, span, text_if};
+use crate::number::{sig3, signed_percent};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::cells::{ms, was_interrupted};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalized, main_op, pluralize, some_of};
-use crate::stats::MIN_TRIALS;
-
-/// Marks a result of the configurations in [`distorted`].
-pub(crate) const DISTORTED: &str = "may be distorted";
+use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 
 /// A warning names up to this many configurations. Above that, it names only their workloads.
 const MAX_CONFIGURATIONS: usize = 2;
@@ -34,23 +28,24 @@ const MAX_WORKLOADS: usize = 4;
 
 /// All runs that one kind of disturbance has hit.
 struct DisturbedRuns<'c, 'a> {
-    kind: Kind<'a>,
+    kind: DisturbanceKind,
+    evidence: Evidence<'a>,
     runs: Vec<&'a Run>,
     /// The configurations whose results may be wrong. Without any, the disturbance is harmless.
     distorted: Vec<&'c Group<'a>>,
 }
 
-/// A kind of disturbance, with its worst case.
-enum Kind<'a> {
-    Cause { worst: Cause, arrival: ArrivalModel },
-    Stall { worst: &'a Run, wait_ms: f64 },
-    Unsteady { first: &'a Run },
-}
-
-/// A trial in which an operation waited very long.
-struct Stall<'a> {
-    run: &'a Run,
-    wait_ms: f64,
+/// The cases of a disturbance that a warning quotes.
+enum Evidence<'a> {
+    Cause {
+        worst: Cause,
+        arrival: ArrivalModel,
+    },
+    /// At least one stall, from the shortest to the longest.
+    Stalls(Vec<Stall<'a>>),
+    Unsteady {
+        first: &'a Run,
+    },
 }
 
 /// Warns of the disturbances that may have distorted a result. The check covers all disturbed
@@ -79,41 +74,27 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
 fn warning(context: &Context<'_>, kinds: &[DisturbedRuns<'_, '_>], audience: Audience) -> String {
     let facts = kinds.iter().map(|kind| kind.text(context, audience));
     let mut text = join_non_empty(facts, " ");
-    let doubts = kinds.iter().filter(|kind| !kind.is_stall_under_loss());
-    let groups = distinct(doubts.flat_map(|kind| kind.distorted.iter().copied()));
+    let groups = distinct(kinds.iter().flat_map(DisturbedRuns::marked_groups));
     if let Some(names) = configuration_names(context, &groups) {
         let subject = match kinds {
+            [only] if only.quotes_log_writes() => "The stall",
             [_] => "This",
             _ => "Taken together, these runs",
         };
         text += &format!(" {subject} may distort {names}.");
     }
-    let remedies = kinds.iter().filter_map(|runs| match runs.kind {
-        Kind::Cause { worst, arrival } => Some(advice(context, worst, arrival, audience)),
-        Kind::Stall { .. } | Kind::Unsteady { .. } => None,
+    let remedies = kinds.iter().filter_map(|runs| match runs.evidence {
+        Evidence::Cause { worst, arrival } => Some(advice(context, worst, arrival, audience)),
+        Evidence::Stalls(_) | Evidence::Unsteady { .. } => None,
     });
     text + &distinct(remedies).concat()
 }
 
-/// Returns the configurations whose results the warnings put in doubt.
-pub(crate) fn distorted<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut all = disturbances(context);
-    all.retain(|disturbance| !disturbance.is_stall_under_loss());
-    let mut groups: Vec<_> = all
-        .into_iter()
-        .flat_map(|disturbance| disturbance.distorted)
-        .collect();
-    groups.extend(
-        steady_state::ramps(&context.groups)
-            .iter()
-            .map(|ramp| ramp.group),
-    );
-    groups
-}
-
 /// Warns of the changes that repeat in each trial, and gives the largest.
 fn ramp_warning(context: &Context<'_>, audience: Audience) -> Option<String> {
-    let ramps = steady_state::ramps(&context.groups);
+    let mut ramps = steady_state::ramps(&context.groups);
+    // A selection has fewer tests to correct for than the whole result, which decides.
+    ramps.retain(|ramp| ramp.group.is_harmed_by(DisturbanceKind::Ramp));
     let largest = ramps
         .iter()
         .max_by(|a, b| a.factor().total_cmp(&b.factor()))?;
@@ -157,10 +138,7 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
     all.retain(|disturbance| disturbance.distorted.is_empty());
     let runs = all.iter().flat_map(|disturbance| &disturbance.runs);
     let runs = distinct(runs.map(|run| std::ptr::from_ref(*run))).len();
-    let kinds = listed(
-        distinct(all.iter().map(|disturbance| disturbance.kind.name())),
-        "or",
-    );
+    let kinds = listed(distinct(all.iter().map(DisturbedRuns::name)), "or");
     let total = relevant_run_count(context);
     if runs == 0 {
         return None;
@@ -173,92 +151,78 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
 /// Groups the disturbed runs by the kind of disturbance.
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> {
     let runs = || context.groups.iter().flat_map(relevant_runs);
-    let mut runs_by_kind: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
+    let mut all = Vec::new();
     for Disturbance { worst, arrival, .. } in summarise(runs()) {
-        // An overload has its own warning, above the table.
-        if !matches!(worst, Cause::Overload(_)) {
+        if let Some(kind) = DisturbanceKind::from_cause(worst) {
             let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
-            runs_by_kind.push((Kind::Cause { worst, arrival }, hit.collect()));
+            let evidence = Evidence::Cause { worst, arrival };
+            all.push(DisturbedRuns::new(context, kind, evidence, hit.collect()));
         }
     }
-    let stalls: Vec<_> = context
+    let mut stalls: Vec<_> = context
         .groups
         .iter()
-        .flat_map(|group| stalls(context, group))
+        .flat_map(|group| stalls(group, context.data))
         .collect();
-    if let Some(longest) = stalls.iter().max_by(|a, b| a.wait_ms.total_cmp(&b.wait_ms)) {
-        let kind = Kind::Stall {
-            worst: longest.run,
-            wait_ms: longest.wait_ms,
-        };
-        runs_by_kind.push((kind, stalls.iter().map(|stall| stall.run).collect()));
-    }
-    let mut unsteady: Vec<_> = context.groups.iter().flat_map(unsteady_runs).collect();
-    unsteady.retain(|run| !was_suspended(run));
-    if let Some(&first) = unsteady.first() {
-        runs_by_kind.push((Kind::Unsteady { first }, unsteady));
-    }
-
-    let deviating = context.select(|group| !agrees_with_undisturbed(context, group));
-    let disturbance = |(kind, runs): (Kind<'a>, Vec<&'a Run>)| {
-        let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
-        let mut distorted = deviating.clone();
-        distorted.retain(|group| group.runs.iter().any(is_hit));
-        DisturbedRuns {
+    stalls.sort_by(|a, b| a.wait_ms.total_cmp(&b.wait_ms));
+    if !stalls.is_empty() {
+        let runs = stalls.iter().map(|stall| stall.run).collect();
+        let kind = DisturbanceKind::Stall;
+        all.push(DisturbedRuns::new(
+            context,
             kind,
+            Evidence::Stalls(stalls),
             runs,
-            distorted,
-        }
-    };
-    runs_by_kind.into_iter().map(disturbance).collect()
-}
-
-/// Returns the runs behind a group's results. Without any, the disturbances may explain why.
-fn relevant_runs<'a>(group: &Group<'a>) -> Vec<&'a Run> {
-    let mut runs = group.included_runs.clone();
-    if runs.is_empty() {
-        runs.extend(&group.runs);
-        runs.retain(|run| !was_interrupted(run));
+        ));
     }
-    runs
+    let unsteady: Vec<_> = context.groups.iter().flat_map(drifting_runs).collect();
+    if let Some(&first) = unsteady.first() {
+        let kind = DisturbanceKind::Unsteady;
+        let evidence = Evidence::Unsteady { first };
+        all.push(DisturbedRuns::new(context, kind, evidence, unsteady));
+    }
+    all
 }
 
 fn relevant_run_count(context: &Context<'_>) -> usize {
     context.groups.iter().flat_map(relevant_runs).count()
 }
 
-/// Whether the command was suspended. That has its own warning, and explains a stall or a change.
-fn was_suspended(run: &Run) -> bool {
-    let mut causes = run.causes().into_iter();
-    causes.any(|cause| matches!(cause, Cause::Pause(_)))
-}
-
-impl Kind<'_> {
-    /// Returns a noun that can follow "the runs had".
-    fn name(&self) -> &'static str {
-        match self {
-            Kind::Cause { worst, .. } => match worst {
-                Cause::Pause(_) => "a load generator pause",
-                Cause::Connections(..) | Cause::Opening(_) => "connection pool waits",
-                Cause::Backlog(..) | Cause::Overload(_) => "a backlog",
-                Cause::ListenQueue(_) => "a listen queue overflow",
-                Cause::Generator(_) | Cause::FullMachine(_) => "a busy load generator",
-                Cause::OtherPrograms(_) => "background load",
-                Cause::OverShare(_) => "a replica above its CPU limit",
-                Cause::Host(_) => "CPU steal",
-                Cause::Stall(_) => "a stall",
-            },
-            Kind::Stall { .. } => "a stall",
-            Kind::Unsteady { .. } => "no steady state",
+impl<'c, 'a> DisturbedRuns<'c, 'a> {
+    fn new(
+        context: &'c Context<'a>,
+        kind: DisturbanceKind,
+        evidence: Evidence<'a>,
+        runs: Vec<&'a Run>,
+    ) -> Self {
+        let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
+        let distorted =
+            context.select(|group| group.is_harmed_by(kind) && group.runs.iter().any(is_hit));
+        DisturbedRuns {
+            kind,
+            evidence,
+            runs,
+            distorted,
         }
     }
-}
 
-impl DisturbedRuns<'_, '_> {
-    /// Under message loss, stalls may be a result of the experiment.
-    fn is_stall_under_loss(&self) -> bool {
-        let has_loss = |run: &&Run| Setting::Loss.differs_from_default(run.config());
-        matches!(self.kind, Kind::Stall { .. }) && self.runs.iter().all(has_loss)
+    /// Returns a noun that can follow "the runs had".
+    fn name(&self) -> String {
+        match self.evidence {
+            Evidence::Unsteady { .. } => "no steady state".to_owned(),
+            Evidence::Cause { .. } | Evidence::Stalls(_) => self.kind.to_string(),
+        }
+    }
+
+    fn quotes_log_writes(&self) -> bool {
+        matches!(&self.evidence, Evidence::Stalls(stalls) if slow_log_writes(stalls).is_some())
+    }
+
+    /// Returns the configurations that the warning names.
+    fn marked_groups(&self) -> Vec<&'c Group<'a>> {
+        let mut groups = self.distorted.clone();
+        groups.retain(|group| !self.kind.is_expected_in(group.config()));
+        groups
     }
 
     /// Whether both may have distorted the same configuration.
@@ -271,21 +235,24 @@ impl DisturbedRuns<'_, '_> {
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = relevant_run_count(context);
         let runs = some_of(self.runs.len(), total, "run");
-        match &self.kind {
-            Kind::Cause { worst, .. } => format!("In {runs}, {worst:#}."),
-            Kind::Stall { worst, wait_ms } => {
-                let remark = text_if(
-                    self.is_stall_under_loss(),
+        match &self.evidence {
+            Evidence::Cause { worst, .. } => format!("In {runs}, {worst:#}."),
+            Evidence::Stalls(stalls) => {
+                let longest = &stalls[stalls.len() - 1];
+                let is_expected = |run: &&Run| self.kind.is_expected_in(run.config());
+                let loss = text_if(
+                    self.runs.iter().all(is_expected),
                     " Every stall was in a run with message loss.",
                 );
                 format!(
-                    "{} stalled, for up to {} ms{}.{remark}",
+                    "{} stalled, for up to {} ms{}.{}{loss}",
                     capitalized(&runs),
-                    sig3(*wait_ms),
-                    audience.reference(&worst.name)
+                    sig3(longest.wait_ms),
+                    audience.reference(&longest.run.name),
+                    slow_log_writes(stalls).unwrap_or_default()
                 )
             }
-            Kind::Unsteady { first } => {
+            Evidence::Unsteady { first } => {
                 let options = time_options(audience);
                 let (runs, determiner, which) = match total {
                     1 => (capitalized(&runs), "its", "it"),
@@ -316,56 +283,19 @@ fn configuration_names(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
     })
 }
 
-/// Whether enough trials are undisturbed, and each result of the group lies within the confidence
-/// interval of those trials.
-fn agrees_with_undisturbed(context: &Context<'_>, group: &Group<'_>) -> bool {
-    let stalls = stalls(context, group);
-    let drifts = !unsteady_runs(group).is_empty();
-    let trials = relevant_runs(group).len();
-    let mut undisturbed = group.included_runs.clone();
-    undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
-    undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
-    if undisturbed.len() == trials {
-        return true;
-    }
-    if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= trials {
-        return false;
-    }
-    let undisturbed = Group::new(undisturbed);
-    let chosen_percentiles = context
-        .data
-        .percentiles
-        .iter()
-        .map(|at| Metric::Response(*at));
-    chosen_percentiles.chain(Metric::COMPARED).all(|metric| {
-        let [all, undisturbed] =
-            [group, &undisturbed].map(|side| side.pooled(main_op(group), metric));
-        let rounded = |value| Number::sig3(value).rounded();
-        match (
-            all.known(),
-            undisturbed.known().and_then(|estimate| estimate.interval),
-        ) {
-            (Some(all), Some(interval)) => {
-                (rounded(interval.low)..=rounded(interval.high)).contains(&rounded(all.value))
-            }
-            _ => all == undisturbed,
-        }
+/// Quotes the log writes of the longest stall that had slow ones. The replicas estimate that
+/// percentile from a histogram, so it can exceed the longest wait.
+fn slow_log_writes(stalls: &[Stall<'_>]) -> Option<String> {
+    stalls.iter().rev().find_map(|stall| {
+        let p99_ms = stall.slow_log_writes_ms();
+        let replicas = pluralize(p99_ms.len(), "replica");
+        let run = match stalls {
+            [_] => "that run".to_owned(),
+            _ => format!("a run that stalled for {} ms", sig3(stall.wait_ms)),
+        };
+        let p99_ms = span(p99_ms, sig3)?;
+        Some(format!(
+            " In {run}, the p99 of log writes was about {p99_ms} ms on {replicas}."
+        ))
     })
-}
-
-fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
-    let trials: Vec<(&'a Run, Waits)> = group
-        .included_runs
-        .iter()
-        .filter_map(|&run| Some((run, Waits::from_run(run, context.data)?)))
-        .collect();
-    let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
-    let mut stalls = Vec::new();
-    for (run, waits) in trials {
-        if waits.has_stall(stall_us) && !was_suspended(run) {
-            let wait_ms = waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
-            stalls.push(Stall { run, wait_ms });
-        }
-    }
-    stalls
 }

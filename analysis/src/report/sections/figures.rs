@@ -5,9 +5,9 @@ use super::sweep_figures;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::lists::even_chunks;
-use crate::plots::{self, MAX_LINES};
+use crate::plots::{self, MAX_LINES, marked_label};
 use crate::report::document::{Block, Figure, Section, Text};
-use crate::report::wording::cells::{heading, ms};
+use crate::report::wording::cells::{doubts, heading, ms};
 use crate::report::wording::colours;
 use crate::report::wording::context::{Context, by_workload};
 use crate::report::wording::phrases::main_op;
@@ -49,10 +49,11 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
     });
     for groups in workloads {
         let workload = &groups[0].config().workload;
-        let series = groups
+        let (drawn, series): (Vec<_>, Vec<_>) = groups
             .iter()
-            .filter_map(|group| percentile_series(context, group));
-        let series: Vec<_> = series.filter(|series| !series.points.is_empty()).collect();
+            .filter_map(|group| Some((group, percentile_series(context, group)?)))
+            .filter(|(_, series)| !series.points.is_empty())
+            .unzip();
         let is_split = series.len() > MAX_LINES;
         let panel = |series: &[plots::percentiles::Series]| {
             let mut series = series.to_vec();
@@ -70,7 +71,8 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
             continue;
         }
         let caption = "Response times of all operations, pooled over trials.";
-        figures.push(Figure::from_plot(plots::percentiles::draw(&input), caption));
+        let plot = plots::percentiles::draw(&input);
+        figures.push(Figure::from_marked_plot(plot, caption, &doubts(&drawn)));
     }
     figures
 }
@@ -92,11 +94,8 @@ fn percentile_series(
         let drawn = valid.saturating_sub(pooled.left_out);
         label += &format!(" ({drawn} of {valid} trials)");
     }
-    for flaw in group.minor_flaws() {
-        label += &format!(" ({flaw})");
-    }
     Some(plots::percentiles::Series {
-        label,
+        label: marked_label(&label, group.is_distorted()),
         colour: colours::of_system(context, group),
         points: points.collect(),
         beyond_timeout: pooled.missed > 0,
@@ -113,6 +112,10 @@ fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     let caption = "Mean times per write, pooled over trials.";
     let note =
         " The leader's log write is a mean over appends, each of which may carry many writes.";
-    let figure = Figure::from_plot(plots::stages::draw(&heading, &means), caption);
+    // A configuration without times gets no bar.
+    let mut drawn = groups.to_vec();
+    drawn.retain(|group| stages::means(group).has_values());
+    let plot = plots::stages::draw(&heading, &means);
+    let figure = Figure::from_marked_plot(plot, caption, &doubts(&drawn));
     Some(figure.with_note(Text::plain(note)))
 }

@@ -10,7 +10,6 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
-use crate::report::wording::minor_flaws;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
 use crate::stats;
@@ -133,15 +132,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             } else {
                 format!("here, {}{}", group.config().system, group.label)
             };
-            let flaws = minor_flaws::note(&[group]);
-            let system = Cell::text(system).marked_if(runs.is_empty() || flaws.is_some());
+            let system = Cell::text(system)
+                .marked_if(runs.is_empty() || !group.minor_flaws().is_empty())
+                .with_doubts(cells::doubts(&[group]));
             table.row(row(&name, replicas, system, measured_cells(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.is_included());
             let notes =
                 left_out.map(|run| format!("{}: {}", run.name, invalid_reason_in_words(run)));
             table.notes.extend(notes.map(Text::warning));
-            let new_note = flaws.filter(|note| !table.notes.contains(note));
-            table.notes.extend(new_note);
         }
     }
     table

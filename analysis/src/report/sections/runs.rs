@@ -12,21 +12,26 @@ use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
 
 const RUNS_CAPTION: &str = "\
-The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ are \
-invalid.";
+The audit compares what every replica holds with what was acknowledged.";
+
+const INVALID_CAPTION: &str = " Runs with ⚠ before their names are invalid.";
 
 const VALIDITY_CAPTION: &str = "\
 Times are p99. *Schedule lag*: how late operations were issued. *Queue*: the wait for a connection. \
 *Generator delay*: the timer lag of the load generator. *Machine CPU*: utilization of the busiest machine. \
-CPU steal has a ⚠ above 10 %. *Bottleneck*: the limiting resource and its utilization; an open loop that \
+*Bottleneck*: the limiting resource and its utilization; an open loop that \
 keeps up has none. For shards, the generator CPU is the sum over the generators, and each other value is the maximum.";
+
+const STEAL_CAPTION: &str = " CPU steal has a ⚠ above 10 %.";
 
 const SLO_CAPTION: &str = "Whether each run met its workload's SLOs. A configuration is judged on its pooled valid trials, so it can meet an SLO that one run missed.";
 
 const SHARDS_CAPTION: &str = "\
 Several generators shared the load of these runs. Their counts and histograms are merged. Throughput is measured from \
-the first start to the last end, or over the longest shard if clock skew may explain a gap between the starts. Runs that lack a shard \
-are marked ⚠ and excluded from the other tables.";
+the first start to the last end, or over the longest shard if clock skew may explain a gap between the starts.";
+
+const INCOMPLETE_CAPTION: &str =
+    " Runs that lack a shard are marked ⚠ and excluded from the other tables.";
 
 const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
 
@@ -74,6 +79,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
     ];
     let mut table = Table::new(TableId::Validity, Text::parse(VALIDITY_CAPTION), &columns);
     let mut has_measurements = false;
+    let mut has_any_steal = false;
     for run in &context.data.runs {
         let longest =
             |value: fn(&RunRow) -> Option<u64>| run.rows.iter().filter_map(|row| value(row)).max();
@@ -97,10 +103,14 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             .causes()
             .iter()
             .any(|cause| matches!(cause, Cause::Host(_)));
+        has_any_steal |= has_steal;
         cells.extend([busy, stolen.marked_if(has_steal)]);
         cells.push(bottleneck(run));
         cells.push(steady_state(run, &steady));
         table.row(cells);
+    }
+    if has_any_steal {
+        table.caption = table.caption.then(Text::parse(STEAL_CAPTION));
     }
     if !has_measurements {
         table.rows.clear();
@@ -147,6 +157,7 @@ pub(super) fn shards(data: &Data) -> Table {
         let from = from.map(|(number, directory)| format!("{number}: {directory}"));
         let mut problems = Vec::new();
         if !shards.complete() {
+            table.caption = Text::parse(&[SHARDS_CAPTION, INCOMPLETE_CAPTION].concat());
             problems.push(shards.problem_text());
         }
         if let Some(skew) = shards.start_skew {
@@ -210,6 +221,9 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         Column::number("retries", "retries", ""),
     ];
     let mut caption = Text::parse(RUNS_CAPTION);
+    if context.data.runs.iter().any(|run| !run.valid()) {
+        caption = caption.then(Text::parse(INVALID_CAPTION));
+    }
     if !context.data.stress.is_empty() {
         caption = caption.then(Text::plain(
             " Stress runs are judged by their histories instead, and the stress tables include all of them.",
@@ -221,7 +235,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             run_name(run),
             Cell::text(run.verdict()),
             Cell::text(run.audits()),
-            Cell::number(Some(run.ok_per_s())),
+            Cell::number(Some(run.ok_per_s())).with_doubts(context.doubts_of_run(run)),
             Cell::count(run.total(|row| row.ok)),
             Cell::count(run.total(|row| row.failed)),
             Cell::count(run.total(|row| row.unknown)),

@@ -339,6 +339,7 @@ pub(crate) fn workloads(context: &Context<'_>) -> Vec<Figure> {
 pub(crate) fn throughput(group: &Group<'_>) -> Point {
     Point {
         value: estimate_in_plot(group.throughput(main_op(group))),
+        is_marked: group.is_distorted(),
         trials: group.ok_per_s_by_trial(main_op(group)),
         ..Point::default()
     }
@@ -351,6 +352,7 @@ pub(super) fn percentile(group: &Group<'_>, metric: Metric) -> Point {
     };
     Point {
         value,
+        is_marked: group.is_distorted(),
         ..Point::default()
     }
 }

@@ -1,7 +1,7 @@
 //! The warnings of a report, which say that a result may be wrong or that an SLO was missed.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{ArrivalModel, LogStorage, Measurement, RunVerdict};
+use telegraft_formats::results::{ArrivalModel, LogStorage, Measurement};
 use telegraft_formats::settings::Setting;
 
 use super::results::{delivery, slos};
@@ -10,14 +10,12 @@ use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
 use crate::groups::differences::trial_length_warning;
 use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
-use crate::input::run::{Run, hits_leader};
+use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::number::count;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
-use crate::report::wording::cells::{
-    has_many_excluded, invalid_reason_in_words, is_excluded, was_interrupted,
-};
+use crate::report::wording::cells::{has_many_excluded, invalid_reason_in_words, is_excluded};
 use crate::report::wording::context::Context;
 use crate::report::wording::minor_flaws;
 use crate::report::wording::phrases::{self, some_of};
@@ -190,7 +188,7 @@ fn low_file_limit(runs: &[Run], audience: Audience) -> Option<String> {
 }
 
 fn interruptions(runs: &[Run]) -> Option<String> {
-    let count = runs.iter().filter(|run| was_interrupted(run)).count();
+    let count = runs.iter().filter(|run| run.was_interrupted()).count();
     let predicate = match count {
         0 => return None,
         1 => "was interrupted, and is invalid",
@@ -236,26 +234,11 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
     warnings
 }
 
-/// Whether the leader changed more often than a planned fault hit it.
-fn has_unplanned_election(run: &Run) -> bool {
-    // A leader without a quorum steps down.
-    if run.lost_quorum() {
-        return false;
-    }
-    let planned = faults::injected(run).filter(|fault| hits_leader(fault));
-    // Without events.csv, the number of faults is unknown.
-    let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
-    // A lost host interrupts its run, and the loss of its replicas explains an election.
-    let may_have_lost_host =
-        run.config().hosts.is_some() && run.line().verdict == RunVerdict::Interrupted;
-    !is_unknown && !may_have_lost_host && run.leader_changes() > planned.count() as u64
-}
-
 /// Warns of elections that nobody planned.
 fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
     let affected: Vec<_> = runs
         .iter()
-        .filter(|run| has_unplanned_election(run))
+        .filter(|run| faults::has_unplanned_election(run))
         .collect();
     let worst = affected.iter().max_by_key(|run| run.leader_changes())?;
     Some(format!(

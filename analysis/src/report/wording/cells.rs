@@ -11,7 +11,7 @@ use crate::input::run::{Run, known_us};
 use crate::number::{Number, spread};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
-use crate::report::document::{Cell, Text};
+use crate::report::document::{Cell, Doubt, Text};
 use crate::stats::Estimate;
 
 /// Whether more than one in five trials is `excluded`. The remaining trials may then not be
@@ -20,15 +20,9 @@ fn are_many(excluded: usize, all: usize) -> bool {
     excluded * 5 > all
 }
 
-/// Whether a run is invalid only because the job was interrupted. That has one warning, and casts
-/// no doubt on the other trials, so their rows get no mark.
-pub(crate) fn was_interrupted(run: &Run) -> bool {
-    run.line().verdict == RunVerdict::Interrupted && run.is_complete() && run.audit_ok_or_skipped()
-}
-
 /// Whether the results leave a run out, for another reason than an interruption.
 pub(crate) fn is_excluded(run: &Run) -> bool {
-    !run.is_included() && !was_interrupted(run)
+    !run.is_included() && !run.was_interrupted()
 }
 
 /// Whether many of a group's trials are excluded.
@@ -37,16 +31,38 @@ pub(crate) fn has_many_excluded(group: &Group<'_>) -> bool {
     are_many(invalid.count(), group.runs.len())
 }
 
-/// Whether a group's results leave out many trials, or include an invalid one.
-pub(crate) fn needs_mark(group: &Group<'_>) -> bool {
-    has_many_excluded(group) || !group.minor_flaws().is_empty()
+/// Returns the doubts on the values of some groups, and so on their ratios.
+pub(crate) fn doubts(groups: &[&Group<'_>]) -> Vec<Doubt> {
+    let mut doubts = Vec::new();
+    for group in groups {
+        doubts.extend(group.distortions().into_iter().map(|distortion| Doubt {
+            distortion,
+            subject: format!("{}, {}", group.config().workload, group.system()),
+        }));
+    }
+    doubts
 }
 
-/// Returns a group's system, with a mark if it [needs one](needs_mark).
+/// Like [`doubts`], for the times of the elections that follow a group's load.
+pub(crate) fn election_doubts(group: &Group<'_>) -> Vec<Doubt> {
+    let mut doubts = doubts(&[group]);
+    doubts.retain(|doubt| doubt.distortion.affects_elections());
+    doubts
+}
+
+/// Marks a cell that names a group or has its value, if the value may be distorted or lacks many
+/// trials. The mark for invalid runs is also in CSV and JSON.
+pub(crate) fn marked_for(cell: Cell, group: &Group<'_>) -> Cell {
+    let has_invalid_runs = has_many_excluded(group) || !group.minor_flaws().is_empty();
+    cell.marked_if(has_invalid_runs)
+        .with_doubts(doubts(&[group]))
+}
+
+/// Returns a group's system, [marked](marked_for) if necessary.
 pub(crate) fn system(group: &Group<'_>) -> Cell {
     let replicas = group.config().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
-    cell.marked_if(needs_mark(group))
+    marked_for(cell, group)
 }
 
 /// Returns the cells that say what a row is about: workload, operation and system.

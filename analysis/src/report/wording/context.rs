@@ -5,7 +5,6 @@ use telegraft_formats::workload::Workload;
 
 use super::cells::{invalid_reason_in_words, is_excluded};
 use super::conditions::Conditions;
-use super::minor_flaws;
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
 use super::{caveats, load, trials};
@@ -17,7 +16,7 @@ use crate::input::data::{Data, Source};
 use crate::input::run::{P99, Run};
 use crate::input::system::is_default;
 use crate::lists::distinct;
-use crate::report::document::{Column, Table, TableId, Text};
+use crate::report::document::{Column, Doubt, Table, TableId, Text};
 use crate::report::wording::phrases::pluralize;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
@@ -61,8 +60,11 @@ impl<'a> Context<'a> {
             groups,
             is_part_of_sweep: false,
             varied_loads,
-            program_context: data.program_data.as_deref().map(Context::new).map(Box::new),
+            program_context: None,
         };
+        if let Some(program_data) = &data.program_data {
+            context.program_context = Some(Box::new(context.part(program_data)));
+        }
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
             if !context.groups[at].is_stress() {
@@ -73,6 +75,29 @@ impl<'a> Context<'a> {
             }
         }
         context
+    }
+
+    /// Returns the context of `data`, which has some of these runs. Their distortions stay as they
+    /// were decided here.
+    pub(crate) fn part<'p>(&self, data: &'p Data) -> Context<'p> {
+        let mut part = Context::new(data);
+        for group in &mut part.groups {
+            group.inherit_distortions(&self.groups);
+        }
+        part
+    }
+
+    /// Returns the doubts that one run casts on its configuration.
+    pub(crate) fn doubts_of_run(&self, run: &Run) -> Vec<Doubt> {
+        let mut alone = Group::new(vec![run]);
+        alone.inherit_distortions(&self.groups);
+        let distortions = alone.distortions().into_iter();
+        distortions
+            .map(|distortion| Doubt {
+                distortion,
+                subject: run.name.clone(),
+            })
+            .collect()
     }
 
     /// Returns the results on which answers and verdicts are based. If a user's program was
@@ -263,7 +288,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of
-    /// the groups' included runs, or of all their runs if there is none. A note names their invalid
+    /// the groups' included runs, or of all their runs if there is none. A note names their excluded
     /// runs.
     pub(crate) fn table(
         &self,
@@ -277,7 +302,7 @@ impl<'a> Context<'a> {
         if runs.is_empty() {
             runs = all_runs().collect();
         }
-        let mut notes = invalid_run_notes(groups);
+        let mut notes: Vec<Text> = excluded_runs_note(groups).into_iter().collect();
         notes.extend(load::reads_note(self, groups).map(Text::plain));
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
@@ -385,16 +410,8 @@ pub(crate) fn keep_first_directory<T>(
     items
 }
 
-/// Returns the notes on the groups' invalid runs, with the reasons. They explain the marks in a table.
-pub(crate) fn invalid_run_notes(groups: &[&Group<'_>]) -> Vec<Text> {
-    let excluded = excluded_runs_note(groups).map(Text::warning);
-    excluded
-        .into_iter()
-        .chain(minor_flaws::note(groups))
-        .collect()
-}
-
-fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<String> {
+/// Names the groups' excluded runs, with the reasons.
+pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
     let invalid = runs.filter(|run| is_excluded(run));
     let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
@@ -412,5 +429,6 @@ fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<String> {
             parts.push(format!("{} ({reason})", pluralize(runs, "run")));
         }
     }
-    Some(format!("Excluded as invalid: {}.", parts.join(", ")))
+    let parts = parts.join(", ");
+    Some(Text::warning(format!("Excluded as invalid: {parts}.")))
 }

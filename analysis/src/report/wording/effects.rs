@@ -7,7 +7,7 @@ use super::{cells, phrases};
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, times};
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, MARK, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
@@ -79,6 +79,8 @@ pub(crate) struct Comparison {
     pub(crate) from: usize,
     pub(crate) to: usize,
     ratio: Ratio,
+    /// The doubts on both points.
+    pub(crate) doubts: Vec<Doubt>,
     /// Whether it only adds a point between the ends, the peak and the trough of its curve.
     is_intermediate: bool,
 }
@@ -173,6 +175,7 @@ impl Curve {
                 from,
                 to: pair[1],
                 ratio: divide(from, pair[1])?,
+                doubts: Vec::new(),
                 is_intermediate: false,
             })
         });
@@ -196,6 +199,7 @@ impl Curve {
                     from,
                     to,
                     ratio,
+                    doubts: Vec::new(),
                     is_intermediate: true,
                 });
             }
@@ -354,7 +358,7 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
             row.change_cell(),
             Cell::text(&curve.label).only_if(!curve.label.is_empty()),
             Cell::text(&curve.metric),
-            ratio,
+            ratio.with_doubts(row.doubts.clone()),
             interval,
             Cell::text(verdict.to_string()),
         ]);

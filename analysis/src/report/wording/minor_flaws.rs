@@ -2,21 +2,8 @@
 
 use super::cells::ms;
 use super::phrases::some_of;
-use crate::groups::group::Group;
 use crate::input::run::{MinorFlaw, Run};
-use crate::lists::{distinct, listed};
 use crate::number::sig3;
-use crate::report::document::Text;
-
-/// Returns the note that explains the marks in a table of these groups.
-pub(crate) fn note(groups: &[&Group<'_>]) -> Option<Text> {
-    let flaws = distinct(groups.iter().flat_map(|group| group.minor_flaws()));
-    if flaws.is_empty() {
-        return None;
-    }
-    let flaws = listed(flaws, "or");
-    Some(Text::warning(format!("Includes invalid runs ({flaws}).")))
-}
 
 /// Returns a warning for each kind of flaw among `runs`.
 pub(crate) fn warnings(runs: &[Run]) -> Vec<String> {

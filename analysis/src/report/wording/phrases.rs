@@ -13,6 +13,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
+pub(crate) use crate::lists::capitalized;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
@@ -232,15 +233,6 @@ fn ratio_caveats(ratios: &[Difference]) -> String {
 pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) -> String {
     let ending = if group.config().replicas > 1 { "" } else { "s" };
     format!("{} {verb}{ending}", replicas(context, group))
-}
-
-/// Starts a sentence with a capital letter.
-pub(crate) fn capitalized(text: &str) -> String {
-    let mut chars = text.chars();
-    match chars.next() {
-        Some(first) => first.to_uppercase().collect::<String>() + chars.as_str(),
-        None => String::new(),
-    }
 }
 
 /// Describes a workload by its most frequent operations: `90 % sends`.

@@ -41,10 +41,11 @@ pub(super) fn table(table: &Table) -> String {
     };
     let mut described_by = String::new();
     let mut notes = String::new();
-    if !table.notes.is_empty() {
+    let texts = table.all_notes();
+    if !texts.is_empty() {
         described_by = format!(" aria-describedby=\"{id}-notes\"");
         let line = |note| format!("<p>{}</p>\n", marked_up(note));
-        let lines: String = table.notes.iter().map(line).collect();
+        let lines: String = texts.iter().map(line).collect();
         notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
     }
     let header_cells: String = table.columns.iter().map(header_cell).collect();
@@ -117,7 +118,10 @@ fn header_cell(column: &Column) -> String {
 }
 
 fn row(table: &Table, cells: &[Cell], column_wraps: &[bool]) -> String {
-    let class = text_if(cells.iter().any(Cell::is_marked), " class=\"marked\"");
+    let is_marked = cells
+        .iter()
+        .any(|cell| cell.is_marked() || cell.is_doubted());
+    let class = text_if(is_marked, " class=\"marked\"");
     let mut row = format!("<tr{class}>");
     for (index, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
         let mut classes = Vec::new();
@@ -160,8 +164,12 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
         Cell::Interval(low, _) => number(low.value),
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
-        Cell::Marked(cell) if kind != ColumnKind::Text => sort_key(cell, kind),
-        Cell::Marked(cell) => Some(cell.unmarked().shown().trim().to_owned()),
+        Cell::Marked(cell) | Cell::Doubted(cell, _) if kind != ColumnKind::Text => {
+            sort_key(cell, kind)
+        }
+        Cell::Marked(cell) | Cell::Doubted(cell, _) => {
+            Some(cell.unmarked().shown().trim().to_owned())
+        }
         cell => {
             let text = cell.shown();
             let trimmed = text.trim();

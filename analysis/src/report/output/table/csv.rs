@@ -9,7 +9,8 @@
 //!   another one whose name ends in `_of`. Text that looks like a formula or a date has an
 //!   apostrophe before it.
 //! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
-//!   system's name, and `marked`, which lists the keys of the cells with ⚠.
+//!   system's name, and `marked`, which lists the keys of the cells with ⚠. A mark for a distortion
+//!   counts only in the table of results, where that column moves no other.
 
 use telegraft_formats::workload::spreadsheet::needs_apostrophe;
 
@@ -103,7 +104,7 @@ impl Table {
                 });
             }
         }
-        if self.rows.iter().flatten().any(Cell::is_marked) {
+        if self.rows.iter().flatten().any(|cell| self.lists_mark(cell)) {
             let fields = self.rows.iter().map(|row| self.marked_keys(row));
             extra.push(ExtraColumn {
                 key: "marked".to_owned(),
@@ -113,10 +114,14 @@ impl Table {
         extra
     }
 
+    fn lists_mark(&self, cell: &Cell) -> bool {
+        cell.is_marked() || cell.is_doubted() && self.id() == Some(TableId::Results)
+    }
+
     /// Returns the keys of the marked cells in a row.
     fn marked_keys(&self, row: &[Cell]) -> String {
         let cells = self.columns.iter().zip(row);
-        let marked = cells.filter(|(_, cell)| cell.is_marked());
+        let marked = cells.filter(|(_, cell)| self.lists_mark(cell));
         let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
         keys.join(" ")
     }
@@ -148,7 +153,9 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
         Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
         Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
         Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        Cell::Unknown | Cell::Marked(_) | Cell::PartlyMarked { .. } => String::new(),
+        Cell::Unknown | Cell::Marked(_) | Cell::Doubted(..) | Cell::PartlyMarked { .. } => {
+            String::new()
+        }
     };
     match (column.kind, cell) {
         (ColumnKind::Interval, Cell::Interval(low, high)) => {

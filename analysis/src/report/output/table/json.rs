@@ -17,7 +17,7 @@ use serde::{Serialize, Serializer};
 
 use super::csv::measured;
 use crate::number::Number;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table};
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, Text};
 
 /// A table in the format that the module describes.
 #[derive(Debug, Serialize)]
@@ -69,7 +69,7 @@ impl Table {
             conditions: &self.conditions,
             columns: self.columns.iter().map(column).collect(),
             rows: self.rows.iter().map(|cells| row(cells)).collect(),
-            notes: self.notes.iter().map(|note| note.terminal()).collect(),
+            notes: self.all_notes().iter().map(Text::terminal).collect(),
         }
     }
 }
@@ -97,6 +97,7 @@ impl Serialize for Cell {
             }
             Cell::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
             Cell::Unknown => serializer.serialize_none(),
+            Cell::Doubted(cell, _) => cell.serialize(serializer),
             Cell::System(..) | Cell::Of(..) | Cell::Marked(_) | Cell::PartlyMarked { .. } => {
                 serializer.serialize_str(&self.shown())
             }
@@ -124,7 +125,6 @@ impl Serialize for JsonNumber {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::document::Text;
 
     #[test]
     fn cells_keep_their_types_and_columns_their_order() {

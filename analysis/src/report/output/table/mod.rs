@@ -49,7 +49,7 @@ impl Table {
         let caption = title + &self.caption.markdown();
         let mut parts = vec![caption.trim_end().to_owned()];
         parts.push(self.markdown().trim_end().to_owned());
-        parts.extend(self.notes.iter().map(|note| note.markdown()));
+        parts.extend(self.all_notes().iter().map(Text::markdown));
         join_non_empty(parts, "\n\n") + "\n"
     }
 

@@ -43,7 +43,7 @@ impl Table {
             .sum();
         let mut lines = self.lines(needed.max(WIDTH), 0);
         lines.push(String::new());
-        for text in [&self.caption].into_iter().chain(&self.notes) {
+        for text in [&self.caption].into_iter().chain(&self.all_notes()) {
             lines.extend(wrap(text.terminal().trim(), ""));
         }
         lines.join("\n").trim_end().to_owned() + "\n"

@@ -154,6 +154,12 @@ impl<'a> Lines<'a> {
     ) -> Annotations {
         let shown = [&self.series, &self.other_dimensions, self.along.as_slice()].concat();
         let mut annotations = selection.annotate(metrics, &shown);
+        for (nth, line) in self.rows.iter().enumerate() {
+            let flags = selection.flags(line[0], metrics);
+            if flags.iter().any(|flag| flag.distortion().is_some()) {
+                annotations.marked_lines.push(nth);
+            }
+        }
         if let Some(note) = selection.implied_values_note(&self.implied, &self.subjects) {
             annotations.notes.push(note);
         }

@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::{PlotFormat, PlotLayout, Size};
 use crate::lists::join_non_empty;
 use crate::lists::text_if;
-use crate::plots::{Custom, Heading, PNG_SCALE, Plot};
-use crate::report::document::Text;
+use crate::plots::{Custom, Heading, PNG_SCALE, Plot, footnote};
+use crate::report::document::{Text, doubts};
 use crate::report::query::dataset::Annotations;
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
@@ -58,7 +58,7 @@ impl<'a> JsonPoint<'a> {
     }
 }
 
-/// Stands in a plot whose values include an invalid run.
+/// Stands in a plot over time of a run that the results exclude.
 pub(super) const INVALID_RUN_WARNING: &str = "Warning: includes an invalid run.";
 
 impl<'a> Picture<'a> {
@@ -68,7 +68,8 @@ impl<'a> Picture<'a> {
         annotations: Annotations,
     ) -> Self {
         let mut messages = selection.warnings();
-        messages.extend(annotations.notes.iter().map(Text::terminal));
+        let notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
+        messages.extend(notes.iter().map(Text::terminal));
         let scope = selection.scope(annotations.operation);
         let scope = join_non_empty([scope, annotations.essentials.join("; ")], "; ");
         let custom = Custom {
@@ -76,11 +77,13 @@ impl<'a> Picture<'a> {
             subtitle: layout.subtitle.clone().unwrap_or(scope),
             warning: if annotations.has_violation {
                 Some("Warning: these results have a consistency violation.".to_owned())
-            } else if annotations.has_minor_flaw {
-                Some(INVALID_RUN_WARNING.to_owned())
             } else {
                 None
             },
+            notes: footnote(&doubts::reasons(&annotations.doubts))
+                .into_iter()
+                .collect(),
+            marked_series: annotations.marked_lines,
             width: layout.size.map(|size| size.width),
             height: layout.size.map(|size| size.height),
             svg_size: layout.size.map(Size::in_svg),
@@ -104,6 +107,13 @@ impl<'a> Picture<'a> {
             let scope = std::mem::take(&mut self.custom.subtitle);
             self.messages.push(format!(
                 "--size leaves no room for the subtitle. Put it into your caption: {scope}."
+            ));
+            plot = draw(&self.custom);
+        }
+        if self.excess_percent(&plot).is_some() && !self.custom.notes.is_empty() {
+            let notes = std::mem::take(&mut self.custom.notes).join("; ");
+            self.messages.push(format!(
+                "--size leaves no room for the notes. Put them into your caption: {notes}."
             ));
             plot = draw(&self.custom);
         }

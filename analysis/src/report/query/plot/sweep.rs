@@ -6,7 +6,8 @@ use super::picture::{JsonPoint, Picture, with_unit};
 use crate::lists::{distinct, join_non_empty, text_if};
 use crate::number::sig3;
 use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
-use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH};
+use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH, marked_label};
+use crate::report::document::Doubt;
 use crate::report::query::dataset::{
     Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, label,
     partition,
@@ -19,6 +20,8 @@ use crate::stats::Interval;
 
 /// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
 const MAX_CEILINGS: usize = 2;
+
+const CLIPPED_INTERVAL_NOTE: &str = "faint error bar: extends beyond the axis";
 
 enum XAxis<'a> {
     Setting(&'a Dimension),
@@ -50,6 +53,9 @@ pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Outp
     let mut plotter = Plotter::new(selection, layout)?;
     let (input, annotations) = plotter.build()?;
     let mut picture = Picture::new(layout, &plotter.selection, annotations);
+    if sweep::has_clipped_interval(&input, &picture.custom) {
+        picture.custom.notes.push(CLIPPED_INTERVAL_NOTE.to_owned());
+    }
     let needed = sweep::width_for(&input.x_labels);
     if input.bars && layout.size.is_none() && needed > WIDTH {
         picture.custom.width = Some(needed);
@@ -188,7 +194,21 @@ impl<'a> Plotter<'a> {
         if let XAxis::Metric(metric) = &self.x {
             metrics.push(metric.clone());
         }
-        Ok((input, arranged.lines.annotate(&self.selection, &metrics)))
+        let mut annotations = arranged.lines.annotate(&self.selection, &metrics);
+        // The points have their own marks.
+        annotations.marked_lines.clear();
+        for metric in &self.metrics {
+            for row in self.ceiling_rows(&arranged.lines, metric) {
+                let distortions = self.selection.dataset.distortions(row).into_iter();
+                annotations
+                    .doubts
+                    .extend(distortions.map(|distortion| Doubt {
+                        distortion,
+                        subject: "the ceiling".to_owned(),
+                    }));
+            }
+        }
+        Ok((input, annotations))
     }
 
     /// Splits the selection into plots whose lines and names of bars stay within these limits.
@@ -334,15 +354,17 @@ impl<'a> Plotter<'a> {
                     .points
                     .push(self.points(line, metric, &arranged.positions));
             }
-            if self.selection.is_for_report && self.selection.references.is_none() {
-                panel.ceilings = self.ceilings(&arranged.lines, metric);
-            }
+            panel.ceilings = self.ceilings(&arranged.lines, metric);
             input.quantities.push(panel);
         }
     }
 
-    /// Returns the ceilings that hold along a whole line. Systems and workloads share none.
-    fn ceilings(&self, lines: &Lines<'_>, metric: &MetricInfo) -> Vec<Ceiling> {
+    /// Returns the ceilings that hold along a whole line of a report's plot. Systems and workloads
+    /// share none.
+    fn ceiling_rows(&self, lines: &Lines<'_>, metric: &MetricInfo) -> Vec<Row> {
+        if !self.selection.is_for_report || self.selection.references.is_some() {
+            return Vec::new();
+        }
         let ceiling_rows = distinct(
             lines
                 .rows
@@ -355,17 +377,24 @@ impl<'a> Plotter<'a> {
         if is_by_subject || ceiling_rows.len() > MAX_CEILINGS {
             return Vec::new();
         }
+        ceiling_rows
+    }
+
+    fn ceilings(&self, lines: &Lines<'_>, metric: &MetricInfo) -> Vec<Ceiling> {
         // Each name says which lines the ceiling belongs to.
         let label_dimensions = self
             .selection
             .other_varying_dimensions(lines.along.as_slice());
         let ceiling = |row: &Row| {
+            let name = join_non_empty(["ceiling".to_owned(), label(*row, &label_dimensions)], ", ");
+            let is_distorted = !self.selection.dataset.distortions(*row).is_empty();
             Some(Ceiling {
-                label: join_non_empty(["ceiling".to_owned(), label(*row, &label_dimensions)], ", "),
+                label: marked_label(&name, is_distorted),
                 value: self.selection.read(*row, metric)?.estimate?.into(),
             })
         };
-        ceiling_rows.iter().filter_map(ceiling).collect()
+        let rows = self.ceiling_rows(lines, metric);
+        rows.iter().filter_map(ceiling).collect()
     }
 
     fn shared_ceiling(&self, line: &[Row], metric: &MetricInfo) -> Option<Row> {
@@ -446,6 +475,7 @@ impl<'a> Plotter<'a> {
                 .iter()
                 .position(|position| position.rows.contains(&row))?,
             value: point_value(&reading),
+            is_marked: reading.flags.iter().any(|flag| flag.distortion().is_some()),
             trials,
         })
     }

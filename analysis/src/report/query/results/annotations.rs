@@ -83,7 +83,6 @@ impl Results<'_> {
             essentials.push("polls come on top".to_owned());
         }
         Annotations {
-            caption: Text::default(),
             subject: set_up::subject(&groups, &faults),
             // The probes of a search differ in their load.
             shared_settings: if has_runs {
@@ -93,7 +92,6 @@ impl Results<'_> {
             },
             essentials,
             trials: trials_caption,
-            scope: Text::default(),
             conditions: Conditions::from_runs(self.context.data, described_runs).line(),
             notes,
             operation: if self.split.by_op {
@@ -102,7 +100,7 @@ impl Results<'_> {
                 Some(operation(&groups))
             },
             has_violation: unverified_review.is_some_and(|review| review.consistent == Some(false)),
-            has_minor_flaw: included.iter().any(|run| run.minor_flaw().is_some()),
+            ..Annotations::default()
         }
     }
 
@@ -122,9 +120,8 @@ impl Results<'_> {
         let sentences = if names.len() == data.runs.len() {
             (review.warn)(self.context)
         } else {
-            (review.warn)(&Context::new(
-                &data.with_only(|run| names.contains(&run.name)),
-            ))
+            let selected = data.with_only(|run| names.contains(&run.name));
+            (review.warn)(&self.context.part(&selected))
         };
         let is_selected =
             |group: &Group<'_>| group.runs.iter().any(|run| names.contains(&run.name));

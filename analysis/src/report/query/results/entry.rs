@@ -125,7 +125,7 @@ impl Split {
         }
         subgroups
             .into_iter()
-            .map(|runs| Group::new(runs).into())
+            .map(|runs| group.part(runs).into())
             .collect()
     }
 

@@ -4,17 +4,17 @@ use telegraft_formats::results::ELECTION;
 
 use super::entry::{Entry, GroupRef};
 use super::{MAX_RATE, Results};
+use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
 use crate::input::data::Source;
 use crate::input::op::Op;
-use crate::input::run::{MinorFlaw, PER_MILLE};
+use crate::input::run::PER_MILLE;
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
 use crate::report::wording::audit::Audit;
-use crate::report::wording::cells::was_interrupted;
 use crate::stats::Estimate;
 
 /// The metrics that `--list` has after the throughput and the response times.
@@ -179,27 +179,30 @@ impl<'a> Entry<'a> {
             Metric::Response(_) | Metric::Mean | Metric::ErrorRate
         ) && any_lifted_during_outage(&group);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
-        let finished = group.runs.iter().filter(|run| !was_interrupted(run));
+        let finished = group.runs.iter().filter(|run| !run.was_interrupted());
         let lacks_runs = group.included_runs.len() < finished.count().max(1);
         let has_errors =
             depends_on_load && group.included_runs.len() > self.group.included_runs.len();
-        let has_schedule_lag =
-            depends_on_load && group.minor_flaws().contains(&MinorFlaw::ScheduleLag);
+        let mut distortions = group.distortions();
+        distortions.retain(|distortion| depends_on_load || distortion.affects_elections());
+        let mut flags = present([
+            (measured.pooled == PooledValue::BeyondTimeout).then_some(Flag::BeyondTimeout),
+            measured.is_lower_bound.then_some(Flag::LowerBound),
+            measured.has_few_samples.then_some(Flag::FewSamples),
+            self.audit_flag(),
+            is_lifted.then_some(Flag::LiftedFault),
+            omits_failures.then_some(Flag::FailedOperations),
+            lacks_histograms.then_some(Flag::MissingHistograms),
+            lacks_runs.then_some(Flag::InvalidRuns),
+            has_errors.then_some(Flag::RunsWithErrors),
+        ]);
+        if distortions.contains(&Distortion::NotAudited) {
+            flags.retain(|flag| *flag != Flag::NotAudited);
+        }
+        flags.extend(distortions.into_iter().map(Flag::Distorted));
         Some(Reading {
             estimate: measured.pooled.known(),
-            flags: present([
-                (measured.pooled == PooledValue::BeyondTimeout).then_some(Flag::BeyondTimeout),
-                measured.is_lower_bound.then_some(Flag::LowerBound),
-                measured.has_few_samples.then_some(Flag::FewSamples),
-                self.audit_flag(),
-                is_lifted.then_some(Flag::LiftedFault),
-                omits_failures.then_some(Flag::FailedOperations),
-                lacks_histograms.then_some(Flag::MissingHistograms),
-                lacks_runs.then_some(Flag::InvalidRuns),
-                has_errors.then_some(Flag::RunsWithErrors),
-                has_schedule_lag.then_some(Flag::ScheduleLag),
-                (depends_on_load && group.is_overloaded()).then_some(Flag::Overloaded),
-            ]),
+            flags,
         })
     }
 }

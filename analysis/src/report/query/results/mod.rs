@@ -11,10 +11,9 @@ use entry::Entry;
 pub(crate) use entry::Split;
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{
-    Annotations, Dataset, Dimension, Distribution, Flag, MetricInfo, Reading, Row,
-};
+use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
 use crate::groups::differences::are_comparable;
+use crate::groups::distortion::Distortion;
 use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
@@ -40,8 +39,6 @@ pub(crate) struct Results<'a> {
     split: Split,
     entries: Vec<Entry<'a>>,
     review: Option<Review>,
-    /// The rows that the report's warnings put in doubt.
-    distorted: Vec<Row>,
 }
 
 impl<'a> Results<'a> {
@@ -56,18 +53,11 @@ impl<'a> Results<'a> {
             split,
             entries: split.entries(context),
             review: None,
-            distorted: Vec::new(),
         }
     }
 
     pub(crate) fn with_review(mut self, review: Review) -> Self {
         self.review = Some(review);
-        self
-    }
-
-    /// Flags the values of these groups.
-    pub(crate) fn with_distorted(mut self, groups: &[&Group<'_>]) -> Self {
-        self.distorted = self.rows_of(groups);
         self
     }
 
@@ -103,11 +93,11 @@ impl Dataset for Results<'_> {
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
-        let mut reading = self.entries[row].read(metric)?;
-        if reading.estimate.is_some() && self.distorted.contains(&row) {
-            reading.flags.push(Flag::Distorted);
-        }
-        Some(reading)
+        self.entries[row].read(metric)
+    }
+
+    fn distortions(&self, row: Row) -> Vec<Distortion> {
+        self.entries[row].group.distortions()
     }
 
     fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {

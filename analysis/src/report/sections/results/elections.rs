@@ -11,6 +11,7 @@ use crate::input::run::Run;
 use crate::lists::distinct;
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
+use crate::plots::marked_label;
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, keep_first_directory};
@@ -323,7 +324,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let mut polling_errors = elections.times(|row| row.uncertainty_ms);
         polling_errors.retain(|ms| ms.is_finite());
         table.row(vec![
-            Cell::text(&elections.label),
+            Cell::text(&elections.label).with_doubts(cells::election_doubts(elections.group)),
             Cell::count(election_times_ms.len() as u64),
             time(percentile(&election_times_ms, 50)),
             time(percentile(&election_times_ms, 99)),
@@ -350,7 +351,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Plots the distribution for each timeout; `None` without elections.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let series = |elections: &Elections<'_, '_>| Series {
-        label: elections.label.clone(),
+        label: marked_label(
+            &elections.label,
+            !cells::election_doubts(elections.group).is_empty(),
+        ),
         ended_ms: elections
             .election_times_ms()
             .into_iter()
@@ -359,14 +363,17 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         count: elections.rows.len(),
         limit_ms: elections.limit_ms(),
     };
-    let series: Vec<Series> = by_configuration(context).iter().map(series).collect();
+    let all = by_configuration(context);
+    let series: Vec<Series> = all.iter().map(series).collect();
+    let doubts: Vec<_> = all
+        .iter()
+        .flat_map(|elections| cells::election_doubts(elections.group))
+        .collect();
     let heading = heading("elections", "Leader election time");
     let caption = "Cumulative distribution for each election timeout.";
     if series.is_empty() {
         return None;
     }
-    Some(Figure::from_plot(
-        cumulative::draw(&heading, &series),
-        caption,
-    ))
+    let plot = cumulative::draw(&heading, &series);
+    Some(Figure::from_marked_plot(plot, caption, &doubts))
 }

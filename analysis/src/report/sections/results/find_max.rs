@@ -15,7 +15,7 @@ use crate::input::run::{P50, P99, P999};
 use crate::lists::{join_non_empty, text_if};
 use crate::number::Number;
 use crate::plots::search;
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
 use crate::report::wording::load::search_note;
@@ -55,6 +55,11 @@ fn latency(
         Some(latencies) => latencies.at(percentile),
         None => LatencyUs::None,
     }
+}
+
+fn doubts(context: &Context<'_>, capacity: &Capacity<'_>, probe: &ProbeRow) -> Vec<Doubt> {
+    let run = capacity.run(probe);
+    run.map_or(Vec::new(), |run| context.doubts_of_run(run))
 }
 
 /// One latency limit of an SLO.
@@ -122,6 +127,7 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
         offered_per_s: probe.rate_per_s,
         latency: latency_in_plot(latency(capacity, probe, op, percentile)),
         meets: if probe.valid { Some(probe.meets) } else { None },
+        is_marked: !doubts(context, capacity, probe).is_empty(),
     };
     let operations = if op == ALL {
         "all operations"
@@ -143,7 +149,13 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
     let groups = context.select(|group| context.source(group).path == capacity.source.path);
     let polls = search_note(context, &groups).unwrap_or_default();
     let caption = join_non_empty([caption.to_owned(), polls], " ");
-    Figure::from_plot(search::draw(&heading, &probes), &caption)
+    let all_doubts: Vec<Doubt> = capacity
+        .source
+        .probes
+        .iter()
+        .flat_map(|probe| doubts(context, capacity, probe))
+        .collect();
+    Figure::from_marked_plot(search::draw(&heading, &probes), &caption, &all_doubts)
 }
 
 /// All probes, by rate.
@@ -182,7 +194,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let mut row = vec![
                 Cell::text(&capacity.source.name).only_if(context.data.sources.len() > 1),
                 Cell::Number(Number::setting(probe.rate_per_s)),
-                Cell::number(Some(probe.achieved_per_s)),
+                Cell::number(Some(probe.achieved_per_s))
+                    .with_doubts(doubts(context, &capacity, probe)),
             ];
             row.extend(
                 percentiles

@@ -136,8 +136,7 @@ pub(crate) fn short_table(context: &Context<'_>) -> Table {
     table_of(context, shortlist(context), |group| {
         let mut words = vec![phrases::replicas(context, group)];
         words.extend(phrases::settings(context, group, &[Setting::Clients]));
-        let cell = Cell::text(words.join(", "));
-        cell.marked_if(cells::system(group).is_marked())
+        cells::marked_for(Cell::text(words.join(", ")), group)
     })
 }
 
@@ -258,40 +257,45 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             if !is_base || similar.len() < MIN_POINTS {
                 continue;
             }
-            let point = |(group, bound_ms): &&(&Group<'_>, f64)| plots::floor::Point {
-                floor_ms: *bound_ms,
-                p50_ms: p50_ms(group),
-                ok_per_s: group.ok_per_s(SEND),
-            };
-            curves.push((*base, resource, similar.iter().map(point).collect()));
+            curves.push((*base, resource, similar));
         }
     }
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
-    let series = curves.into_iter().enumerate();
-    let series = series.map(|(nth, (base, resource, points))| plots::floor::Series {
-        label: join_non_empty(
-            [label_among(base, &bases), format!("slower {resource}")],
-            ", ",
-        ),
-        colour: Colour::Hue(nth),
-        points,
-    });
-    let series: Vec<_> = series.collect();
+    let point = |(group, bound_ms): &&(&Group<'_>, f64)| plots::floor::Point {
+        floor_ms: *bound_ms,
+        p50_ms: p50_ms(group),
+        ok_per_s: group.ok_per_s(SEND),
+        is_marked: group.is_distorted(),
+    };
+    let mut all_series = Vec::new();
+    for (nth, (base, resource, points)) in curves.into_iter().enumerate() {
+        let series = plots::floor::Series {
+            label: join_non_empty(
+                [label_among(base, &bases), format!("slower {resource}")],
+                ", ",
+            ),
+            colour: Colour::Hue(nth),
+            points: points.iter().map(point).collect(),
+        };
+        let mut groups: Vec<_> = points.iter().map(|(group, _)| *group).collect();
+        groups.retain(|group| group.ok_per_s(SEND).is_some());
+        all_series.push((series, cells::doubts(&groups)));
+    }
     let mut caption =
         "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).".to_owned();
     if !unreliable_directories(context).is_empty() {
         caption = format!("{caption} {UNRELIABLE}");
     }
-    let figure = |(nth, series): (usize, &[plots::floor::Series])| {
+    let mut figures = Vec::new();
+    for (nth, chunk) in even_chunks(&all_series, MAX_LINES).enumerate() {
         let heading = heading(
             numbered("floor", nth),
             "Sends with added network and disk latency",
         );
-        let plot = plots::floor::draw(&heading, series);
-        Figure::from_plot(plot, &caption).with_note(trials::in_caption(&bases))
-    };
-    even_chunks(&series, MAX_LINES)
-        .enumerate()
-        .map(figure)
-        .collect()
+        let (series, doubts): (Vec<_>, Vec<_>) = chunk.iter().cloned().unzip();
+        let plot = plots::floor::draw(&heading, &series);
+        let figure = Figure::from_marked_plot(plot, &caption, &doubts.concat());
+        figures.push(figure.with_note(trials::in_caption(&bases)));
+    }
+    figures
 }

@@ -10,10 +10,9 @@ use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::number::sig3;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::sections::disturbed::{self, DISTORTED};
+use crate::report::document::{Cell, Column, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::load::offered_rate;
@@ -28,8 +27,10 @@ const SERVICE_CAPTION: &str = "\
 Time from request to response, excluding the wait for a connection, pooled over trials.";
 
 const INTERVALS_CAPTION: &str = "\
-Percentiles pooled over trials, with 95 % CIs from the per-trial percentiles. Without any \
+Percentiles pooled over trials. Without any \
 histogram, each value is the median over trials.";
+
+const CI_CAPTION: &str = " The 95 % CIs come from the per-trial percentiles.";
 
 const OPEN_CAPTION: &str = "\
 Operations arrive at a given rate, regardless of responses. Response time includes the wait \
@@ -128,12 +129,11 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
     }
     columns.push(Column::text("trials", "trials"));
     let groups = context.all();
-    let mut table = context.table(
-        TableId::LatencyTypical,
-        INTERVALS_CAPTION,
-        &groups,
-        &columns,
-    );
+    let has_intervals = groups
+        .iter()
+        .any(|group| group.included_runs.len() >= stats::MIN_TRIALS);
+    let caption = INTERVALS_CAPTION.to_owned() + &text_if(has_intervals, CI_CAPTION);
+    let mut table = context.table(TableId::LatencyTypical, &caption, &groups, &columns);
     for group in &context.groups {
         for op in group.operations() {
             let mut cells = cells::names(group, op);
@@ -326,7 +326,7 @@ fn percentiles(
 ) -> Option<Vec<String>> {
     let op = main_op(group);
     let pooled = group.latencies(op, "")?;
-    let is_distorted = disturbed::distorted(context).contains(&group);
+    let is_distorted = group.is_distorted();
     let mut times = Vec::new();
     for percentile in context.data.percentiles_or(&[P50, P99]) {
         let time = match pooled.at(percentile) {
@@ -371,8 +371,6 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     if let Some(percentile) = shown.find(|percentile| pooled.has_few_samples(*percentile)) {
         parts.push(format!("too few samples for a {}", percentile.name()));
     }
-    if disturbed::distorted(context).contains(&group) {
-        parts.push(DISTORTED.to_owned());
-    }
+    parts.extend(doubts::reasons(&cells::doubts(&[group])));
     Some(parts.join(", "))
 }

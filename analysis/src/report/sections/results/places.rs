@@ -17,7 +17,7 @@ use crate::input::run::{P50, Run};
 use crate::lists::{distinct, grouped_by_fit, listed};
 use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::wording::cells::response_ms;
+use crate::report::wording::cells::{doubts, response_ms};
 use crate::report::wording::context::Context;
 use crate::report::wording::english::site_name;
 use crate::report::wording::phrases;
@@ -348,7 +348,7 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             .map(|site| format!(" in {}", spell_site(site)));
         table.row(vec![
             Cell::text(row.operation()),
-            Cell::text(id),
+            Cell::text(id).with_doubts(doubts(&[row.group])),
             Cell::text(row.replica(row.places.leader(), spell_site)),
             Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry_replica, spell_site)),

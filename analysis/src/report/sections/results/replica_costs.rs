@@ -17,7 +17,9 @@ use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
-const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 % CIs.";
+const NOTE: &str = "Changes are relative to the smallest cluster";
+
+const RANGES_NOTE: &str = "; ranges are 95 % CIs";
 
 /// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -62,6 +64,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     table.notes.extend(lost_quorum_note(&rows.concat()));
     let mut method_notes = String::new();
     let mut spans_directories = false;
+    let mut has_ranges = false;
     for groups in rows {
         let base = groups[0];
         let name = name(context, base);
@@ -72,10 +75,11 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                 .iter()
                 .find(|group| group.config().replicas == *size)?;
             if *group == base {
-                return baseline_value(base);
+                return Some(Cell::Text(baseline_value(base)?).with_doubts(cells::doubts(&[base])));
             }
             let comparison = difference(group, base, main_op(base), metric)?;
             spans_directories |= comparison.spans_directories;
+            has_ranges |= comparison.ratio.interval.is_some();
             if comparison.differs_from_rows {
                 let ([value, baseline], unit) = cells::ratio_operands(comparison);
                 compared_values.push((
@@ -83,16 +87,12 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                     format!("{value} vs {baseline}{unit} ({size} replicas)"),
                 ));
             }
-            Some(change(comparison))
+            Some(Cell::Text(change(comparison)).with_doubts(cells::doubts(&[base, group])))
         };
-        let texts = [Some(name.clone())]
-            .into_iter()
-            .chain(sizes.iter().map(cell));
-        table.row(
-            texts
-                .map(|text| text.map_or(Cell::Unknown, Cell::Text))
-                .collect(),
-        );
+        let values = sizes.iter().map(cell);
+        let mut row = vec![Cell::text(&name)];
+        row.extend(values.map(|value| value.unwrap_or(Cell::Unknown)));
+        table.row(row);
         for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
             let (trials, _) = &same_trials[0];
             let values = listed(same_trials.iter().map(|(_, values)| values), "and");
@@ -105,9 +105,10 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         spans_directories,
         format!(" Some changes are {ACROSS_DIRECTORIES}."),
     );
+    let ranges = text_if(has_ranges, RANGES_NOTE);
     table
         .notes
-        .insert(0, Text::plain(format!("{NOTE}{unpaired}")));
+        .insert(0, Text::plain(format!("{NOTE}{ranges}.{unpaired}")));
     (table, method_notes)
 }
 

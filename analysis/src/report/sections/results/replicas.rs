@@ -46,7 +46,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .flat_map(|(group, base)| [*group, *base])
         .collect();
     let caption = format!(
-        "Ratios between clusters that differ only in the number of replicas, with 95 % CIs from {}. \
+        "Ratios between clusters that differ only in the number of replicas, from {}. \
          Open loops have a given rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
@@ -70,11 +70,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 }
 
 pub(crate) fn lost_quorum_note(groups: &[&Group<'_>]) -> Option<Text> {
-    if !groups.iter().any(|group| any_lost_quorum(group)) {
+    if !groups
+        .iter()
+        .any(|group| differ_in_quorum(group, groups[0]))
+    {
         return None;
     }
     Some(Text::warning(
-        "A cluster that lost its quorum has no ratio to one that did not. Its results include the time without a quorum.",
+        "A cluster that lost its quorum has no ratio to one that did not.",
     ))
 }
 

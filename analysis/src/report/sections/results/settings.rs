@@ -86,7 +86,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .collect();
     let columns = [&columns[..], &RATIO_COLUMNS].concat();
     let caption = format!(
-        "Ratios of the results with and without the change, with 95 % CIs from {}. Open \
+        "Ratios of the results with and without the change, from {}. Open \
          loops have a given rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
@@ -95,7 +95,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for pair in pairs {
         for op in pair.group.operations() {
             let mut cells = cells::names(pair.base, op);
-            cells.push(Cell::text(&pair.id));
+            cells.push(Cell::text(&pair.id).with_doubts(cells::doubts(&[pair.group])));
             cells.extend(ratio_cells(pair.group, pair.base, op));
             table.row(cells);
         }

@@ -57,7 +57,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 rate,
                 interval,
                 cells::range(&group.ok_per_s_by_trial(op)),
-                share,
+                share.with_doubts(cells::doubts(ceiling(group, &context.groups).as_slice())),
                 share_interval,
                 cells::trials(group),
                 Audit::from_group(group).cell(),

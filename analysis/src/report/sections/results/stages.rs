@@ -3,8 +3,10 @@
 use telegraft_formats::results::{EventKind, StageRow};
 
 use crate::groups::group::Group;
+use crate::groups::stalls::LOG_WRITE;
 use crate::input::op::ALL;
 use crate::input::run::{Run, hits_leader, known_us};
+use crate::plots::marked_label;
 use crate::plots::stages::StageMeans;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
@@ -27,8 +29,9 @@ const COLUMNS: [Column; 7] = [
 
 /// Returns the mean times of a group's valid trials.
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
+    let label = format!("{}, {}", group.config().workload, group.system());
     StageMeans {
-        label: format!("{}, {}", group.config().workload, group.system()),
+        label: marked_label(&label, group.is_distorted()),
         queue_ms: mean_ms(&group.included_runs, "queue"),
         log_write_ms: mean_ms(&group.included_runs, "log_write"),
         commit_ms: mean_ms(&group.included_runs, "commit"),
@@ -91,9 +94,6 @@ fn lacks_writes(run: &Run) -> bool {
         _ => true,
     })
 }
-
-/// The only stage that followers report too.
-const LOG_WRITE: &str = "log_write";
 
 /// The 99th percentile of the commit stage on the replica that led the longest.
 fn commit_p99_ms(run: &Run) -> Option<f64> {

@@ -224,7 +224,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             percentile(P99),
             Cell::text(durability_label(group)),
             Cell::text(unused_guarantees(group)),
-            ratio,
+            ratio.with_doubts(cells::doubts(baseline.as_slice())),
             ratio_interval,
             match baseline {
                 Some(baseline) if comparison.is_some() => Cell::text(baseline.system()),

@@ -67,19 +67,20 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let row = group.config();
         let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
-        let [ceiling_rate, _] =
-            estimate(ceiling(group, &context.groups).and_then(|null| null.throughput(op)));
+        let null = ceiling(group, &context.groups);
+        let [ceiling_rate, _] = estimate(null.and_then(|null| null.throughput(op)));
+        let ceiling_doubts = cells::doubts(null.as_slice());
         let share = ratio_to_ceiling(group, op, context);
         let pooled = group.latencies(op, "");
         table.row(vec![
-            Cell::text(&row.workload),
+            Cell::text(&row.workload).with_doubts(cells::doubts(&[group])),
             Cell::text(Setting::Transport.amount(row)),
             Cell::text(row.replicas.to_string()),
             rate,
             interval,
-            ceiling_rate,
+            ceiling_rate.with_doubts(ceiling_doubts.clone()),
             share.map_or(Cell::Unknown, |share| {
-                Cell::Number(percent_of_ceiling(share.ratio))
+                Cell::Number(percent_of_ceiling(share.ratio)).with_doubts(ceiling_doubts)
             }),
             cells::pooled(pooled.as_deref(), P50),
             cells::pooled(pooled.as_deref(), P99),

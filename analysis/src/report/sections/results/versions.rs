@@ -14,11 +14,11 @@ use crate::lists::{distinct, span, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, doubts};
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, invalid_run_notes};
+use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
@@ -251,7 +251,9 @@ impl<'c, 'a> Versions<'c, 'a> {
     }
 
     pub(crate) fn caveats(&self) -> Vec<String> {
-        let mut sentences = caveats::sentences(self.context, &self.groups());
+        let whole: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
+        let mut sentences = doubts::sentences(&cells::doubts(&whole));
+        sentences.extend(caveats::sentences(self.context, &self.groups()));
         sentences.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
         if let Some(build) = build
@@ -321,7 +323,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let mut table = (self.context).table(TableId::Versions, CAPTION, &self.groups(), &COLUMNS);
         table.caveats = self.caveats();
         let groups: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
-        table.notes = invalid_run_notes(&groups);
+        table.notes = excluded_runs_note(&groups).into_iter().collect();
         table
             .notes
             .push(Text::plain(format!("Before: {before}. After: {after}.")));
@@ -331,7 +333,15 @@ impl<'c, 'a> Versions<'c, 'a> {
             for ComparedMetric { metric, name, .. } in METRICS {
                 if pair.measures(metric) {
                     let names = [pair.id(self.context), name.to_owned()].map(Cell::Text);
-                    table.row([&names[..], &pair.cells(metric)].concat());
+                    let [before, after, ratio, interval] = pair.cells(metric);
+                    let [on_before, on_after] = pair.all_trials.map(|side| cells::doubts(&[side]));
+                    let values = [
+                        before.with_doubts(on_before),
+                        after.with_doubts(on_after),
+                        ratio.with_doubts(cells::doubts(&pair.all_trials)),
+                        interval,
+                    ];
+                    table.row([&names[..], &values].concat());
                 }
             }
         }
@@ -342,9 +352,14 @@ impl<'c, 'a> Versions<'c, 'a> {
     pub(crate) fn figure(&self) -> Figure {
         let pair = &self.pairs[0];
         let point = |x_index: usize, group: &Group<'_>, metric: Metric| {
+            let is_marked = pair.all_trials[x_index].is_distorted();
             if metric == Metric::OkPerS {
                 let point = sweep_figures::throughput(group);
-                return Point { x_index, ..point };
+                return Point {
+                    x_index,
+                    is_marked,
+                    ..point
+                };
             }
             let trials = group
                 .per_trial(|run| Some(metric.trial_value(run, main_op(group))?.known()? / 1e3));
@@ -355,6 +370,7 @@ impl<'c, 'a> Versions<'c, 'a> {
             Point {
                 x_index,
                 value,
+                is_marked,
                 trials,
             }
         };
@@ -382,7 +398,8 @@ impl<'c, 'a> Versions<'c, 'a> {
         });
         let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
-        Figure::from_plot(plot, "Latencies are geometric means over trials.").with_note(note)
+        let caption = "Latencies are geometric means over trials.";
+        Figure::from_marked_plot(plot, caption, &cells::doubts(&pair.all_trials)).with_note(note)
     }
 
     /// Returns the results of the first load, with their names in `values.tex`.

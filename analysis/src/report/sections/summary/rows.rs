@@ -6,15 +6,15 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
 use crate::groups::differences::{changed, differ_only_in_settings};
+use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
-use crate::groups::group::{Group, pooled};
+use crate::groups::group::{Group, ceiling, pooled};
 use crate::groups::id;
 use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
-use crate::lists::{distinct, join_non_empty, text_if};
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
-use crate::report::sections::disturbed::{self, DISTORTED};
+use crate::lists::distinct;
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text, doubts};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
@@ -75,9 +75,15 @@ pub struct Row {
     /// for readers have them.
     #[serde(skip)]
     pub(crate) interrupted: Option<Interrupted>,
-    /// Why the results need a warning mark; [`Cell::Unknown`] if they need none.
+    /// Why the results may be distorted.
     #[serde(skip)]
-    pub(crate) remark: Cell,
+    pub(crate) doubts: Vec<Doubt>,
+    /// Why the ceiling may be distorted.
+    #[serde(skip)]
+    pub(crate) ceiling_doubts: Vec<Doubt>,
+    /// The other reasons for a warning mark.
+    #[serde(skip)]
+    pub(crate) remarks: Vec<String>,
 }
 
 /// What a run had measured when it was interrupted.
@@ -93,7 +99,7 @@ impl Interrupted {
         let [run] = &group.runs[..] else {
             return None;
         };
-        if !cells::was_interrupted(run) {
+        if !run.was_interrupted() {
             return None;
         }
         let op = main_op(group);
@@ -131,6 +137,24 @@ impl Row {
             Cell::Number(number) if self.sparse.contains(percentile) => Cell::Sparse(number),
             cell => cell,
         }
+    }
+
+    /// Returns the cell of the column `remark`: all reasons for a warning mark.
+    pub(crate) fn remark(&self) -> Cell {
+        let mut parts = self.remarks.clone();
+        let mut disturbances = Vec::new();
+        for doubt in &self.doubts {
+            match (doubt.distortion, doubt.distortion.flaw()) {
+                (Distortion::Disturbance(_), _) => disturbances.push(doubt.clone()),
+                (Distortion::Overload, _) => parts.insert(0, doubt.distortion.to_string()),
+                (_, Some(flaw)) => parts.push(flaw.to_string()),
+                (other, None) => parts.push(other.to_string()),
+            }
+        }
+        parts.extend(doubts::reasons(&disturbances));
+        Cell::text(parts.join(", "))
+            .marked()
+            .only_if(!parts.is_empty())
     }
 
     /// Returns the cell of the column `interrupted`.
@@ -256,7 +280,6 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let needs_directory = groups
         .iter()
         .any(|group| is_repeated_in_other_directory(group, &groups));
-    let distorted = disturbed::distorted(context);
     let row = |&group: &&Group<'_>| {
         let op = main_op(group);
         let shown = context.data.percentiles_or(&[P50, P99]);
@@ -291,35 +314,31 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             directory: needs_directory.then(|| context.source(group).name.clone()),
             is_main: main.contains(&group),
             interrupted: Interrupted::from_group(group, &shown),
-            remark: remark(group, distorted.contains(&group)),
+            doubts: group.distortions().into_iter().map(Doubt::from).collect(),
+            ceiling_doubts: cells::doubts(ceiling(group, &context.groups).as_slice()),
+            remarks: remarks(group),
         }
     };
     groups.iter().map(row).collect()
 }
 
-/// Marks a row that was overloaded or disturbed, or whose results come from only a part of its
-/// trials, or from invalid ones.
-fn remark(group: &Group<'_>, is_distorted: bool) -> Cell {
-    let flaws = group.minor_flaws();
-    let word = if flaws.is_empty() {
-        "valid"
-    } else {
-        "included"
-    };
-    let included = format!("{}/{} {word}", group.included_runs.len(), group.runs.len());
-    let is_partial = cells::has_many_excluded(group) && group.runs.len() > 1;
-    let parts = [
-        text_if(group.is_overloaded(), "overloaded"),
-        text_if(
-            any_lifted_during_outage(group),
-            "fault lifted by the run's end",
-        ),
-        text_if(is_partial, included),
-        join_non_empty(flaws.iter().map(ToString::to_string), ", "),
-        text_if(is_distorted && !group.included_runs.is_empty(), DISTORTED),
-    ];
-    let text = join_non_empty(parts, ", ");
-    Cell::text(&text).marked().only_if(!text.is_empty())
+/// Says whether the run's end lifted a fault, and whether many trials are excluded.
+fn remarks(group: &Group<'_>) -> Vec<String> {
+    let mut remarks = Vec::new();
+    if any_lifted_during_outage(group) {
+        remarks.push("fault lifted by the run's end".to_owned());
+    }
+    let included = group.included_runs.len();
+    let all = group.runs.len();
+    if cells::has_many_excluded(group) && all > 1 {
+        let word = if group.minor_flaws().is_empty() {
+            "valid"
+        } else {
+            "included"
+        };
+        remarks.push(format!("{included}/{all} {word}"));
+    }
+    remarks
 }
 
 /// Returns the rows as a table. It names the system only if there are others than the default.
@@ -367,11 +386,11 @@ pub(super) fn table(rows: &[Row]) -> Table {
             marked(rate),
             interval,
             row.of_ceiling.map_or(Cell::Unknown, |share| {
-                Cell::Number(percent_of_ceiling(share))
+                Cell::Number(percent_of_ceiling(share)).with_doubts(row.ceiling_doubts.clone())
             }),
         ]);
         cells.extend((0..row.percentiles.len()).map(|nth| marked(row.percentile(nth))));
-        cells.extend([row.audit.cell(), row.interruption(), row.remark]);
+        cells.extend([row.audit.cell(), row.interruption(), row.remark()]);
         let at = table.rows.len();
         if row.is_main {
             table.preferred_rows.push(at);

@@ -204,6 +204,7 @@ fn is_count(cell: &Cell) -> bool {
         Cell::Number(_) | Cell::Sparse(_) | Cell::Interval(..) | Cell::BeyondTimeout => {
             return false;
         }
+        Cell::Doubted(cell, _) => return is_count(cell),
         cell => cell.unmarked().shown(),
     };
     let has_only_numerals = text
@@ -273,6 +274,9 @@ pub(super) fn latex(cell: &Cell, align: &Align) -> String {
         Cell::Interval(low, high) => format!("{{[}}{}, {}{{]}}", num(*low), num(*high)),
         Cell::BeyondTimeout => "$>$timeout".to_owned(),
         Cell::Unknown => "--".to_owned(),
+        Cell::Doubted(cell, _) if !cell.is_marked() => {
+            format!("$\\dagger$\\,{}", latex(cell, &Align::Left))
+        }
         text => escape(&text.shown()),
     };
     match align {

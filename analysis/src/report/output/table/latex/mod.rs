@@ -80,7 +80,7 @@ impl Table {
 
     /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
     fn typeset(&self, narrowest: Space) -> Typeset {
-        let mut notes = self.all_notes();
+        let mut notes = self.latex_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
         let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
@@ -145,10 +145,16 @@ impl Table {
     }
 
     /// Returns the notes, and an explanation of the mark if it is used without one.
-    fn all_notes(&self) -> Vec<Text> {
-        let mut notes = self.notes.clone();
-        let has_marks = self.rows.iter().flatten().any(Cell::is_marked);
-        let is_explained = notes.iter().any(Text::is_marked) || self.caption.is_marked();
+    fn latex_notes(&self) -> Vec<Text> {
+        let mut notes = self.all_notes();
+        // A remark is its own explanation, and doubts have their notes.
+        let mut cells = self
+            .rows
+            .iter()
+            .flat_map(|row| self.columns.iter().zip(row));
+        let has_marks = cells
+            .any(|(column, cell)| cell.is_marked() && !cell.is_doubted() && column.key != "remark");
+        let is_explained = self.notes.iter().any(Text::is_marked) || self.caption.is_marked();
         if has_marks && !is_explained {
             notes.push(Text::parse(MARK_NOTE));
         }

@@ -19,7 +19,7 @@ use crate::report::document::Figure;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_fsync;
 use crate::report::sections::sweep_figures;
-use crate::report::wording::cells::heading;
+use crate::report::wording::cells::{doubts, heading};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
@@ -492,5 +492,12 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {}.",
         listed(loads, "and")
     );
-    Some(Figure::from_plot(plot, &what).with_note(trials::in_caption(&groups)))
+    let mut drawn = Vec::new();
+    for control in &controls {
+        for variant in [control].into_iter().chain(&control.unsynced(context)) {
+            drawn.extend([variant.without, variant.with]);
+        }
+    }
+    let figure = Figure::from_marked_plot(plot, &what, &doubts(&drawn));
+    Some(figure.with_note(trials::in_caption(&groups)))
 }

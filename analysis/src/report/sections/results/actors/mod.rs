@@ -225,7 +225,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 AS_NEEDED => Cell::text("as needed"),
                 clients => Cell::text(count(clients as u64)),
             },
-            Cell::text(&row.mailbox).marked_if(cells::needs_mark(group)),
+            cells::marked_for(Cell::text(&row.mailbox), group),
             match settings(group).join(", ") {
                 _ if !has_settings => Cell::Unknown,
                 none if none.is_empty() => Cell::text("defaults"),
@@ -267,7 +267,7 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
         } else {
             workload_and_load(context, group)
         };
-        let mut row = vec![Cell::Text(name).marked_if(cells::needs_mark(group))];
+        let mut row = vec![cells::marked_for(Cell::Text(name), group)];
         row.extend(estimates(group).concat());
         row.extend(
             [BATCH, REJECTIONS, FSYNCS, COMMIT]

@@ -17,8 +17,9 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{mean, sig3};
-use crate::report::document::{Table, TableId, Text};
+use crate::report::document::{Table, TableId, Text, doubts};
 use crate::report::query::{Results, TableLayout, View};
+use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
 use crate::report::wording::election_timeouts;
@@ -92,6 +93,11 @@ fn curve_effects<'c>(
         let baseline = points[comparison.from];
         let changed = points[comparison.to];
         comparison.curve.label = conditions(context, setting, [baseline, changed], points);
+        let sides = [baseline, changed];
+        comparison.doubts = match metric {
+            Metric::ElectionTime => sides.map(cells::election_doubts).concat(),
+            _ => cells::doubts(&sides),
+        };
         Effect {
             comparison,
             metric,
@@ -264,8 +270,10 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
     if effect.metric == Metric::Outage {
         finding += &failover::client_wait_notes([(&from, effect.baseline), (&to, effect.changed)]);
     }
-    let timeouts = election_timeouts::note(&effect.sides_with_elections());
-    Some(join_non_empty([finding, timeouts.unwrap_or_default()], " "))
+    let mut sentences = vec![finding];
+    sentences.extend(doubts::sentences(&row.doubts));
+    sentences.extend(election_timeouts::note(&effect.sides_with_elections()));
+    Some(sentences.join(" "))
 }
 
 fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {

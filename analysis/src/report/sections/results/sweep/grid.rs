@@ -82,7 +82,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         let results = column_groups.iter().map(|same_value| {
             let group = row.iter().find(|group| same_value.contains(group))?;
             let [cell, _] = cells::measurement(&group.measure(ALL, metric));
-            Some(cell.marked_if(cells::needs_mark(group)))
+            Some(cells::marked_for(cell, group))
         });
         table.row(
             ids.chain(results)

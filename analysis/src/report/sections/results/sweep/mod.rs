@@ -25,7 +25,7 @@ use crate::lists::{distinct, grouped_by, join_non_empty, present, span, text_if}
 use crate::number::all_digits;
 use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
-use crate::report::sections::{disturbed, sweep_figures};
+use crate::report::sections::sweep_figures;
 use crate::report::wording::context::Context;
 use crate::report::wording::varied::label_of_points;
 
@@ -87,7 +87,7 @@ fn results(context: &Context<'_>) -> Option<Table> {
         metrics: distinct(metrics).into_iter().map(Metric::name).collect(),
         ..TableLayout::default()
     };
-    let results = Results::new(context).with_distorted(&disturbed::distorted(context));
+    let results = Results::new(context);
     let view = View::new(&results, command_paths(context)).covering(&results.rows_of(&groups));
     let shown = match view.table(&layout) {
         Ok(shown) => shown,

@@ -4,10 +4,13 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::label;
+use crate::groups::distortion::Distortion;
 use crate::groups::faults::fault_free;
-use crate::groups::findings::Saturation;
+use crate::groups::findings::{Saturation, achieved_per_s};
+use crate::groups::group::Group;
 use crate::lists::span;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
+use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::load::rate_like;
 
@@ -35,8 +38,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let saturation = Saturation::find(curve);
         let row = curve[0].config();
         let rate = |per_s: Option<f64>| {
-            per_s.map_or(Cell::Unknown, |per_s| Cell::Number(rate_like(row, per_s)))
+            let cell = per_s.map_or(Cell::Unknown, |per_s| Cell::Number(rate_like(row, per_s)));
+            cell.with_doubts(doubts(curve, |group| {
+                group.config().target_rate_per_s == per_s
+            }))
         };
+        let is_peak = |group: &Group<'_>| achieved_per_s(group) == saturation.peak_per_s;
         let name = match label(context, curve, Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
@@ -50,7 +57,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Cell::text(name),
             rate(saturation.sustained_per_s),
             rate(saturation.overloaded_per_s),
-            Cell::number(saturation.peak_per_s),
+            Cell::number(saturation.peak_per_s).with_doubts(doubts(curve, is_peak)),
         ]);
         if saturation.overloaded_per_s.is_none() {
             table.notes = vec![Text::plain(UNSATURATED)];
@@ -58,6 +65,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     }
     table.notes.extend(gaps);
     table
+}
+
+/// Returns the doubts on the point that a cell comes from. An overload is what the table measures.
+fn doubts(curve: &[&Group<'_>], is_source: impl Fn(&Group<'_>) -> bool) -> Vec<Doubt> {
+    let source = curve.iter().copied().find(|group| is_source(group));
+    let mut doubts = cells::doubts(source.as_slice());
+    doubts.retain(|doubt| doubt.distortion != Distortion::Overload);
+    doubts
 }
 
 /// Names the rates without a valid run: `2,000` or `2,000 to 6,000`.

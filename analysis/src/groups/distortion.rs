@@ -1,0 +1,155 @@
+//! Decides why the values of a configuration may be distorted.
+//!
+//! The decision is made once, on the whole result. A selection of configurations or trials inherits
+//! it, so all warnings, tables and plots agree.
+
+use telegraft_formats::results::cause::overload;
+
+use super::disturbance::{DisturbanceKind, harmful_disturbances};
+use super::faults::has_unplanned_election;
+use super::group::Group;
+use super::steady_state::ramps;
+use crate::input::data::Data;
+use crate::input::run::{MinorFlaw, Run};
+use crate::lists::distinct;
+
+/// A reason to mark the values of a configuration. ⚠ Its text is a value in the column `flags`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
+pub(crate) enum Distortion {
+    #[strum(to_string = "overloaded")]
+    Overload,
+    /// Most trials kept up with their load.
+    #[strum(to_string = "overloaded in some trials")]
+    OverloadedTrials,
+    #[strum(to_string = "lost quorum")]
+    LostQuorum,
+    #[strum(to_string = "runs with schedule lag included")]
+    ScheduleLag,
+    #[strum(to_string = "not audited")]
+    NotAudited,
+    #[strum(to_string = "may be distorted by {0}")]
+    Disturbance(DisturbanceKind),
+}
+
+/// A distortion, and the name of a run that causes it.
+#[derive(Clone, Debug)]
+pub(super) struct DistortedRun {
+    run: String,
+    distortion: Distortion,
+}
+
+impl Distortion {
+    /// Returns the flaw of the invalid runs that the values include.
+    pub(crate) fn flaw(self) -> Option<MinorFlaw> {
+        match self {
+            Distortion::ScheduleLag => Some(MinorFlaw::ScheduleLag),
+            Distortion::NotAudited => Some(MinorFlaw::NotAudited),
+            _ => None,
+        }
+    }
+
+    /// Elections follow the load, so it does not matter whether that kept to its schedule.
+    pub(crate) fn affects_elections(self) -> bool {
+        !matches!(
+            self,
+            Distortion::Overload | Distortion::OverloadedTrials | Distortion::ScheduleLag
+        )
+    }
+}
+
+impl<'a> Group<'a> {
+    /// Returns the reasons to mark the group's values.
+    pub(crate) fn distortions(&self) -> Vec<Distortion> {
+        let all = self.distorted_runs.iter().map(|run| run.distortion);
+        distinct(all.filter(|distortion| match distortion {
+            // Without an included run, there is no value to distort.
+            Distortion::Disturbance(kind) => {
+                !self.included_runs.is_empty() && !kind.is_expected_in(self.config())
+            }
+            _ => true,
+        }))
+    }
+
+    pub(crate) fn is_distorted(&self) -> bool {
+        !self.distortions().is_empty()
+    }
+
+    /// Whether the group had this disturbance, and it was not harmless.
+    pub(crate) fn is_harmed_by(&self, kind: DisturbanceKind) -> bool {
+        let mut runs = self.distorted_runs.iter();
+        runs.any(|run| run.distortion == Distortion::Disturbance(kind))
+    }
+
+    /// Returns the group of some of this group's runs, with the distortions that they cause.
+    pub(crate) fn part(&self, runs: Vec<&'a Run>) -> Group<'a> {
+        let mut part = Group::new(runs);
+        part.inherit_distortions(std::slice::from_ref(self));
+        part
+    }
+
+    /// Takes the distortions of its runs from the groups of the whole result.
+    pub(crate) fn inherit_distortions(&mut self, whole: &[Group<'_>]) {
+        let all = whole.iter().flat_map(|group| &group.distorted_runs);
+        let own = all.filter(|distorted| self.runs.iter().any(|run| run.name == distorted.run));
+        self.distorted_runs = own.cloned().collect();
+    }
+}
+
+/// Sets the distortions of all groups of a result.
+pub(super) fn decide(groups: &mut [Group<'_>], data: &Data) {
+    let ramps = ramps(groups);
+    let has_ramp: Vec<bool> = groups
+        .iter()
+        .map(|group| ramps.iter().any(|ramp| ramp.group == group))
+        .collect();
+    for (group, has_ramp) in groups.iter_mut().zip(has_ramp) {
+        group.distorted_runs = distorted_runs(group, has_ramp, data);
+    }
+}
+
+fn distorted_runs(group: &Group<'_>, has_ramp: bool, data: &Data) -> Vec<DistortedRun> {
+    let mut found = overloaded_runs(group, data);
+    for &run in &group.included_runs {
+        if run.lost_quorum() && !run.is_stress() {
+            found.push((run, Distortion::LostQuorum));
+        }
+        match run.minor_flaw() {
+            Some(MinorFlaw::ScheduleLag) => found.push((run, Distortion::ScheduleLag)),
+            Some(MinorFlaw::NotAudited) => found.push((run, Distortion::NotAudited)),
+            None => {}
+        }
+        if has_unplanned_election(run) {
+            found.push((run, Distortion::Disturbance(DisturbanceKind::Election)));
+        }
+        if has_ramp {
+            found.push((run, Distortion::Disturbance(DisturbanceKind::Ramp)));
+        }
+    }
+    for (run, kind) in harmful_disturbances(group, data) {
+        found.push((run, Distortion::Disturbance(kind)));
+    }
+    found
+        .into_iter()
+        .map(|(run, distortion)| DistortedRun {
+            run: run.name.clone(),
+            distortion,
+        })
+        .collect()
+}
+
+/// Returns nothing if the workload overloads the system on purpose.
+fn overloaded_runs<'a>(group: &Group<'a>, data: &Data) -> Vec<(&'a Run, Distortion)> {
+    let workload = data.workload_of(group.runs[0]);
+    if workload.is_some_and(|workload| workload.overload) {
+        return Vec::new();
+    }
+    if group.is_overloaded() {
+        let runs = group.runs.iter().copied();
+        let overloaded = runs.filter(|run| Group::new(vec![run]).is_overloaded());
+        return overloaded.map(|run| (run, Distortion::Overload)).collect();
+    }
+    let runs = group.included_runs.iter().copied();
+    runs.filter(|run| overload(run.line()).is_some())
+        .map(|run| (run, Distortion::OverloadedTrials))
+        .collect()
+}

@@ -1,0 +1,131 @@
+//! The marks on values that may be distorted, and the notes that explain them.
+//!
+//! A marked cell carries its reasons, and a table derives its notes from its cells. So a note is
+//! there exactly if its mark is. Programs get the plain values.
+
+use super::{Cell, Figure, Table, Text};
+use crate::groups::distortion::Distortion;
+use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
+use crate::plots::Plot;
+
+/// The most configurations that a note names.
+const MAX_NAMED: usize = 3;
+
+/// If all marks have the same reason, a longer list of names than this is left out.
+const MAX_NAMES_CHARS: usize = 80;
+
+/// A distortion of one configuration.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Doubt {
+    pub(crate) distortion: Distortion,
+    /// The name of the configuration. Empty if readers need none.
+    pub(crate) subject: String,
+}
+
+impl From<Distortion> for Doubt {
+    fn from(distortion: Distortion) -> Self {
+        Doubt {
+            distortion,
+            subject: String::new(),
+        }
+    }
+}
+
+/// Groups the doubts that share a phrase. All disturbances do.
+fn by_phrase(doubts: &[Doubt]) -> Vec<Vec<&Doubt>> {
+    grouped_by(doubts, |doubt| std::mem::discriminant(&doubt.distortion))
+}
+
+fn phrase(same_phrase: &[&Doubt]) -> String {
+    let mut disturbances = Vec::new();
+    for doubt in same_phrase {
+        match (doubt.distortion, doubt.distortion.flaw()) {
+            (Distortion::Disturbance(kind), _) => disturbances.push(kind.to_string()),
+            (_, Some(flaw)) => return format!("includes invalid runs ({flaw})"),
+            (other, None) => return other.to_string(),
+        }
+    }
+    let disturbances = listed(distinct(disturbances), "or");
+    format!("may be distorted by {disturbances}")
+}
+
+/// Names each reason once: `overloaded` and `may be distorted by a stall or CPU steal`.
+pub(crate) fn reasons(doubts: &[Doubt]) -> Vec<String> {
+    by_phrase(doubts).iter().map(|same| phrase(same)).collect()
+}
+
+/// Gives each reason with its configurations: `May be distorted by a stall: chat, 5 replicas.`
+pub(crate) fn sentences(doubts: &[Doubt]) -> Vec<String> {
+    let all = by_phrase(doubts);
+    let sentence = |same_phrase: &Vec<&Doubt>| {
+        let subjects = distinct(same_phrase.iter().map(|doubt| doubt.subject.clone()));
+        let subjects = up_to(MAX_NAMED, subjects);
+        let is_needless = all.len() == 1 && subjects.chars().count() > MAX_NAMES_CHARS;
+        let subjects = text_if(
+            !subjects.is_empty() && !is_needless,
+            format!(": {subjects}"),
+        );
+        format!("{}{subjects}.", capitalized(&phrase(same_phrase)))
+    };
+    all.iter().map(sentence).collect()
+}
+
+/// Returns the [`sentences`] with warning marks.
+pub(crate) fn notes(doubts: &[Doubt]) -> Vec<Text> {
+    sentences(doubts).into_iter().map(Text::warning).collect()
+}
+
+impl Cell {
+    /// Marks the cell for readers, if there are doubts. An unknown value needs no mark.
+    pub(crate) fn with_doubts(self, doubts: Vec<Doubt>) -> Cell {
+        match self {
+            cell if doubts.is_empty() || cell == Cell::Unknown => cell,
+            Cell::Doubted(cell, earlier) => Cell::Doubted(cell, [earlier, doubts].concat()),
+            cell => Cell::Doubted(Box::new(cell), doubts),
+        }
+    }
+
+    /// Returns the cell as programs get it.
+    pub(crate) fn without_doubts(&self) -> &Cell {
+        match self {
+            Cell::Doubted(cell, _) => cell,
+            cell => cell,
+        }
+    }
+
+    pub(crate) fn doubts(&self) -> &[Doubt] {
+        match self {
+            Cell::Doubted(_, doubts) => doubts,
+            _ => &[],
+        }
+    }
+
+    pub(crate) fn is_doubted(&self) -> bool {
+        !self.doubts().is_empty()
+    }
+}
+
+impl Table {
+    /// Returns the doubts on all cells.
+    pub(crate) fn doubts(&self) -> Vec<Doubt> {
+        let cells = self.rows.iter().flatten();
+        cells.flat_map(Cell::doubts).cloned().collect()
+    }
+
+    /// Returns the notes on the cells' doubts, and then the table's own.
+    pub(crate) fn all_notes(&self) -> Vec<Text> {
+        [notes(&self.doubts()), self.notes.clone()].concat()
+    }
+}
+
+impl Figure {
+    /// Like [`Figure::from_plot`], for a plot that marks the values with these doubts. Both the
+    /// picture and the notes give the reasons, because either may be handed in.
+    pub(crate) fn from_marked_plot(plot: Plot, what: &str, doubts: &[Doubt]) -> Figure {
+        let mut figure = Figure::from_plot(plot.with_footnote(&reasons(doubts)), what);
+        for note in notes(doubts) {
+            figure = figure.with_note(Text::plain(" ").then(note));
+        }
+        figure
+    }
+}
