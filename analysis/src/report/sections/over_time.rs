@@ -55,30 +55,32 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
 pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
     let runs = plotted_runs(context).into_iter();
     let runs = runs.filter(|run| run.has_faults());
-    runs.filter_map(report_timeline).collect()
+    runs.filter_map(|run| report_timeline(context, run))
+        .collect()
 }
 
 /// Plots a trial of each system that the answer on faults describes, or else of the first
 /// configuration with faults.
 pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
     let main = failover::main_groups(context).unwrap_or_default();
-    let figures: Vec<Figure> = main.into_iter().filter_map(typical_timeline).collect();
+    let typical = |group| typical_timeline(context, group);
+    let figures: Vec<Figure> = main.into_iter().filter_map(typical).collect();
     if !figures.is_empty() {
         return figures;
     }
     let others = failover::with_faults(context).concat();
-    present([others.into_iter().find_map(typical_timeline)])
+    present([others.into_iter().find_map(typical)])
 }
 
 /// Plots the trial with the median outage. If its seconds are unknown, plots the first valid trial
 /// that has them.
-fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
+fn typical_timeline(context: &Context<'_>, group: &Group<'_>) -> Option<Figure> {
     let has_seconds = |run: &&Run| run.timeline.is_some();
     let mut trials = group.included_runs.iter().copied();
     let Some(median) = median_trial(trials.clone()).filter(has_seconds) else {
-        return trials.find_map(paper_timeline);
+        return trials.find_map(|run| paper_timeline(context, run));
     };
-    let mut figure = paper_timeline(median)?;
+    let mut figure = paper_timeline(context, median)?;
     let count = group.per_trial(Run::gap_after_faults_ms).len();
     if count > 1 {
         let lower = text_if(count.is_multiple_of(2), "lower ");
@@ -96,19 +98,20 @@ fn typical_timeline(group: &Group<'_>) -> Option<Figure> {
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {
     let runs = plotted_runs(context).into_iter();
     let runs = runs.filter(|run| !run.has_faults());
-    runs.filter_map(report_timeline).collect()
+    runs.filter_map(|run| report_timeline(context, run))
+        .collect()
 }
 
-fn report_timeline(run: &Run) -> Option<Figure> {
-    Some(timeline_figure(run, timeline_data(run)?))
+fn report_timeline(context: &Context<'_>, run: &Run) -> Option<Figure> {
+    Some(timeline_figure(context, run, timeline_data(run)?))
 }
 
-fn paper_timeline(run: &Run) -> Option<Figure> {
+fn paper_timeline(context: &Context<'_>, run: &Run) -> Option<Figure> {
     let mut input = timeline_data(run)?;
     if input.curves(Quantity::P99).max_points() < MIN_P99_POINTS_IN_PAPER {
         input.remove_p99();
     }
-    Some(timeline_figure(run, input))
+    Some(timeline_figure(context, run, input))
 }
 
 /// Returns the seconds and the events of a run, without a heading.
@@ -122,14 +125,15 @@ fn timeline_data(run: &Run) -> Option<TimelinePlot> {
 }
 
 /// Plots throughput and p99 over time.
-fn timeline_figure(run: &Run, mut input: TimelinePlot) -> Figure {
+fn timeline_figure(context: &Context<'_>, run: &Run, mut input: TimelinePlot) -> Figure {
     let subject = plots::timeline::subject(&input.series);
     input.heading = heading(
         format!("timeline-{}", run.name),
         format!("{subject} over time: {}", run_name(run).shown()),
     );
     let caption = "One run, from the start of the measurement window.";
-    let mut figure = Figure::from_plot(plots::timeline::draw(&input), caption);
+    let plot = plots::timeline::draw(&input);
+    let mut figure = Figure::from_marked_plot(plot, caption, &context.doubts_of_run(run));
     // Only a system with metrics reports its leader in each second.
     if run.config().promises().has(Promise::Metrics)
         && run.positions.is_empty()
@@ -201,7 +205,9 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 replica.colour = Colour::Hue(nth);
             }
         }
-        figures.push(Figure::from_plot(plots::lag::draw(&input), &caption));
+        let plot = plots::lag::draw(&input);
+        let doubts = context.doubts_of_run(run);
+        figures.push(Figure::from_marked_plot(plot, &caption, &doubts));
     }
     figures
 }

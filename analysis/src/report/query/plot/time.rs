@@ -92,7 +92,7 @@ pub(crate) fn draw(
         annotations.notes.push(Text::plain(timeline::OUTAGE_NOTE));
     }
     let mut picture = Picture::new(layout, &selection, annotations);
-    if runs.iter().any(|run| !run.valid()) {
+    if runs.iter().any(|run| !run.is_included()) {
         picture
             .custom
             .warning
