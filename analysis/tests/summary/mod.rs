@@ -68,7 +68,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         "Consistent",
         "a 1 ⚠ 27,500 (",
         "⚠ In 15 of 15 runs",
-        "a 27,500 ops/s −50 % (−50 to −50) −70 % (−70 to −70) b – 27,500 ops/s −20 % (",
+        "a ⚠ 27,500 ops/s ⚠ −50 % (−50 to −50) ⚠ −70 % (−70 to −70) b – ⚠ 27,500 ops/s ⚠ −20 % (",
         "Trials 3 trials of 0.4 s; ranges are 95 % confidence intervals",
         "Page: p",
     ];
@@ -87,7 +87,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         "| a | 1 |",
         "50 % lower",
         "Trials",
-        "| −50 % (",
+        "| ⚠ −50 % (",
     ];
     assert_order(&draft.report().markdown, &page);
 }
