@@ -29,6 +29,15 @@ pub(crate) enum Distortion {
     NotAudited,
     #[strum(to_string = "may be distorted by {0}")]
     Disturbance(DisturbanceKind),
+    /// This and the following ones concern only the throughput of a user's request log.
+    #[strum(to_string = "counts gaps without requests")]
+    IncludesGaps,
+    #[strum(to_string = "too few requests for a throughput")]
+    FewRequests,
+    #[strum(to_string = "times are too coarse")]
+    RoundedTimes,
+    #[strum(to_string = "unclear unit of time")]
+    UnclearTimeUnit,
 }
 
 /// A distortion, and the name of a run that causes it.

@@ -66,6 +66,17 @@ pub(crate) trait Dataset {
         rows.iter().map(|row| vec![*row]).collect()
     }
 
+    /// Whether a dimension has or describes the outcome of a request.
+    fn is_outcome(&self, _dimension: &Dimension) -> bool {
+        false
+    }
+
+    /// If all outcomes of a configuration share a metric, returns one of the `rows` for each
+    /// configuration. A plot draws the metric only there.
+    fn representatives(&self, _rows: &[Row], _metric: &MetricInfo) -> Option<Vec<Row>> {
+        None
+    }
+
     /// Says why a row that lacks a metric has no value, if it has the raw data.
     fn why_withheld(&self, _row: Row, _metric: &MetricInfo) -> Option<Withheld> {
         None

@@ -22,8 +22,11 @@ pub(crate) struct Selection<'a> {
     pub(super) dataset: &'a dyn Dataset,
     pub(super) dimensions: &'a [Dimension],
     pub(super) rows: Vec<Row>,
-    /// Rows without a latency. A CDF cannot draw them, but its warnings count their failures.
+    /// Rows that a plot omits, such as those without a latency in a CDF. Its warnings still count
+    /// their failures.
     pub(super) undrawn_rows: Vec<Row>,
+    /// Whether each row stands for all outcomes of its configuration.
+    pub(super) pools_outcomes: bool,
     pub(super) filters: Vec<Filter>,
     pub(super) references: Option<References<'a>>,
     pub(super) without_intervals: bool,
@@ -68,6 +71,7 @@ impl<'a> Selection<'a> {
             dimensions,
             rows: (0..dataset.row_count()).collect(),
             undrawn_rows: Vec::new(),
+            pools_outcomes: false,
             filters: query.filters.clone(),
             references: None,
             without_intervals: query.without_intervals,
@@ -351,6 +355,9 @@ impl<'a> Selection<'a> {
     ) -> Vec<&'a Dimension> {
         let mut candidates: Vec<&Dimension> = self.dimensions.iter().collect();
         candidates.retain(|dimension| !chosen.contains(dimension));
+        if self.pools_outcomes {
+            candidates.retain(|dimension| !self.dataset.is_outcome(dimension));
+        }
         candidates.sort_by_key(|dimension| last.iter().position(|kind| *kind == dimension.kind));
         let mut all = chosen.to_vec();
         for dimension in candidates {
@@ -427,6 +434,18 @@ impl<'a> Selection<'a> {
             merged
         } else {
             exact
+        }
+    }
+
+    /// Keeps one row for each configuration, if its outcomes share all of the `metrics`.
+    pub(super) fn pool_outcomes(&mut self, metrics: &[MetricInfo]) {
+        let representatives = |metric| self.dataset.representatives(&self.rows, metric);
+        let of_each: Option<Vec<Vec<Row>>> = metrics.iter().map(representatives).collect();
+        if let Some(kept) = of_each.and_then(|mut lists| lists.pop()) {
+            let others = self.rows.iter().filter(|row| !kept.contains(row));
+            self.undrawn_rows.extend(others);
+            self.rows = kept;
+            self.pools_outcomes = true;
         }
     }
 

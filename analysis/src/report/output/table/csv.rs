@@ -10,7 +10,7 @@
 //!   apostrophe before it.
 //! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠. A mark for a distortion
-//!   counts only in the table of results, where that column moves no other.
+//!   counts only in the tables `results` and `aggregate`, where that column moves no other.
 
 use telegraft_formats::workload::spreadsheet::needs_apostrophe;
 
@@ -115,7 +115,8 @@ impl Table {
     }
 
     fn lists_mark(&self, cell: &Cell) -> bool {
-        cell.is_marked() || cell.is_doubted() && self.id() == Some(TableId::Results)
+        let lists_doubts = matches!(self.id(), Some(TableId::Results | TableId::Aggregate));
+        cell.is_marked() || cell.is_doubted() && lists_doubts
     }
 
     /// Returns the keys of the marked cells in a row.

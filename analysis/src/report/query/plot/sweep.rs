@@ -1,5 +1,7 @@
 //! Plots metrics by a setting, or against another metric.
 
+use std::slice::from_ref;
+
 use super::PlotLayout;
 use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
 use super::picture::{JsonPoint, Picture, with_unit};
@@ -142,7 +144,7 @@ impl<'a> Plotter<'a> {
             )));
         }
         let metrics = axis_metrics(&mut selection, &layout.y)?;
-        let x_name = std::slice::from_ref(&layout.x);
+        let x_name = from_ref(&layout.x);
         let mut series;
         let x = if let Err(QueryError::Unknown {
             given, mut valid, ..
@@ -164,6 +166,10 @@ impl<'a> Plotter<'a> {
             series = selection.choose_dimensions(&[x_name, &layout.series].concat())?;
             XAxis::Setting(series.remove(0))
         };
+        match &x {
+            XAxis::Setting(_) => selection.pool_outcomes(&metrics),
+            XAxis::Metric(x) => selection.pool_outcomes(&[&metrics, from_ref(x)].concat()),
+        }
         Ok(Plotter {
             layout,
             selection,
@@ -439,7 +445,10 @@ impl<'a> Plotter<'a> {
     }
 
     fn points(&self, line: &[Row], metric: &MetricInfo, positions: &[XPosition]) -> Vec<Point> {
+        let selection = &self.selection;
+        let drawn = selection.dataset.representatives(&selection.rows, metric);
         line.iter()
+            .filter(|row| drawn.as_ref().is_none_or(|drawn| drawn.contains(row)))
             .filter_map(|row| self.point(*row, metric, positions))
             .collect()
     }
