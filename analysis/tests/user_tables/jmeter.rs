@@ -399,3 +399,23 @@ fn the_terminal_fits_one_screen_and_the_page_has_no_plot_along_an_outcome() {
     assert!(!hidden.is_empty());
     assert!(out.join("tables/effects.csv").exists());
 }
+
+#[test]
+fn a_throughput_or_a_percentile_makes_a_table_of_runs() {
+    let report = |last_columns: &str, last_cells: &str| {
+        let mut table = format!("timeStamp,label,run,elapsed,success,{last_columns}\n");
+        for (nth, label) in ["raft", "raft", "paxos", "paxos"].iter().enumerate() {
+            let start = 1_800_000_000 + 70 * nth;
+            let run = nth % 2 + 1;
+            table += &format!("{start},{label},{run},30,{},{last_cells}\n", 27_000 + nth);
+        }
+        super::report(&table).unwrap()
+    };
+    for metric in ["throughput", "p99_ms"] {
+        let text = report(metric, "900");
+        assert!(text.contains("4 runs of 2 configurations"), "{text}");
+    }
+    // JMeter can add a user's variables to each request.
+    let text = report("responseCode,throughput", "200,900");
+    assert!(text.contains("This is a JMeter log"), "{text}");
+}

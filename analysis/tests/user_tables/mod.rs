@@ -1,9 +1,11 @@
 //! Refusals and advice for tables that Telegraft has not written.
 
 mod drawn_outcomes;
+mod gaps;
 mod jmeter;
 mod outcomes;
 mod sample_names;
+mod schedules;
 mod sets_and_logs;
 mod throughput;
 

@@ -10,26 +10,27 @@ use super::outcomes::{logs, messages, write_log};
 use crate::query::{points, table};
 
 /// 2027-01-15 08:00:00 UTC.
-const START_MS: u64 = 1_800_000_000_000;
+pub(super) const START_MS: u64 = 1_800_000_000_000;
 
-const TIME: &str = "time=start";
+pub(super) const TIME: &str = "time=start";
 
 /// Returns a log of requests that take 10 ms.
-fn log(starts: impl IntoIterator<Item = impl ToString>) -> String {
+pub(super) fn log(starts: impl IntoIterator<Item = impl ToString>) -> String {
     let rows = starts.into_iter().map(|start| start.to_string() + ",10\n");
     format!("start,latency_ms\n{}", rows.collect::<String>())
 }
 
 /// Returns the starts of 100 requests per second.
-fn steady(from_s: u64, seconds: u64) -> impl DoubleEndedIterator<Item = u64> {
+pub(super) fn steady(from_s: u64, seconds: u64) -> impl DoubleEndedIterator<Item = u64> {
     (0..100 * seconds).map(move |nth| START_MS + 1000 * from_s + 10 * nth)
 }
 
-/// Returns the throughput of each row, with two decimals.
-fn throughputs(query: &Query) -> String {
+/// Returns the throughput of each row, with two decimals, and with a `!` if it is marked.
+pub(super) fn throughputs(query: &Query) -> String {
     let rows = table(query, "", "", "throughput");
     let shown = |row: &Value| match row["ops_per_s"].as_f64() {
-        Some(per_s) => format!("{per_s:.2}"),
+        Some(per_s) if row["flags"] == "" => format!("{per_s:.2}"),
+        Some(per_s) => format!("{per_s:.2}!"),
         None => "-".to_owned(),
     };
     rows.iter().map(shown).collect::<Vec<_>>().join(" ")
@@ -43,7 +44,7 @@ fn refusal(query: &Query) -> String {
     query.table(&layout).unwrap_err().to_string()
 }
 
-fn report(query: &Query) -> Value {
+pub(super) fn report(query: &Query) -> Value {
     let report = ForeignReport::of_tables(&query.paths, query.choices.as_ref().unwrap());
     serde_json::from_str(&report.unwrap().json()).unwrap()
 }
@@ -66,7 +67,7 @@ fn successes_are_divided_by_the_span_of_all_outcomes_in_any_order() {
     // A request ends after `elapsed`, also if the time to the first byte is the latency.
     for columns in ["", "latency=Latency"] {
         let query = write_log(dir.path(), &log, columns);
-        assert_eq!(throughputs(&query), "1.00 0.20 0.20", "{columns}");
+        assert_eq!(throughputs(&query), "1.00! 0.20! 0.20!", "{columns}");
     }
     let query = write_log(dir.path(), &log, "");
     let layout = PlotLayout {
@@ -97,7 +98,10 @@ fn each_spelling_of_the_times_gives_the_same_throughput() {
         assert_eq!(throughputs(&query), "100.00", "{}", spell(0, 0));
     }
     let midnight = log(["2027-01-31 23:59:59.51", "2027-02-01 00:00:00.5"]);
-    assert_eq!(throughputs(&write_log(dir.path(), &midnight, TIME)), "2.00");
+    assert_eq!(
+        throughputs(&write_log(dir.path(), &midnight, TIME)),
+        "2.00!"
+    );
 }
 
 #[test]
@@ -118,7 +122,7 @@ fn a_pause_of_over_a_minute_withholds_the_throughput() {
     let paused = |from_s| log(steady(from_s, 10).rev().chain(steady(0, 10)));
     assert_eq!(
         throughputs(&write_log(dir.path(), &paused(70), TIME)),
-        "25.00"
+        "25.00!"
     );
     let query = write_log(dir.path(), &paused(71), TIME);
     assert_eq!(throughputs(&query), "-");
@@ -127,7 +131,7 @@ fn a_pause_of_over_a_minute_withholds_the_throughput() {
 
     let with_slow_request = format!("{}{},70000\n", paused(90), START_MS + 5_000);
     let query = write_log(dir.path(), &with_slow_request, TIME);
-    assert_eq!(throughputs(&query), "20.01");
+    assert_eq!(throughputs(&query), "20.01!");
 }
 
 #[test]
@@ -144,7 +148,7 @@ fn a_pause_only_affects_the_configurations_that_span_it() {
         log.extend(steady(from_s, seconds).map(|start| format!("{start},10,{label},true\n")));
     }
     let query = write_log(dir.path(), &log, "");
-    assert_eq!(throughputs(&query), "1.98 100.00 100.00");
+    assert_eq!(throughputs(&query), "1.98! 100.00 100.00");
     assert!(!messages(&query).contains("pause"));
     let report = report(&query);
     assert!(report["tables"]["aggregate"]["rows"][3]["ops_per_s"].is_null());
@@ -163,7 +167,7 @@ fn rounded_times_need_a_long_span() {
         let starts = (0..steps).map(|nth| START_MS / 1000 + step_s * nth);
         let query = write_log(dir.path(), &log(starts), TIME);
         assert_eq!(throughputs(&query), expected);
-        let cause = format!("all start times are multiples of {step_s} s");
+        let cause = format!("all times are multiples of {step_s} s");
         assert_eq!(messages(&query).contains(&cause), expected == "-");
     }
     let instant = write_log(dir.path(), "start,latency_ms\n1800000000123,0\n", TIME);
@@ -214,7 +218,7 @@ fn a_last_line_that_ends_within_its_time_is_skipped() {
     let dir = tempfile::tempdir().unwrap();
     let log = "latency_ms,start\n10,1800000000000\n10,1800000000490\n10,180000";
     let query = write_log(dir.path(), log, TIME);
-    assert_eq!(throughputs(&query), "4.00");
+    assert_eq!(throughputs(&query), "4.00!");
     assert!(messages(&query).contains("cut off: 1 line (line 4)"));
 }
 
@@ -250,7 +254,7 @@ fn an_unclear_outcome_keeps_the_split_table_without_throughput() {
     assert_eq!(tables["summary"]["rows"].as_array().unwrap().len(), 2);
     assert!(refusal(&query).contains("successes=\"status\""));
     let decided = write_log(dir.path(), log, "time=start,successes=status");
-    assert_eq!(throughputs(&decided), "4.00 4.00");
+    assert_eq!(throughputs(&decided), "4.00! 4.00!");
 }
 
 #[test]
@@ -267,4 +271,127 @@ fn the_caption_does_not_deny_that_an_unknown_column_has_the_outcome() {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let caption = "count all requests, because no column is read as the outcome.";
     assert!(text.contains(caption), "{text}");
+}
+
+#[test]
+fn few_requests_keep_their_value_and_get_one_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = format!("timeStamp,elapsed,label,success\n{START_MS},4,sign in,true\n");
+    for (label, requests) in [("browse", 20), ("pay", 19)] {
+        let starts = steady(1, 1).take(requests);
+        log.extend(starts.map(|start| format!("{start},10,{label},true\n")));
+    }
+    let query = write_log(dir.path(), &log, "");
+    assert_eq!(throughputs(&query), "250.00! 100.00 100.00!");
+    let warning = "The throughput of label sign in may be too high, because it has fewer than 20 \
+        requests per run. This also affects 1 other configuration.";
+    let messages = messages(&query);
+    assert!(messages.contains(warning), "{messages}");
+    assert_eq!(messages.matches("fewer than 20").count(), 1);
+}
+
+#[test]
+fn each_file_needs_enough_requests() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut paths = Vec::new();
+    for run in 0..3 {
+        paths.push(dir.path().join(format!("run{run}.csv")));
+        // One request per second.
+        let starts = steady(100 * run, 10).skip(1).step_by(100);
+        fs::write(&paths[run as usize], log(starts)).unwrap();
+    }
+    assert_eq!(throughputs(&logs(paths, TIME)), "1.11!");
+}
+
+#[test]
+fn k6_logs_the_end_of_a_request_in_whole_seconds() {
+    let dir = tempfile::tempdir().unwrap();
+    // 150 requests per second queue at a server that serves 100.
+    let overloaded = |header: &str, requests: u64| {
+        let mut log = format!("{header},timestamp,metric_value\n");
+        for nth in 0..requests {
+            let end_s = (START_MS + 10 * (nth + 1)) / 1000;
+            log += &format!("http_req_duration,{end_s},{}\n", 10 + nth * 10 / 3);
+        }
+        write_log(
+            dir.path(),
+            &log,
+            "latency=metric_value,unit=ms,time=timestamp",
+        )
+    };
+    // The earliest start is 0.34 s before the first whole second.
+    let query = overloaded("metric_name", 4500);
+    assert_eq!(throughputs(&query), "99.26");
+    assert!(report(&query).to_string().contains("time (the end)"));
+    assert_eq!(throughputs(&overloaded("metric_name", 1000)), "-");
+    assert_eq!(throughputs(&overloaded("operation", 4500)), "74.99");
+}
+
+#[test]
+fn a_header_that_contradicts_the_guessed_unit_gives_both_readings() {
+    let dir = tempfile::tempdir().unwrap();
+    let read = |name: &str, first: u64, interval: u64| {
+        let starts = (0..2000).map(|nth| first + interval * nth);
+        let log = log(starts).replacen("start", name, 1);
+        let query = write_log(dir.path(), &log, &format!("time={name}"));
+        (throughputs(&query), messages(&query))
+    };
+    assert_eq!(
+        read("start_ns", START_MS * 1_000_000, 10_000_000).0,
+        "100.00"
+    );
+
+    let since_boot_ns = 9 * 86_400 * 1_000_000_000;
+    let (shown, warnings) = read("start_ns", since_boot_ns, 10_000_000);
+    assert_eq!(shown, "0.10!");
+    let warning = "\"start_ns\" is read as a Unix time in us, but its name says ns. \
+        In ns, the throughput is 100 ops/s.";
+    assert!(warnings.contains(warning), "{warnings}");
+
+    // The wrong unit makes a pause of each interval.
+    let (shown, warnings) = read("start_ns", since_boot_ns, 100_000_000);
+    assert_eq!(shown, "-");
+    assert!(warnings.contains("is 10.0 ops/s"), "{warnings}");
+
+    let (shown, warnings) = read("start_s", START_MS, 10);
+    assert_eq!(shown, "100.00!");
+    assert!(
+        warnings.contains("In s, the throughput is 0.100"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn a_plot_draws_a_shared_value_once_for_each_configuration() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = "start,endpoint,latency_ms,status\n".to_owned();
+    for (nth, start) in steady(0, 10).enumerate() {
+        for (endpoint, success) in [("read", 200), ("send", 201)] {
+            let status = if nth % 100 == 0 { 500 } else { success };
+            log += &format!("{start},{endpoint},10,{status}\n");
+        }
+    }
+    let query = write_log(dir.path(), &log, TIME);
+    let layout = |metrics: &[&str]| PlotLayout {
+        x: "endpoint".to_owned(),
+        y: metrics.iter().map(|name| name.to_string()).collect(),
+        ..PlotLayout::default()
+    };
+    let drawn = |metrics: &[&str]| {
+        let points = points(&query, layout(metrics));
+        let describe = |point: &Value| {
+            let series = point["series"].as_str().unwrap();
+            format!("{series}={}", point["y"].as_f64().unwrap().round())
+        };
+        points.iter().map(describe).collect::<Vec<_>>().join(", ")
+    };
+    assert_eq!(drawn(&["throughput", "error-rate"]), "=99, =99, =1, =1");
+    assert_eq!(
+        drawn(&["throughput", "count"]),
+        "status 200=99, status 201=99, \
+         status 200=990, status 201=990, status 500=10, status 500=10"
+    );
+    let warnings = query.plot(&layout(&["throughput"])).unwrap().messages;
+    assert!(warnings.concat().contains("failed: 20 requests of 2,000"));
+    assert_eq!(throughputs(&query), "99.00 99.00 99.00 99.00");
 }

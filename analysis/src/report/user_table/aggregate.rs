@@ -6,16 +6,17 @@ use telegraft_formats::run_table::{self, Aggregate, Basis, Meaning, Requests, Ru
 
 use super::dataset::{ERRORS_PERCENT, OPS_PER_S, REQUESTS};
 use super::figures::{MetricNames, latency_names};
-use super::notes;
 use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
+use super::{notes, throughput_notes};
 use crate::lists::{join_non_empty, text_if};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::text::one_line;
+use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::wording::units::Units;
 use crate::stats::Estimate;
 
 /// The sampler of a total.
-const ALL_SAMPLERS: &str = "all samplers";
+pub(super) const ALL_SAMPLERS: &str = "all samplers";
 
 const STATISTICS: [Meaning; 4] = [Meaning::Mean, Meaning::P50, Meaning::P90, Meaning::P99];
 
@@ -60,7 +61,7 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
     });
     let throughput = Column::number(OPS_PER_S, "throughput", "ops/s");
     add(shown_if(requests.has_times(), throughput), &|aggregate| {
-        Cell::number(aggregate.throughput.as_ref().and_then(|all| all.per_s()))
+        throughput_cell(log, aggregate)
     });
     for statistic in statistics(log) {
         let meaning = statistic.meaning.to_string();
@@ -76,6 +77,17 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
         }
     }
     Some(table)
+}
+
+fn throughput_cell(log: &RunTable, aggregate: &Aggregate) -> Cell {
+    let Some(throughput) = &aggregate.throughput else {
+        return Cell::Unknown;
+    };
+    let doubts = throughput_notes::distortions(throughput).map(|distortion| Doubt {
+        distortion,
+        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
+    });
+    Cell::number(throughput.value()).with_doubts(doubts.collect())
 }
 
 fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
@@ -112,7 +124,7 @@ fn caption(requests: &Requests, aggregates: &[Aggregate]) -> Text {
         format!("{metrics} count only successes.")
     };
     let span = if requests.has_times() {
-        "Throughput is measured from the first start to the last end."
+        "Throughput is measured from the first start to the last end, without long gaps between trials or thread counts."
     } else if requests.time_error.is_none() {
         TIME_ADVICE
     } else {

@@ -7,15 +7,15 @@ use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
 };
-use super::{notes, request_notes};
+use super::{notes, request_notes, throughput_notes};
 use crate::groups::metric::parse_percentile;
 use crate::lists::{grouped_by, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::dataset::{
-    Annotations, Dataset, Dimension, DimensionKind, Distribution, Level, MetricInfo, MetricKind,
-    Reading, Row, same_name,
+    Annotations, Dataset, Dimension, DimensionKind, Distribution, Flag, Level, MetricInfo,
+    MetricKind, Reading, Row, same_name,
 };
 use crate::report::wording::units::Units;
 use crate::stats::{Estimate, Sample};
@@ -87,7 +87,7 @@ impl<'t> UserDataset<'t> {
         match metric.key.as_str() {
             REQUESTS => Some(counts.requests as f64),
             ERRORS_PERCENT => counts.error_percent,
-            OPS_PER_S => requests.throughputs[row].as_ref()?.per_s(),
+            OPS_PER_S => requests.throughputs[row].as_ref()?.value(),
             WITHOUT_LATENCY => Some(counts.without_latency as f64),
             _ => {
                 let (measure, percentile) = self.percentile(&metric.name)?;
@@ -95,6 +95,18 @@ impl<'t> UserDataset<'t> {
                 Some(measure.units.value(ms))
             }
         }
+    }
+
+    fn flags(&self, row: Row, metric: &MetricInfo) -> Vec<Flag> {
+        if let Some(requests) = &self.table.requests
+            && metric.key == OPS_PER_S
+            && let Some(throughput) = &requests.throughputs[row]
+        {
+            return throughput_notes::distortions(throughput)
+                .map(Flag::Distorted)
+                .collect();
+        }
+        Vec::new()
     }
 
     fn sample(&self, row: Row, metric: &MetricInfo) -> Option<Sample> {
@@ -293,7 +305,7 @@ impl Dataset for UserDataset<'_> {
         };
         Some(Reading {
             estimate,
-            flags: Vec::new(),
+            flags: self.flags(row, metric),
         })
     }
 
@@ -324,6 +336,26 @@ impl Dataset for UserDataset<'_> {
                 .map(|column| &column.texts[first])
                 .collect::<Vec<_>>()
         })
+    }
+
+    fn is_outcome(&self, dimension: &Dimension) -> bool {
+        let mut columns = self.table.columns.iter();
+        columns.any(|column| {
+            column.basis == Basis::Outcome && one_line(&column.name) == dimension.name
+        })
+    }
+
+    fn representatives(&self, rows: &[Row], metric: &MetricInfo) -> Option<Vec<Row>> {
+        let counts = &self.table.requests.as_ref()?.rows;
+        if ![OPS_PER_S, ERRORS_PERCENT].contains(&metric.key.as_str()) {
+            return None;
+        }
+        let with_most_successes = |outcomes: Vec<Row>| {
+            let successes = |row: &Row| counts[*row].requests - counts[*row].failed;
+            outcomes.into_iter().max_by_key(successes)
+        };
+        let groups = self.outcome_groups(rows).into_iter();
+        Some(groups.filter_map(with_most_successes).collect())
     }
 
     fn missing_metric_advice(&self, name: &str) -> Option<String> {

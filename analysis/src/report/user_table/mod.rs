@@ -9,6 +9,7 @@ mod notes;
 mod plots;
 mod request_notes;
 mod tables;
+mod throughput_notes;
 
 use std::path::{Path, PathBuf};
 

@@ -1,16 +1,14 @@
 //! What a reader must know about a request log: which requests count as failed, and what a guess
 //! may hide.
 
-use std::mem::discriminant;
-
 use telegraft_formats::run_table::{
-    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, Throughput,
-    option,
+    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, option,
 };
 
 use super::figures::{columns, measures};
 use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
-use crate::lists::{grouped_by, join_non_empty, text_if};
+use super::throughput_notes;
+use crate::lists::{join_non_empty, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
@@ -35,7 +33,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .chain(conflicts.map(|conflict| conflict_warning(table, conflict)))
         .chain(unknown_outcome_warning(table, requests))
         .chain(time_error_warning(requests))
-        .chain(withheld_throughput_warnings(requests))
+        .chain(throughput_notes::warnings(table, requests))
         .chain(hidden_tail_warning(table))
         .chain(unused_elapsed_warning(table))
         .chain(mixed_metrics_warning(table))
@@ -132,36 +130,6 @@ pub(super) fn missing_times_advice(table: &RunTable, requests: &Requests) -> Opt
         return Some(Text::parse(TIME_ADVICE));
     }
     time_error_warning(requests)
-}
-
-/// Gives one example of each reason why a configuration's times give no throughput.
-fn withheld_throughput_warnings(requests: &Requests) -> Vec<Text> {
-    let totals = requests.aggregates.iter().flatten();
-    let all = (requests.throughputs.iter())
-        .chain(totals.map(|aggregate| &aggregate.throughput))
-        .flatten();
-    grouped_by(all, |throughput| discriminant(*throughput))
-        .into_iter()
-        .filter_map(|same_reason| withheld_throughput_warning(same_reason[0]))
-        .collect()
-}
-
-fn withheld_throughput_warning(throughput: &Throughput) -> Option<Text> {
-    Some(Text::warning(match throughput {
-        Throughput::PerS(_) => return None,
-        Throughput::Paused(pause) => format!(
-            "No throughput across a pause: no request is in flight for {} s before line {}. If the log has several runs, save each in its own file.",
-            all_digits(pause.seconds().round()),
-            pause.next_line
-        ),
-        Throughput::Rounded { step_s, min_span_s } => format!(
-            "No throughput for a span under {} s, because all start times are multiples of {step_s} s. Save them with milliseconds.",
-            all_digits(*min_span_s as f64)
-        ),
-        Throughput::NoSpan => {
-            "No throughput where all requests start and end at the same time.".to_owned()
-        }
-    }))
 }
 
 /// States how JMeter's standard columns are read.

@@ -3,7 +3,7 @@
 use super::RunTable;
 use super::column::{Column, groups};
 use super::failures::RowCounts;
-use super::throughput::{Spans, Throughput};
+use super::throughput::{Meter, Throughput};
 
 /// The rows of a reduced log that differ only in their outcome, or also in JMeter's sampler.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub struct Aggregate {
 pub(super) struct ReducedLog<'l> {
     pub(super) columns: &'l [Column],
     pub(super) rows: &'l [RowCounts],
-    pub(super) spans: Option<&'l Spans>,
+    pub(super) meter: Option<Meter<'l>>,
     /// Without a column of outcomes, every request with a latency counts as a success.
     pub(super) has_outcome: bool,
 }
@@ -78,7 +78,10 @@ impl ReducedLog<'_> {
         }
         let successes = counts.requests - counts.failed;
         Some(Aggregate {
-            throughput: self.spans.map(|spans| spans.throughput(&rows, successes)),
+            throughput: self
+                .meter
+                .as_ref()
+                .map(|meter| meter.throughput(&rows, successes)),
             rows,
             all_samplers,
             counts,

@@ -72,6 +72,8 @@ pub struct Column {
     pub(super) is_partial: bool,
     /// Whether its cells are reduced to `yes` and `no`, as the error messages of requests are.
     pub is_flag: bool,
+    /// Whether its times are the ends of the requests.
+    pub(super) has_ends: bool,
 }
 
 impl Column {
@@ -92,6 +94,7 @@ impl Column {
             is_pivoted: false,
             is_partial: false,
             is_flag: false,
+            has_ends: false,
         }
     }
 
@@ -189,6 +192,7 @@ impl Column {
             (Meaning::Ignore, _) => "not used".to_owned(),
             _ if self.is_from_path => format!("{meaning}, from the paths"),
             (Meaning::Label, _) => "label (a setting)".to_owned(),
+            (Meaning::Time, _) if self.has_ends => "time (the end)".to_owned(),
             (Meaning::Time, _) => "time (the start)".to_owned(),
             (Meaning::Rate, _) if !self.series.is_empty() => "rate".to_owned(),
             (rate @ (Meaning::Rate | Meaning::Load), _) => {

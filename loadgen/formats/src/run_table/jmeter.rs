@@ -20,6 +20,9 @@ const ALL_THREADS: &str = "allThreads";
 /// The columns by which a log is recognized.
 const REQUIRED: [&str; 4] = [TIME_STAMP, ELAPSED, LABEL, SUCCESS];
 
+/// The columns that no table of runs has.
+const PER_REQUEST: [&str; 2] = ["responseCode", "threadName"];
+
 /// The columns that describe how a request ended.
 const OUTCOME_DETAILS: [&str; 4] = [
     "responseCode",
@@ -52,21 +55,31 @@ const RAMP_UP_FACTOR: usize = 4;
 const SHORT_STEP_PERCENT: usize = 10;
 
 /// Whether every file is a log of JMeter.
-pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column]) -> bool {
+pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column], choices: &Choices) -> bool {
     sources.iter().all(|source| {
         let header = || source.positions.iter().map(|at| &columns[*at].name);
         let has_required = REQUIRED
             .iter()
             .all(|required| header().any(|name| is_among(name, &[required])));
-        has_required && header().any(|name| is_distinctive(name))
+        let has_runs = choices.each_row.is_none()
+            && header().any(|name| summarizes_run(name, choices))
+            && !header().any(|name| is_among(name, &PER_REQUEST));
+        has_required && header().any(|name| is_distinctive(name)) && !has_runs
     })
+}
+
+/// Whether a column has a throughput, or the mean or a percentile of a latency.
+fn summarizes_run(name: &str, choices: &Choices) -> bool {
+    let is_summary = |meaning: Meaning| meaning == Meaning::Rate || meaning.is_latency_statistic();
+    !is_standard(name) && choices.meaning(name).is_some_and(is_summary)
 }
 
 /// Users' own scripts write `timestamp`, `elapsed` and `thread_name` too, and not always in ms.
 fn is_distinctive(name: &str) -> bool {
     name == TIME_STAMP
-        || ["responseCode", "threadName", ALL_THREADS]
+        || PER_REQUEST
             .iter()
+            .chain(&[ALL_THREADS])
             .any(|standard| name.eq_ignore_ascii_case(standard))
 }
 
@@ -85,6 +98,10 @@ pub(super) fn is_elapsed(name: &str) -> bool {
 
 pub(super) fn is_sampler(name: &str) -> bool {
     is_among(name, &[LABEL])
+}
+
+pub(super) fn is_thread_count(name: &str) -> bool {
+    is_among(name, &[ALL_THREADS])
 }
 
 pub(super) fn is_unused(name: &str) -> bool {

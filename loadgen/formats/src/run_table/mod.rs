@@ -8,7 +8,9 @@
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs` | the fixed meanings of JMeter's columns |
-//! | `starts.rs`, `throughput.rs`, `aggregates.rs` | the throughput and the totals of a log's configurations |
+//! | `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput of a log, step by step |
+//! | `aggregates.rs` | the totals of a log's configurations |
+//! | `span.rs`, `key_hasher.rs` | spans of time, and a fast hash |
 //! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
@@ -25,7 +27,9 @@ mod decimal;
 mod error;
 mod failures;
 mod files;
+mod gaps;
 mod jmeter;
+mod key_hasher;
 mod labels;
 mod latencies;
 mod long_form;
@@ -42,11 +46,13 @@ mod pooling;
 mod request_labels;
 mod requests;
 mod run_names;
+mod span;
 mod spelling;
 mod starts;
 mod status_conflicts;
 mod survey;
 mod throughput;
+mod timeline;
 
 use std::iter::zip;
 use std::path::PathBuf;
@@ -61,15 +67,17 @@ pub use error::TableError;
 pub use failures::{Failures, RowCounts};
 use files::Source;
 pub use files::{Line, Skipped};
+pub use gaps::MIN_REQUESTS;
 pub use labels::{LATENCIES_APART, RATES_APART};
 pub use latencies::Latencies;
 use metric_rows::MetricRows;
-pub use names::Meaning;
 use names::Words;
+pub use names::{Meaning, Unit};
 pub use pooling::Pooled;
 pub use requests::Requests;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
-pub use throughput::{Pause, Throughput};
+pub use throughput::{Obstacle, Throughput, Uncertainty};
+pub use timeline::Pause;
 
 /// The most configurations. Each is drawn once for each of its settings.
 const MAX_CONFIGURATIONS: usize = 1_000;
@@ -104,7 +112,7 @@ impl RunTable {
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
         let (sources, columns, from_paths) = files::open(paths, choices)?;
-        let is_jmeter_log = jmeter::is_log(&sources, &columns);
+        let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
         let mut table = match choices.each_row {
             None | Some(RowKind::Request) if is_jmeter_log => {
                 let choices = jmeter::with_defaults(choices, &columns);

@@ -21,7 +21,7 @@ pub enum Meaning {
     Load,
     /// The number of a repetition.
     Trial,
-    /// The start of a request.
+    /// The start of a request, or its end in a log of k6.
     Time,
     /// Nothing that a report uses.
     Ignore,
@@ -408,13 +408,17 @@ pub(super) fn without_verb(name: &str) -> Option<String> {
     list_contains("is was has had", first).then(|| rest.join("_"))
 }
 
-/// A unit of latencies. Its discriminant is the power of ten that converts it to milliseconds.
+/// A unit of time. Its discriminant is the power of ten that converts it to milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
-pub(super) enum Unit {
+pub enum Unit {
+    /// Nanoseconds.
     Ns = -6,
+    /// Microseconds.
     Us = -3,
+    /// Milliseconds.
     Ms = 0,
+    /// Seconds.
     #[strum(to_string = "s", serialize = "second")]
     S = 3,
 }

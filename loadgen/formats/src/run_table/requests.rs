@@ -2,7 +2,6 @@
 //!
 //! The first pass finds the labels. The second keeps only the latencies, with 8 bytes for each.
 
-use std::collections::HashMap;
 use std::iter::zip;
 use std::mem::take;
 use std::sync::Arc;
@@ -14,13 +13,14 @@ use super::decimal::MarkEvidence;
 use super::error::{Refusal, TableError};
 use super::failures::{self, Failures, RowCounts};
 use super::files::{Line, Row, Source};
+use super::key_hasher::FastMap;
 use super::latencies::{Latencies, PERCENTILES, statistic};
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
 use super::starts::Starts;
 use super::status_conflicts::StatusConflict;
 use super::survey::Survey;
-use super::throughput::Throughput;
+use super::throughput::{Meter, Throughput};
 use super::{
     MAX_CONFIGURATIONS, RunTable, jmeter, meanings, outcome_columns, pooling, request_labels,
 };
@@ -113,7 +113,7 @@ struct Grouping {
     /// The decimal mark of each column in the current file.
     decimal_marks: Vec<DecimalMark>,
     groups: Vec<Group>,
-    group_by_key: HashMap<Vec<u8>, usize>,
+    group_by_key: FastMap<Vec<u8>, usize>,
     /// The labels of the current row. The buffer is reused.
     key: Vec<u8>,
     stored_latencies: usize,
@@ -147,7 +147,8 @@ pub(super) fn read(
         None => find_doubtful_label(&columns),
     };
 
-    let mut grouping = Grouping::new(columns, choices)?;
+    let starts = Starts::find(&mut columns, &survey, choices);
+    let mut grouping = Grouping::new(columns, starts)?;
     for (source, file) in zip(sources, &survey.files) {
         grouping.choose_decimal_marks(source, &file.evidence);
         source.for_each_row_again(&survey.cells.skipped, |row, line| {
@@ -160,18 +161,24 @@ pub(super) fn read(
             starts.end_file();
         }
     }
-    let (spans, time_error) = match grouping.starts.take().map(|starts| starts.spans) {
-        Some(Ok(spans)) => (Some(spans), None),
+    let (times, time_error) = match grouping.starts.take().map(|starts| starts.times) {
+        Some(Ok(times)) => (Some(times), None),
         Some(Err(refusal)) => (None, Some(Arc::new(refusal.into()))),
         None => (None, None),
     };
     let mut rows: Vec<RowCounts> = grouping.groups.iter().map(|group| group.counts).collect();
     let mut columns = grouping.reduce()?;
     let decision = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
+    let threads = columns.iter().find(|column| {
+        choices.is_for_jmeter
+            && jmeter::is_thread_count(&column.name)
+            && column.splits_all_outcomes()
+    });
+    let threads = threads.map(|column| &column.texts[..]);
     let reduced = ReducedLog {
         columns: &columns,
         rows: &rows,
-        spans: spans.as_ref(),
+        meter: times.as_ref().map(|times| Meter::new(times, threads)),
         has_outcome: !outcomes.is_empty(),
     };
     let samplers = columns
@@ -194,7 +201,7 @@ pub(super) fn read(
 }
 
 impl Grouping {
-    fn new(mut columns: Vec<Column>, choices: &Choices) -> Result<Grouping, Refusal> {
+    fn new(mut columns: Vec<Column>, starts: Option<Starts>) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, Meaning::is_latency);
         if latency_positions.is_empty() {
             return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
@@ -207,13 +214,13 @@ impl Grouping {
         }
         Ok(Grouping {
             setting_positions: positions(&columns, Meaning::is_setting),
-            starts: Starts::find(&columns, choices),
+            starts,
             columns,
             is_constant_in_group,
             latency_positions,
             decimal_marks: Vec::new(),
             groups: Vec::new(),
-            group_by_key: HashMap::new(),
+            group_by_key: FastMap::default(),
             key: Vec::new(),
             stored_latencies: 0,
         })

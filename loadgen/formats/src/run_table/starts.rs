@@ -1,39 +1,108 @@
-//! Takes the start and the end of each request from the rows of a log.
+//! Takes the start, the end and the trial of each request from the rows of a log.
 
+use std::hash::Hasher;
+
+use super::MAX_CONFIGURATIONS;
 use super::choices::Choices;
-use super::column::Column;
+use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::files::{Line, Row};
 use super::jmeter;
-use super::names::Meaning;
-use super::throughput::Spans;
+use super::key_hasher::KeyHasher;
+use super::names::{Meaning, Unit};
+use super::span::Span;
+use super::survey::Survey;
+use super::timeline::{Request, Timeline};
 use crate::csv_reader::number::real;
+use crate::workload::trace::start_times::StartTimes;
 
-/// The column with the start of each request, and what it has shown so far.
+/// Names of trials that often count requests instead.
+const COUNTERS: &str = "iteration sample attempt try";
+
+/// The columns by which a log of k6 is recognized, besides its time.
+const K6_COLUMNS: [&str; 2] = ["metric_name", "metric_value"];
+
+/// k6 stamps a request when it ends (`lib/netext/httpext/tracer.go`).
+const K6_END: &str = "timestamp";
+
+/// The column with the time of each request, and what it has shown so far.
 pub(super) struct Starts {
     position: usize,
+    name: String,
+    has_ends: bool,
     /// The position of JMeter's `elapsed`, if the user has chosen another latency.
     elapsed_position: Option<usize>,
+    trial_positions: Vec<usize>,
     /// If the user has not named the column, a bad time only costs the throughput.
     is_default: bool,
-    pub(super) spans: Result<Spans, Refusal>,
+    reader: StartTimes,
+    pub(super) times: Result<Times, Refusal>,
+}
+
+pub(super) struct Times {
+    pub(super) timeline: Timeline,
+    pub(super) other_unit: Option<OtherUnit>,
+}
+
+/// The times in the unit of their header, if their size suggests another. A monotonic clock's
+/// nanoseconds since the boot may look like Unix microseconds.
+pub(super) struct OtherUnit {
+    pub(super) guessed: Unit,
+    pub(super) named: Unit,
+    /// The first time, which both readings share.
+    origin_ns: u64,
+    /// `None` if the times are too far apart in this unit.
+    pub(super) timeline: Option<Timeline>,
+}
+
+/// Whether a column of times has the end of each request.
+fn has_ends(time: &Column, columns: &[Column]) -> bool {
+    let has = |name: &&str| columns.iter().any(|column| column.name == *name);
+    time.name == K6_END && K6_COLUMNS.iter().all(has)
+}
+
+/// Whether a column tells the trials of a file apart. It has this many requests for each value.
+fn names_trials(column: &Column, counts: &[usize]) -> bool {
+    let may_count_requests = column.words().has(COUNTERS)
+        || counts.len() > MAX_CONFIGURATIONS
+        || counts.iter().all(|count| *count == 1);
+    column.meaning == Meaning::Trial
+        && !column.is_from_path
+        && column.varies()
+        && (column.basis == Basis::Chosen || !may_count_requests)
 }
 
 impl Starts {
-    pub(super) fn find(columns: &[Column], choices: &Choices) -> Option<Starts> {
+    /// Each column holds only its distinct values, from the first pass.
+    pub(super) fn find(
+        columns: &mut [Column],
+        survey: &Survey,
+        choices: &Choices,
+    ) -> Option<Starts> {
         let position = columns
             .iter()
             .position(|column| column.meaning == Meaning::Time)?;
-        let name = &columns[position].name;
+        columns[position].has_ends = has_ends(&columns[position], columns);
+        let column = &columns[position];
+        let file_count = survey.files.len();
         Some(Starts {
             position,
+            name: column.name.clone(),
+            has_ends: column.has_ends,
             elapsed_position: columns.iter().position(|column| {
                 choices.is_for_jmeter
                     && jmeter::is_elapsed(&column.name)
                     && !column.meaning.is_latency()
             }),
-            is_default: choices.is_default(name),
-            spans: Ok(Spans::new(name.clone())),
+            trial_positions: (0..columns.len())
+                .filter(|at| names_trials(&columns[*at], &survey.tallies[*at].counts))
+                .collect(),
+            is_default: choices.is_default(&column.name),
+            reader: StartTimes::default(),
+            times: Ok(Times {
+                timeline: Timeline::new(file_count),
+                other_unit: OtherUnit::find(column, file_count),
+            }),
         })
     }
 
@@ -45,23 +114,112 @@ impl Starts {
         latency_ms: f64,
         line: &Line,
     ) -> Result<(), Refusal> {
-        let Ok(spans) = &mut self.spans else {
-            return Ok(());
-        };
-        let elapsed_ms = self
-            .elapsed_position
-            .and_then(|at| real(row.cell(at), None).ok());
-        let latency_ms = elapsed_ms.unwrap_or(latency_ms);
-        match spans.add(group_index, row.cell(self.position), latency_ms, line) {
-            Err(refusal) if self.is_default => self.spans = Err(refusal),
+        match self.try_add(group_index, row, latency_ms, line) {
+            Err(refusal) if self.is_default => self.times = Err(refusal),
             other => other?,
         }
         Ok(())
     }
 
+    fn try_add(
+        &mut self,
+        group_index: usize,
+        row: &Row<'_>,
+        latency_ms: f64,
+        line: &Line,
+    ) -> Result<(), Refusal> {
+        let trial = self.trial(row);
+        let Ok(times) = &mut self.times else {
+            return Ok(());
+        };
+        let elapsed_ms = self
+            .elapsed_position
+            .and_then(|at| real(row.cell(at), None).ok());
+        let latency_ns = (elapsed_ms.unwrap_or(latency_ms) * 1e6) as u64;
+        let logged_ns = self
+            .reader
+            .read(row.cell(self.position))
+            .map_err(|error| Refusal::Start(line.clone(), self.name.clone(), error))?;
+        let request = |logged_ns| Request {
+            row: group_index,
+            trial,
+            logged_ns,
+            in_flight: in_flight(logged_ns, latency_ns, self.has_ends),
+        };
+        if let Some(other) = &mut times.other_unit {
+            other.add(request(other.convert(logged_ns)), line);
+        }
+        times.timeline.add(request(logged_ns), line)
+    }
+
+    fn trial(&self, row: &Row<'_>) -> Option<u64> {
+        if self.trial_positions.is_empty() {
+            return None;
+        }
+        let mut hasher = KeyHasher::default();
+        for &at in &self.trial_positions {
+            hasher.write(row.cell(at).as_bytes());
+        }
+        Some(hasher.finish())
+    }
+
     pub(super) fn end_file(&mut self) {
-        if let Ok(spans) = &mut self.spans {
-            spans.end_file();
+        self.reader.begin_file();
+        if let Ok(times) = &mut self.times {
+            times.timeline.end_file();
+            if let Some(other) = &mut times.other_unit
+                && let Some(timeline) = &mut other.timeline
+            {
+                timeline.end_file();
+            }
+        }
+    }
+}
+
+fn in_flight(logged_ns: u64, latency_ns: u64, is_end: bool) -> Span {
+    if is_end {
+        Span {
+            start_ns: logged_ns.saturating_sub(latency_ns),
+            end_ns: logged_ns,
+        }
+    } else {
+        Span {
+            start_ns: logged_ns,
+            end_ns: logged_ns.saturating_add(latency_ns),
+        }
+    }
+}
+
+impl OtherUnit {
+    fn find(column: &Column, file_count: usize) -> Option<OtherUnit> {
+        let named = column.words().unit()?;
+        let first = column.texts.first()?;
+        let number = real(first, Some('.')).ok()?;
+        let origin_ns = StartTimes::default().read(first).ok()?;
+        let guessed = [Unit::S, Unit::Ms, Unit::Us, Unit::Ns]
+            .into_iter()
+            .find(|unit| (unit.to_ms(number) * 1e6 / origin_ns as f64).round() == 1.0)?;
+        (guessed != named).then(|| OtherUnit {
+            guessed,
+            named,
+            origin_ns,
+            timeline: Some(Timeline::new(file_count)),
+        })
+    }
+
+    /// Converts a time that was read in the guessed unit.
+    fn convert(&self, guessed_ns: u64) -> u64 {
+        let since_origin_ns = (i128::from(guessed_ns) - i128::from(self.origin_ns)) as f64;
+        let scale = self.named.to_ms(1.0) / self.guessed.to_ms(1.0);
+        self.origin_ns
+            .saturating_add_signed((since_origin_ns * scale).round() as i64)
+    }
+
+    fn add(&mut self, request: Request, line: &Line) {
+        if let Some(timeline) = &mut self.timeline
+            && timeline.add(request, line).is_err()
+        {
+            self.timeline = None;
         }
     }
 }

@@ -1,0 +1,249 @@
+//! Collects when the requests of a log were in flight. Rows may be in any order, which changes no
+//! result, and no time of a single request is kept.
+
+use std::collections::hash_map::Entry;
+use std::hash::Hash;
+use std::mem::take;
+
+use super::MAX_CONFIGURATIONS;
+use super::error::Refusal;
+use super::files::Line;
+use super::key_hasher::FastMap;
+use super::span::{self, SECOND_NS, Span};
+
+/// After a longer time without a request in flight, the log may continue with another run.
+const MAX_IDLE_NS: u64 = 60 * SECOND_NS;
+
+/// Programs and spreadsheets round times to a minute, or to a part of it.
+pub(super) const MINUTE_S: u64 = 60;
+
+/// The most minutes in which a request starts: nearly two years. Each stays in memory.
+const MAX_MINUTES: usize = 1_000_000;
+
+/// The most slots of one file, and the most of its trials. They still fit into a CPU's cache.
+const MAX_FILE_SLOTS: usize = 100_000;
+
+/// Many files share this number of slots, but each gets at least two for each row.
+const MAX_LOG_SLOTS: usize = 2_000_000;
+
+/// A request of a log.
+#[derive(Clone, Copy)]
+pub(super) struct Request {
+    /// Its row in the reduced log.
+    pub(super) row: usize,
+    /// The hash of its trial's name, if the log has trials.
+    pub(super) trial: Option<u64>,
+    /// The time in the log, which may be rounded.
+    pub(super) logged_ns: u64,
+    pub(super) in_flight: Span,
+}
+
+/// A long time in which no request of a file is in flight.
+#[derive(Clone, Debug)]
+pub struct Pause {
+    pub(super) span: Span,
+    /// The request that ends the pause.
+    pub next_line: Line,
+}
+
+/// The times of one file.
+pub(super) struct FileTimes {
+    /// The number of requests of each row. Like the other lists, it ends with the file's last row.
+    pub(super) requests: Vec<usize>,
+    /// The spans of each row's slots. A slot has the requests that start in the same second, so it
+    /// hides no gap of a second. A file with too many slots has longer ones.
+    pub(super) slots: Vec<Vec<Span>>,
+    /// The span of each trial of each row, with the hash of the trial's name.
+    pub(super) trials: Vec<Vec<(u64, Span)>>,
+    /// In order of time.
+    pub(super) pauses: Vec<Pause>,
+    /// The greatest part of a minute of which all times are multiples; 0 if some have a fraction of
+    /// a second.
+    pub(super) step_s: u64,
+}
+
+/// The requests that start within the same [`MAX_IDLE_NS`], so that no pause is between them.
+struct Minute {
+    span: Span,
+    first_line: Line,
+}
+
+/// The file that is being read.
+struct OpenFile {
+    requests: Vec<usize>,
+    minutes: FastMap<u64, Minute>,
+    /// By row and number.
+    slots: FastMap<(usize, u64), Span>,
+    /// A slot lasts 2 to the power of this many seconds.
+    slot_doublings: u32,
+    /// By row and trial. `None` if there were too many, so that they explain no gap.
+    trials: Option<FastMap<(usize, u64), Span>>,
+    step_s: u64,
+}
+
+pub(super) struct Timeline {
+    current: OpenFile,
+    pub(super) files: Vec<FileTimes>,
+    minute_count: usize,
+    max_file_slots: usize,
+}
+
+impl Pause {
+    /// Returns the length.
+    pub fn seconds(&self) -> f64 {
+        span::seconds(self.span.ns())
+    }
+}
+
+impl Timeline {
+    pub(super) fn new(file_count: usize) -> Timeline {
+        Timeline {
+            current: OpenFile::default(),
+            files: Vec::new(),
+            minute_count: 0,
+            max_file_slots: (MAX_LOG_SLOTS / file_count)
+                .clamp(2 * MAX_CONFIGURATIONS, MAX_FILE_SLOTS),
+        }
+    }
+
+    /// Adds a request of the current file.
+    pub(super) fn add(&mut self, request: Request, line: &Line) -> Result<(), Refusal> {
+        let file = &mut self.current;
+        if file.requests.len() <= request.row {
+            file.requests.resize(request.row + 1, 0);
+        }
+        file.requests[request.row] += 1;
+        file.add_to_step(request.logged_ns);
+        file.add_to_slot(request, self.max_file_slots);
+        file.add_to_trial(request, self.max_file_slots);
+        let span = request.in_flight;
+        match file.minutes.entry(span.start_ns / MAX_IDLE_NS) {
+            Entry::Occupied(entry) => {
+                let minute = entry.into_mut();
+                if span.start_ns < minute.span.start_ns {
+                    minute.first_line = line.clone();
+                }
+                minute.span = minute.span.hull(span);
+            }
+            Entry::Vacant(entry) => {
+                self.minute_count += 1;
+                if self.minute_count > MAX_MINUTES {
+                    return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
+                }
+                let first_line = line.clone();
+                entry.insert(Minute { span, first_line });
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn end_file(&mut self) {
+        let file = take(&mut self.current);
+        let slots = file.slots.into_iter();
+        let trials = file.trials.into_iter().flatten();
+        let mut slots = by_row(slots.map(|((row, _), span)| (row, span)));
+        for spans in &mut slots {
+            spans.sort_unstable_by_key(|span| span.start_ns);
+        }
+        self.files.push(FileTimes {
+            requests: file.requests,
+            slots,
+            trials: by_row(trials.map(|((row, trial), span)| (row, (trial, span)))),
+            pauses: pauses(file.minutes.into_values().collect()),
+            step_s: file.step_s,
+        });
+    }
+}
+
+impl Default for OpenFile {
+    fn default() -> OpenFile {
+        OpenFile {
+            requests: Vec::new(),
+            minutes: FastMap::default(),
+            slots: FastMap::default(),
+            slot_doublings: 0,
+            trials: Some(FastMap::default()),
+            step_s: MINUTE_S,
+        }
+    }
+}
+
+impl OpenFile {
+    fn add_to_step(&mut self, logged_ns: u64) {
+        if self.step_s == 0 || !logged_ns.is_multiple_of(SECOND_NS) {
+            self.step_s = 0;
+        } else if self.step_s > 1 {
+            self.step_s = greatest_common_divisor(logged_ns / SECOND_NS, self.step_s);
+        }
+    }
+
+    fn add_to_slot(&mut self, request: Request, max_slots: usize) {
+        let number = (request.in_flight.start_ns / SECOND_NS) >> self.slot_doublings;
+        extend(&mut self.slots, (request.row, number), request.in_flight);
+        while self.slots.len() > max_slots {
+            self.slot_doublings += 1;
+            let short_slots: Vec<_> = self.slots.drain().collect();
+            for ((row, number), span) in short_slots {
+                extend(&mut self.slots, (row, number / 2), span);
+            }
+        }
+    }
+
+    fn add_to_trial(&mut self, request: Request, max_trials: usize) {
+        if let Some(trial) = request.trial
+            && let Some(trials) = &mut self.trials
+        {
+            extend(trials, (request.row, trial), request.in_flight);
+            if trials.len() > max_trials {
+                self.trials = None;
+            }
+        }
+    }
+}
+
+/// Extends the span of a key, so that it contains `span`.
+pub(super) fn extend<K: Eq + Hash>(spans: &mut FastMap<K, Span>, key: K, span: Span) {
+    spans
+        .entry(key)
+        .and_modify(|earlier| *earlier = earlier.hull(span))
+        .or_insert(span);
+}
+
+fn by_row<T>(items: impl Iterator<Item = (usize, T)>) -> Vec<Vec<T>> {
+    let mut rows = Vec::new();
+    for (row, item) in items {
+        if rows.len() <= row {
+            rows.resize_with(row + 1, Vec::new);
+        }
+        rows[row].push(item);
+    }
+    rows
+}
+
+fn pauses(mut minutes: Vec<Minute>) -> Vec<Pause> {
+    minutes.sort_unstable_by_key(|minute| minute.span.start_ns);
+    let mut pauses = Vec::new();
+    let mut busy_until_ns = None;
+    for Minute { span, first_line } in minutes {
+        if let Some(idle_from_ns) = busy_until_ns
+            && span.start_ns.saturating_sub(idle_from_ns) > MAX_IDLE_NS
+        {
+            pauses.push(Pause {
+                span: Span {
+                    start_ns: idle_from_ns,
+                    end_ns: span.start_ns,
+                },
+                next_line: first_line,
+            });
+        }
+        busy_until_ns = busy_until_ns.max(Some(span.end_ns));
+    }
+    pauses
+}
+
+fn greatest_common_divisor(mut one: u64, mut other: u64) -> u64 {
+    while other > 0 {
+        (one, other) = (other, one % other);
+    }
+    one
+}
