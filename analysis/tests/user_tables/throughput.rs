@@ -323,6 +323,7 @@ fn k6_logs_the_end_of_a_request_in_whole_seconds() {
     let query = overloaded("metric_name", 4500);
     assert_eq!(throughputs(&query), "99.26");
     assert!(report(&query).to_string().contains("time (the end)"));
+    assert_eq!(throughputs(&overloaded("Metric Name", 4500)), "99.26");
     assert_eq!(throughputs(&overloaded("metric_name", 1000)), "-");
     assert_eq!(throughputs(&overloaded("operation", 4500)), "74.99");
 }

@@ -4,8 +4,6 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-use xxhash_rust::xxh3::xxh3_64;
-
 /// 2^64 divided by the golden ratio, as in Fibonacci hashing.
 const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
@@ -16,7 +14,13 @@ pub(super) struct KeyHasher(u64);
 
 impl Hasher for KeyHasher {
     fn write(&mut self, bytes: &[u8]) {
-        self.write_u64(xxh3_64(bytes));
+        for chunk in bytes.chunks(size_of::<u64>()) {
+            let mut word = 0;
+            for byte in chunk {
+                word = (word << 8) | u64::from(*byte);
+            }
+            self.write_u64(word);
+        }
     }
 
     fn write_usize(&mut self, number: usize) {

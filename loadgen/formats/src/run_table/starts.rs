@@ -13,6 +13,7 @@ use super::names::{Meaning, Unit};
 use super::span::Span;
 use super::survey::Survey;
 use super::timeline::{Request, Timeline};
+use crate::csv_reader::normal_name;
 use crate::csv_reader::number::real;
 use crate::workload::trace::start_times::StartTimes;
 
@@ -57,8 +58,12 @@ pub(super) struct OtherUnit {
 
 /// Whether a column of times has the end of each request.
 fn has_ends(time: &Column, columns: &[Column]) -> bool {
-    let has = |name: &&str| columns.iter().any(|column| column.name == *name);
-    time.name == K6_END && K6_COLUMNS.iter().all(has)
+    let has = |name: &&str| {
+        columns
+            .iter()
+            .any(|column| normal_name(&column.name) == *name)
+    };
+    normal_name(&time.name) == K6_END && K6_COLUMNS.iter().all(has)
 }
 
 /// Whether a column tells the trials of a file apart. It has this many requests for each value.
