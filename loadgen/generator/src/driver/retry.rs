@@ -226,7 +226,7 @@ impl Retry {
 impl From<Trouble> for Failure {
     fn from(trouble: Trouble) -> Self {
         match trouble {
-            Trouble::Refused | Trouble::Reset => Failure::BrokenConnection,
+            Trouble::Refused | Trouble::Reset => Failure::Outage,
             // etcd's driver gives this status to "too many requests".
             Trouble::Status(507) => Failure::Overload,
             _ => Failure::Other,

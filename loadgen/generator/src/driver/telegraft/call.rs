@@ -53,15 +53,19 @@ impl FailedTry {
         }
     }
 
-    /// Like [`Retry::pause`], but recognizes a rejection for overload by the response.
+    /// Like [`Retry::pause`], but recognizes an overload and a missing leader by the response.
     #[doc(hidden)]
     pub async fn pause(self, retry: &mut Retry) -> Result<(), Failed> {
-        let failure = if is_overloaded(&self.body) {
-            Failure::Overload
-        } else {
-            self.failed.trouble.into()
-        };
-        retry.pause_after(failure, self.failed).await
+        retry.pause_after(self.failure(), self.failed).await
+    }
+
+    fn failure(&self) -> Failure {
+        let problem = serde_json::from_slice::<Problem>(&self.body).ok();
+        match problem.as_ref().map(Problem::name) {
+            Some("overloaded") => Failure::Overload,
+            Some("no-leader") => Failure::Outage,
+            _ => self.failed.trouble.into(),
+        }
     }
 }
 
@@ -438,5 +442,42 @@ fn error_detail(body: &[u8]) -> String {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => problem.detail,
         Err(_) => excerpt(body),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    /// Returns the total pause after seven such responses, in milliseconds.
+    async fn paused_ms(status: u16, body: &str) -> u128 {
+        let began = Instant::now();
+        let mut retry = Retry::new(Limits::default());
+        for _ in 0..7 {
+            let attempt = FailedTry::new(Trouble::Status(status), body.to_owned().into());
+            attempt.pause(&mut retry).await.unwrap();
+        }
+        began.elapsed().as_millis()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_missing_leader_gets_the_short_pauses_of_a_broken_connection() {
+        let problem = |status: u16, name: &str| {
+            format!(
+                r#"{{"type":"urn:telegraft:problem:{name}","title":"","status":{status},"detail":""}}"#
+            )
+        };
+        assert_eq!(paused_ms(503, &problem(503, "no-leader")).await, 7 * 2);
+        for (status, body) in [
+            (503, problem(503, "overloaded")),
+            (503, problem(503, "not-leader")),
+            (503, String::new()),
+            (504, problem(504, "deadline-exceeded")),
+        ] {
+            let doubling = 2 + 4 + 8 + 16 + 32 + 64 + 64;
+            assert_eq!(paused_ms(status, &body).await, doubling, "{body}");
+        }
     }
 }
