@@ -65,6 +65,37 @@ async fn a_count_that_is_too_low_for_its_share_or_its_clients_gets_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_warm_up_covers_the_catch_up_on_a_prefill_unless_it_is_given() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    // One client makes at most 10 reads a second, so 15 readers need over 1.5 s for their first.
+    let suite = "replicas = [1]
+        workloads = ['readers']
+        duration = '1s'
+        durability = 'none'
+        cpus = 0.2
+        client_rtt = '100ms'
+        [workload.readers]
+        message_bytes = 128
+        arrival = { model = 'closed', clients = 1 }
+        population = { users = 15, rooms = 1, rooms_per_user = 1, prefill = 5 }
+        operations.read = { page = 'since-last-seen' }";
+    let suite = file(dir.path(), "suite.toml", suite);
+    let times_s = async |name: &str, options: &[&str]| {
+        let out = path_in(dir.path(), name);
+        let command = [&["bench", &suite, "--quiet", "--out", &out], options].concat();
+        run(&command).await.exits_with(0);
+        let results = Results::open(&out);
+        let row = results.row("telegraft-1-readers-t1", "all");
+        (row.warmup_s, row.duration_s)
+    };
+    let (warmup_s, duration_s) = times_s("piloted", &[]).await;
+    assert!(warmup_s > 1.5, "{warmup_s}");
+    assert_eq!(duration_s, 1.0);
+    assert_eq!(times_s("given", &["--warmup", "500ms"]).await, (0.5, 1.0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn no_replica_stays_stopped_after_the_command_is_killed() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();

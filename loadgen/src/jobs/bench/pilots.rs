@@ -11,7 +11,7 @@ use super::plan::{Plan, runs_of};
 use super::runner::Runner;
 use super::{expected_time, reuse};
 use crate::jobs::generator::Delegation;
-use crate::jobs::pilot::{ExplicitOptions, MIN_TRIALS, Settling, at_least};
+use crate::jobs::pilot::{ExplicitOptions, MIN_TRIALS, Settling, at_least, catch_up_operations};
 use crate::jobs::run::{PlannedRun, RunError, as_closed_loop};
 use crate::jobs::{JobContext, JobError};
 
@@ -56,6 +56,11 @@ fn pilot_candidates(runs: &[PlannedRun], explicit: ExplicitOptions) -> Vec<&Plan
     let mut chosen = Vec::new();
     for run in first_trial() {
         let settings = &run.settings;
+        // An explicit duration saves the pilot only if no readers must catch up in the warm-up.
+        let explicit = ExplicitOptions {
+            duration: explicit.duration && catch_up_operations(settings) == 0,
+            ..explicit
+        };
         if explicit.needs_pilot(settings.system, &settings.workload)
             && !first_trial().any(|other| is_larger_variant(&other.settings, settings))
         {
@@ -312,6 +317,7 @@ mod tests {
         let mut suite = load("default", &Overrides::default()).unwrap();
         let slow = Settling {
             ramp_up_time: Duration::ZERO,
+            catch_up_time: Duration::ZERO,
             response: Duration::from_millis(1280),
         };
         assert!(

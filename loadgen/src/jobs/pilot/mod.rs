@@ -2,7 +2,9 @@
 //! results.
 //!
 //! `ramp.rs` detects the steady state, and `times.rs` lengthens the suite's times accordingly.
+//! `catch_up.rs` counts the operations that readers need for a prefill.
 
+mod catch_up;
 mod leftovers;
 mod ramp;
 mod times;
@@ -16,6 +18,7 @@ use telegraft_generator::engine::collect::Tick;
 use super::JobError;
 use super::run::{Run, RunError, acknowledged};
 use crate::launch::Launcher;
+pub(crate) use catch_up::catch_up_operations;
 pub(crate) use leftovers::{DIRECTORY, clear_leftovers};
 use ramp::{LONGEST_PILOT, Ramp, typical_response};
 pub(crate) use ramp::{Settling, at_least};
@@ -61,7 +64,8 @@ impl Run {
             stages.truncate(1);
             stages[0].to = None;
         }
-        let mut ramp = Ramp::new(workload.is_closed(), may_be_cold);
+        let mut ramp = Ramp::new(workload.is_closed(), may_be_cold)
+            .with_catch_up(catch_up_operations(self.settings()));
         let run = self.without_listeners(workload)?;
         let clients = self.stop.unless_stopped(run.set_up()).await;
         let clients = clients.ok_or(RunError::Interrupted)??;

@@ -52,6 +52,8 @@ pub(crate) struct Ramp {
     /// Whether the system may need to warm up. The built-in systems are compiled ahead of time, so
     /// a rise in their throughput is noise.
     may_be_cold: bool,
+    /// The operations after which the readers have caught up on the prefill.
+    catch_up_operations: u64,
     /// The successes in each second.
     rates: Vec<f64>,
     /// The [`typical_response`] of each second; none without a success.
@@ -64,6 +66,9 @@ pub(crate) struct Settling {
     /// The time until the system reached its steady state.
     #[serde(rename = "rise")]
     pub(crate) ramp_up_time: Duration,
+    /// The time until the readers had caught up on the prefill. Unlike the ramp-up, it recurs in
+    /// each run on a reused cluster.
+    pub(crate) catch_up_time: Duration,
     /// The typical response time in the steady state.
     pub(crate) response: Duration,
 }
@@ -79,9 +84,10 @@ impl Settling {
         self.ramp_up_time >= LONG_RISE
     }
 
-    /// The shortest warm-up after which the system is warm, and every client has had a response.
+    /// The shortest warm-up after which the system is warm, the readers have caught up, and every
+    /// client has had a response.
     pub(crate) fn warmup(self) -> Duration {
-        (self.ramp_up_time + self.response).mul_f64(WARMUP_FACTOR)
+        (self.ramp_up_time.max(self.catch_up_time) + self.response).mul_f64(WARMUP_FACTOR)
     }
 
     /// The [`warmup`](Self::warmup), rounded up to a round time of at most half a minute.
@@ -129,6 +135,13 @@ impl Ramp {
         }
     }
 
+    pub(crate) fn with_catch_up(self, catch_up_operations: u64) -> Self {
+        Ramp {
+            catch_up_operations,
+            ..self
+        }
+    }
+
     /// Adds the next second.
     pub(crate) fn add(&mut self, successes: u64, response: Option<Duration>) {
         self.rates.push(successes as f64);
@@ -153,8 +166,23 @@ impl Ramp {
         };
         Some(Settling {
             ramp_up_time,
+            catch_up_time: self.catch_up_time(),
             response,
         })
+    }
+
+    /// Returns the time that the operations of the catch-up took, or have taken so far.
+    fn catch_up_time(&self) -> Duration {
+        let mut left = self.catch_up_operations as f64;
+        let mut seconds = 0.0;
+        for &successes in &self.rates {
+            if left <= 0.0 {
+                break;
+            }
+            seconds += (left / successes).min(1.0);
+            left -= successes;
+        }
+        Duration::from_secs_f64(seconds)
     }
 
     /// Returns the time until both the throughput and the response time are warm.
@@ -346,6 +374,27 @@ mod tests {
                 duration_s: 2.0
             }
         );
+    }
+
+    #[test]
+    fn the_warm_up_covers_the_catch_up_on_the_prefill() {
+        let after = |catch_up_operations, rates: &[u64]| {
+            let is_closed = true;
+            let may_be_cold = false;
+            let mut ramp = Ramp::new(is_closed, may_be_cold).with_catch_up(catch_up_operations);
+            for &successes in rates {
+                ramp.add(successes, (successes > 0).then_some(Duration::ZERO));
+            }
+            let warmup_ms = ramp.settling().unwrap().warmup().as_millis();
+            (warmup_ms, ramp.is_over(SHORT))
+        };
+        assert_eq!(after(0, &[0, 1_000]), (0, true));
+        assert_eq!(after(1_500, &[48_000]), (46, true));
+        // It takes 2.5 s, and the warm-up is 1.5 times as long.
+        let mut rates = vec![1_000, 0];
+        rates.resize(10, 2_000);
+        assert_eq!(after(2_000, &rates), (3_750, true));
+        assert_eq!(after(1_000_000, &rates), (15_000, false));
     }
 
     #[test]

@@ -1,0 +1,131 @@
+//! Counts the operations after which a workload's readers have caught up on its prefill.
+//!
+//! Readers begin with the whole prefill unread, so their first pages are longer and cost more than
+//! later ones. A CPU limit stretches that phase beyond a short warm-up. It lowers the throughput too
+//! little to stand out from the noise of one pilot run, so the pilot times these operations instead.
+
+use telegraft_formats::suite::RunSettings;
+use telegraft_formats::workload::{Kind, Operations, ReadPage, weight_of};
+
+/// Returns the number of operations, of all kinds, after which about 95 % of the readers have read
+/// the prefill. It is 0 without a CPU limit, and in an open loop, where the rate sets the pace.
+pub(crate) fn catch_up_operations(settings: &RunSettings) -> u64 {
+    let workload = &settings.workload;
+    if settings.extra_settings.cpus().is_none() || !workload.is_closed() {
+        return 0;
+    }
+    let population = &workload.population;
+    let operations = &workload.operations;
+    let mut needed: f64 = 0.0;
+    if let Some(read) = operations.read
+        && read.page == ReadPage::SinceLastSeen
+    {
+        let memberships = population.users * population.rooms_per_user;
+        let reads = requests_to_read(memberships, population.prefill.div_ceil(read.limit));
+        needed = needed.max(with_other_kinds(reads, Kind::Read, operations));
+    }
+    if let Some(inbox) = operations.inbox {
+        let messages = population.prefill * population.rooms_per_user;
+        let reads = requests_to_read(population.users, messages.div_ceil(inbox.limit));
+        needed = needed.max(with_other_kinds(reads, Kind::Inbox, operations));
+    }
+    needed.round() as u64
+}
+
+/// Each request goes to a random reader. So the requests until one reader has had its `pages` are
+/// Erlang-distributed, and this returns their mean plus two standard deviations.
+fn requests_to_read(readers: usize, pages: usize) -> f64 {
+    let pages = pages as f64;
+    readers as f64 * (pages + 2.0 * pages.sqrt())
+}
+
+/// Returns the number of operations that include `count` of this kind; 0 if the kind never occurs.
+fn with_other_kinds(count: f64, kind: Kind, operations: &Operations) -> f64 {
+    let weight = |kind: Kind| {
+        if operations.sequence.is_empty() {
+            weight_of(operations, kind).map_or(0.0, f64::from)
+        } else {
+            let steps = operations.sequence.iter();
+            steps.filter(|step| **step == kind).count() as f64
+        }
+    };
+    if weight(kind) == 0.0 {
+        return 0.0;
+    }
+    count * Kind::ALL.into_iter().map(weight).sum::<f64>() / weight(kind)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use telegraft_formats::settings::Setting;
+    use telegraft_formats::suite::{Overrides, load};
+    use telegraft_generator::plan::Scenario;
+
+    use super::*;
+
+    fn unlimited(workload: &str) -> RunSettings {
+        let suite = load(workload, &Overrides::default()).unwrap();
+        suite.resolve().unwrap().remove(0)
+    }
+
+    fn limited(workload: &str) -> RunSettings {
+        let mut settings = unlimited(workload);
+        settings.extra_settings.set(Setting::Cpus, "0.1".to_owned());
+        settings
+    }
+
+    #[test]
+    fn only_a_limited_closed_loop_that_continues_its_reads_must_catch_up() {
+        assert!(catch_up_operations(&limited("read-heavy")) > 0);
+        assert_eq!(catch_up_operations(&unlimited("read-heavy")), 0);
+        // No prefill, only the latest page, and an open loop.
+        for workload in ["write-heavy", "read-only", "community"] {
+            assert_eq!(catch_up_operations(&limited(workload)), 0, "{workload}");
+        }
+    }
+
+    /// Follows the planned operations, and counts the pages that each reader gets.
+    #[test]
+    fn the_planned_reads_of_that_many_operations_cover_nearly_all_of_the_prefill() {
+        use Kind::{Inbox, Read, Send};
+        const SEED: u64 = 1;
+        for (prefill, sequence) in [
+            (20, vec![]),
+            (100, vec![]),
+            (1_000, vec![]),
+            (20, vec![Send, Send, Read, Inbox]),
+        ] {
+            let mut settings = limited("read-heavy");
+            settings.workload.population.prefill = prefill;
+            settings.workload.operations.sequence = sequence;
+            let scenario = Scenario::new(settings.workload.clone(), SEED, None).unwrap();
+            let unread_share_after = |operations: u64| {
+                let mut plans = scenario.client_plans(SEED, 0..64).unwrap().unwrap();
+                let mut unread_by_reader = BTreeMap::new();
+                // 100 users have 3 rooms each, and read each message in its room and in the inbox.
+                let total = 2 * 100 * 3 * prefill;
+                let mut unread = total;
+                for nth in 0..operations as usize {
+                    let step = plans[nth % 64].next(0);
+                    let at_start = match step.kind {
+                        Read => prefill,
+                        Inbox => 3 * prefill,
+                        _ => continue,
+                    };
+                    let reader = (step.user, step.room);
+                    let left = unread_by_reader.entry(reader).or_insert(at_start);
+                    let page = (step.size as usize).min(*left);
+                    *left -= page;
+                    unread -= page;
+                }
+                unread as f64 / total as f64
+            };
+            let operations = catch_up_operations(&settings);
+            let case = format!("prefill {prefill}, {operations} operations, seed {SEED}");
+            assert!(unread_share_after(operations) < 0.05, "{case}");
+            assert!(unread_share_after(operations / 4) > 0.15, "{case}");
+        }
+    }
+}
