@@ -7,14 +7,15 @@
 use telegraft_formats::suite::RunSettings;
 use telegraft_formats::workload::{Kind, Operations, ReadPage, weight_of};
 
-/// Returns the number of operations, of all kinds, after which about 95 % of the readers have read
+/// Returns the number of operations, of all kinds, after which about 98 % of the readers have read
 /// the prefill. It is 0 without a CPU limit, and in an open loop, where the rate sets the pace.
 pub(crate) fn catch_up_operations(settings: &RunSettings) -> u64 {
     let workload = &settings.workload;
-    if settings.extra_settings.cpus().is_none() || !workload.is_closed() {
+    let population = &workload.population;
+    let is_limited = settings.extra_settings.cpus().is_some();
+    if population.prefill == 0 || !is_limited || !workload.is_closed() {
         return 0;
     }
-    let population = &workload.population;
     let operations = &workload.operations;
     let mut needed: f64 = 0.0;
     if let Some(read) = operations.read
@@ -33,10 +34,9 @@ pub(crate) fn catch_up_operations(settings: &RunSettings) -> u64 {
 }
 
 /// Each request goes to a random reader. So the requests until one reader has had its `pages` are
-/// Erlang-distributed, and this returns their mean plus two standard deviations.
+/// Erlang-distributed, and this approximates their 98th percentile.
 fn requests_to_read(readers: usize, pages: usize) -> f64 {
-    let pages = pages as f64;
-    readers as f64 * (pages + 2.0 * pages.sqrt())
+    readers as f64 * ((pages as f64).sqrt() + 1.0).powi(2)
 }
 
 /// Returns the number of operations that include `count` of this kind; 0 if the kind never occurs.
@@ -124,7 +124,7 @@ mod tests {
             };
             let operations = catch_up_operations(&settings);
             let case = format!("prefill {prefill}, {operations} operations, seed {SEED}");
-            assert!(unread_share_after(operations) < 0.05, "{case}");
+            assert!(unread_share_after(operations) < 0.03, "{case}");
             assert!(unread_share_after(operations / 4) > 0.15, "{case}");
         }
     }

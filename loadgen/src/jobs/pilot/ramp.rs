@@ -87,7 +87,9 @@ impl Settling {
     /// The shortest warm-up after which the system is warm, the readers have caught up, and every
     /// client has had a response.
     pub(crate) fn warmup(self) -> Duration {
-        (self.ramp_up_time.max(self.catch_up_time) + self.response).mul_f64(WARMUP_FACTOR)
+        let warm = (self.ramp_up_time + self.response).mul_f64(WARMUP_FACTOR);
+        // The operations of the catch-up include a margin already.
+        warm.max(self.catch_up_time)
     }
 
     /// The [`warmup`](Self::warmup), rounded up to a round time of at most half a minute.
@@ -389,12 +391,11 @@ mod tests {
             (warmup_ms, ramp.is_over(SHORT))
         };
         assert_eq!(after(0, &[0, 1_000]), (0, true));
-        assert_eq!(after(1_500, &[48_000]), (46, true));
-        // It takes 2.5 s, and the warm-up is 1.5 times as long.
+        assert_eq!(after(1_500, &[48_000]), (31, true));
         let mut rates = vec![1_000, 0];
         rates.resize(10, 2_000);
-        assert_eq!(after(2_000, &rates), (3_750, true));
-        assert_eq!(after(1_000_000, &rates), (15_000, false));
+        assert_eq!(after(2_000, &rates), (2_500, true));
+        assert_eq!(after(1_000_000, &rates), (10_000, false));
     }
 
     #[test]
