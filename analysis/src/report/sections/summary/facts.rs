@@ -5,6 +5,7 @@ use telegraft_formats::results::{ArrivalModel, LatencyUs, LogStorage, SettingVal
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
+use super::notes::notes;
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
@@ -38,7 +39,8 @@ pub(crate) enum Label {
     Omitted,
     /// What the tests under faults do not show.
     Gaps,
-    /// The texts of `Hints` and `Data` are whole sentences.
+    /// The texts of `Notes`, `Hints` and `Data` are whole sentences.
+    Notes,
     Hints,
     Data,
 }
@@ -54,7 +56,7 @@ impl Fact {
     /// Returns the fact for running text: `Load: 64 clients.`
     pub(crate) fn sentence(&self) -> String {
         match self.label {
-            Label::Hints | Label::Data => self.text.clone(),
+            Label::Notes | Label::Hints | Label::Data => self.text.clone(),
             label => format!("{label}: {}.", self.text),
         }
     }
@@ -100,6 +102,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         (Label::P99, generator_delay(&groups)),
         (Label::Omitted, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
+        (Label::Notes, notes(context)),
         (Label::Hints, (!hints.is_empty()).then(|| hints.join(" "))),
         (Label::Data, (!unused.is_empty()).then(|| unused.join(" "))),
     ];
