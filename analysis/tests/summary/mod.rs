@@ -1,6 +1,7 @@
 //! The summary shows all findings, and warns only if a result may be wrong.
 
 mod invalid_runs;
+mod notes;
 mod warnings;
 
 use std::fs;

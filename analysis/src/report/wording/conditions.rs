@@ -1,13 +1,14 @@
 //! The conditions under which numbers were measured, in a line or two.
 
-use telegraft_formats::results::{Environment, NOTHING};
+use telegraft_formats::results::{Environment, EventKind, NOTHING};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::FaultAction;
 
 use super::hosts::{self, describe_cpu};
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::has_proxies;
+use crate::input::system::{has_proxies, is_null_system};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed};
 use crate::number::sig3;
 use crate::report::document::text::one_line;
@@ -19,7 +20,8 @@ const SEPARATOR: &str = " · ";
 pub(crate) struct Conditions {
     /// The aspects that a reader would not assume, each with all its values.
     aspects: Vec<(Aspect, Vec<String>)>,
-    has_proxies: bool,
+    has_delay_proxies: bool,
+    has_partition_proxies: bool,
     /// The CPU, the disk and the build, in one line.
     pub(crate) machine: String,
 }
@@ -38,7 +40,8 @@ impl Conditions {
         }
         Conditions {
             aspects,
-            has_proxies: runs.iter().any(|run| has_proxies(run.config())),
+            has_delay_proxies: runs.iter().any(|run| has_proxies(run.config())),
+            has_partition_proxies: runs.iter().any(|run| plans_partition(data, run)),
             machine: one_line(&machine(data, runs)),
         }
     }
@@ -55,8 +58,11 @@ impl Conditions {
         let mut parts: Vec<String> = aspects
             .map(|(aspect, values)| format!("{} {}", aspect.title(), listed(values, "or")))
             .collect();
-        if self.has_proxies {
+        if self.has_delay_proxies {
             parts.push("delays injected by proxies".to_owned());
+        }
+        if self.has_partition_proxies {
+            parts.push("proxies between replicas throughout each run with a partition".to_owned());
         }
         one_line(&parts.join(SEPARATOR))
     }
@@ -65,6 +71,24 @@ impl Conditions {
     pub(crate) fn line(&self) -> String {
         join_non_empty([self.settings(), self.machine.clone()], SEPARATOR)
     }
+}
+
+/// Whether a benchmark run was to have a partition. Its replicas then talk through proxies from the
+/// start, which costs throughput.
+fn plans_partition(data: &Data, run: &Run) -> bool {
+    if run.is_stress() || is_null_system(run.config()) {
+        return false;
+    }
+    let mut planned = data
+        .workload_of(run)
+        .into_iter()
+        .flat_map(|workload| &workload.faults);
+    // The events tell if `suite.toml` is missing.
+    planned.any(|fault| fault.action == FaultAction::Partition)
+        || run
+            .events
+            .iter()
+            .any(|row| row.event == EventKind::Partition)
 }
 
 fn machine(data: &Data, runs: &[&Run]) -> String {
