@@ -1,8 +1,11 @@
 //! Rules of the benchmark that shaped a result are stated, without a warning.
 
 use std::fs;
+use std::time::{Duration, UNIX_EPOCH};
 
-use telegraft_formats::results::{EventRow, LatencyUs, ResultDir, RunRow};
+use telegraft_formats::results::{
+    EventRow, LatencyUs, ResultDir, RunRow, SERVICE_SUFFIX, latency_histogram,
+};
 use tempfile::TempDir;
 
 use super::{draft, printed};
@@ -120,6 +123,31 @@ fn a_quick_drain_gets_no_note() {
         assert!(summary.contains("kill leader"), "{load:?}: {summary}");
         assert!(!summary.contains("backlog"), "{load:?}: {summary}");
     }
+}
+
+#[test]
+fn a_queue_in_the_cluster_is_not_blamed_on_the_connections() {
+    // The median is 100 ms, but a fifth of the operations took 1 ms.
+    let dir = FAR_REPLICAS.write();
+    fs::remove_file(dir.path().join(format!("latency/{RUN}.total.hlog"))).unwrap();
+    let results = ResultDir::open(dir.path()).unwrap();
+    let mut writer = results.create_total_hlog(RUN, UNIX_EPOCH).unwrap();
+    let mut rows = Vec::new();
+    results.for_each(|_, row: RunRow| rows.push(row)).unwrap();
+    for row in rows {
+        let mut times = latency_histogram();
+        times.record_n(1_000, row.ok / 5).unwrap();
+        times.record_n(100_000, row.ok - row.ok / 5).unwrap();
+        for suffix in ["", SERVICE_SUFFIX] {
+            let tag = format!("{}{suffix}", row.op);
+            let length = Duration::from_secs(10);
+            writer.write(&tag, Duration::ZERO, length, &times).unwrap();
+        }
+    }
+    writer.finish().unwrap();
+    let summary = printed(&draft(dir.path()));
+    assert!(summary.contains("kill leader"), "{summary}");
+    assert!(!summary.contains("backlog"), "{summary}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The note on an open loop whose backlog drained through few connections after an outage.
 
-use telegraft_formats::results::Measurement;
+use telegraft_formats::results::{Measurement, RunRow, SERVICE_SUFFIX};
 
 use crate::groups::group::Group;
 use crate::input::run::{Run, known_us};
@@ -11,6 +11,8 @@ use crate::report::wording::phrases::pluralize;
 
 /// A drain gets a note if it takes more than this fraction of its outage.
 const MAX_DRAIN_SHARE: f64 = 0.1;
+/// The 10th percentile, in thousandths.
+const P10: u64 = 100;
 
 /// How the operations that waited for a connection after an outage were served.
 struct Drain {
@@ -28,12 +30,11 @@ impl Drain {
         let connections = run.line().measures.value(Measurement::ConnectionsUsed)?;
         let mut offered_per_ms = 0.0;
         // By Little's law, the rate times the service time is the number of busy connections.
-        // Medians leave out the operations that the outage held up.
         let mut busy = 0.0;
         for row in run.operations().filter(|row| row.ok > 0) {
             let per_ms = row.scheduled() / (row.duration_s * 1e3);
             offered_per_ms += per_ms;
-            busy += per_ms * known_us(row.service_p50_us)? as f64 / 1e3;
+            busy += per_ms * unqueued_service_us(run, row)? as f64 / 1e3;
         }
         let waiting = offered_per_ms * outage.ms - connections;
         if waiting <= 0.0 || busy >= connections {
@@ -67,6 +68,15 @@ impl Drain {
     }
 }
 
+/// Returns the service time without queues in the cluster, which more connections would not shorten.
+/// A slow cluster can have them for most of a run, so the median only stands in for a missing histogram.
+fn unqueued_service_us(run: &Run, row: &RunRow) -> Option<u64> {
+    known_us(match run.latencies_of(&row.op, SERVICE_SUFFIX) {
+        Some(latencies) => latencies.at(P10, 0),
+        None => row.service_p50_us,
+    })
+}
+
 /// Describes the longest of the slow drains.
 pub(super) fn note(context: &Context<'_>) -> Option<String> {
     // In an overloaded cluster, more connections would only lengthen the queues.
@@ -77,7 +87,7 @@ pub(super) fn note(context: &Context<'_>) -> Option<String> {
         .collect();
     let (group, drain) = slow.iter().max_by(|(_, a), (_, b)| a.ms.total_cmp(&b.ms))?;
     let mut text = format!(
-        "After the outage, the backlog drained through {}, in an estimated {} ms. \
+        "After the outage, the backlog drained through {}, in an estimated {} ms or more. \
          Latencies include this wait, and a higher --clients may shorten it.",
         pluralize(drain.connections.round() as usize, "connection"),
         sig3(drain.ms),
