@@ -126,6 +126,17 @@ fn a_quick_drain_gets_no_note() {
 }
 
 #[test]
+fn a_variable_rate_gets_the_note_only_with_a_measured_wait() {
+    for (queue_p99_us, has_note) in [("100", false), ("1400000", true)] {
+        let dir = FAR_REPLICAS.write();
+        set_run_column(dir.path(), RUN, "target_rate_per_s", "");
+        set_run_column(dir.path(), RUN, "queue_p99_us", queue_p99_us);
+        let summary = printed(&draft(dir.path()));
+        assert_eq!(summary.contains("backlog"), has_note, "{summary}");
+    }
+}
+
+#[test]
 fn a_queue_in_the_cluster_is_not_blamed_on_the_connections() {
     // The median is 100 ms, but a fifth of the operations took 1 ms.
     let dir = FAR_REPLICAS.write();

@@ -212,9 +212,9 @@ fn throughput_section(
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
         None => {
-            // Gaps appear in the consistency section, and hints in the latency section.
+            // Gaps appear in the consistency section, and hints in the latency section. Notes advise the user.
             let mut facts = summary::facts(context, &summary.rows);
-            facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints));
+            facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints | Label::Notes));
             let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
             let rows = table(document, TableId::Summary).map(|table| Table { caption, ..table });
             (rows, summary::groups(context))

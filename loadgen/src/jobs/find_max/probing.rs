@@ -158,8 +158,9 @@ impl Prober {
             }
         };
         if let Some(mut settling) = settling {
-            // The closed loop before each probe already covers the ramp-up.
+            // The closed loop before each probe already covers the ramp-up and the catch-up.
             settling.ramp_up_time = Duration::ZERO;
+            settling.catch_up_time = Duration::ZERO;
             explicit.lengthen_single(&mut self.suite, settling, self.context.quiet);
         }
         self.log.durations = Some(RunDurations {

@@ -5,7 +5,7 @@
 //! little to stand out from the noise of one pilot run, so the pilot times these operations instead.
 
 use telegraft_formats::suite::RunSettings;
-use telegraft_formats::workload::{Kind, Operations, ReadPage, weight_of};
+use telegraft_formats::workload::{Kind, Operations, ReadPage, Workload, weight_of};
 
 /// Returns the number of operations, of all kinds, after which about 98 % of the readers have read
 /// the prefill. It is 0 without a CPU limit, and in an open loop, where the rate sets the pace.
@@ -22,15 +22,37 @@ pub(crate) fn catch_up_operations(settings: &RunSettings) -> u64 {
         && read.page == ReadPage::SinceLastSeen
     {
         let memberships = population.users * population.rooms_per_user;
-        let reads = requests_to_read(memberships, population.prefill.div_ceil(read.limit));
-        needed = needed.max(with_other_kinds(reads, Kind::Read, operations));
+        let pages = population.prefill.div_ceil(read.limit);
+        needed = needed.max(operations_for(workload, Kind::Read, memberships, pages));
     }
     if let Some(inbox) = operations.inbox {
         let messages = population.prefill * population.rooms_per_user;
-        let reads = requests_to_read(population.users, messages.div_ceil(inbox.limit));
-        needed = needed.max(with_other_kinds(reads, Kind::Inbox, operations));
+        let pages = messages.div_ceil(inbox.limit);
+        needed = needed.max(operations_for(
+            workload,
+            Kind::Inbox,
+            population.users,
+            pages,
+        ));
     }
     needed.round() as u64
+}
+
+/// Returns the number of operations in which the `readers` of this kind get their `pages`. It is 0
+/// if they never read, or if the prefill is no more than they find in the steady state.
+fn operations_for(workload: &Workload, kind: Kind, readers: usize, pages: usize) -> f64 {
+    let weight = |kind| weight_in_mix(&workload.operations, kind);
+    if weight(kind) == 0.0 {
+        return 0.0;
+    }
+    let population = &workload.population;
+    let sends_between_own_reads = weight(Kind::Send) / weight(kind) * readers as f64;
+    let steady_unread_per_room = sends_between_own_reads / population.rooms as f64;
+    if population.prefill as f64 <= steady_unread_per_room {
+        return 0.0;
+    }
+    let operations_per_read = Kind::ALL.into_iter().map(weight).sum::<f64>() / weight(kind);
+    requests_to_read(readers, pages) * operations_per_read
 }
 
 /// Each request goes to a random reader. So the requests until one reader has had its `pages` are
@@ -39,20 +61,13 @@ fn requests_to_read(readers: usize, pages: usize) -> f64 {
     readers as f64 * ((pages as f64).sqrt() + 1.0).powi(2)
 }
 
-/// Returns the number of operations that include `count` of this kind; 0 if the kind never occurs.
-fn with_other_kinds(count: f64, kind: Kind, operations: &Operations) -> f64 {
-    let weight = |kind: Kind| {
-        if operations.sequence.is_empty() {
-            weight_of(operations, kind).map_or(0.0, f64::from)
-        } else {
-            let steps = operations.sequence.iter();
-            steps.filter(|step| **step == kind).count() as f64
-        }
-    };
-    if weight(kind) == 0.0 {
-        return 0.0;
+fn weight_in_mix(operations: &Operations, kind: Kind) -> f64 {
+    if operations.sequence.is_empty() {
+        weight_of(operations, kind).map_or(0.0, f64::from)
+    } else {
+        let steps = operations.sequence.iter();
+        steps.filter(|step| **step == kind).count() as f64
     }
-    count * Kind::ALL.into_iter().map(weight).sum::<f64>() / weight(kind)
 }
 
 #[cfg(test)]
@@ -86,6 +101,13 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_prefill_below_the_usual_unread_messages_needs_no_catch_up() {
+        let mut settings = limited("read-heavy");
+        settings.workload.population.users = 10_000;
+        assert_eq!(catch_up_operations(&settings), 0);
+    }
+
     /// Follows the planned operations, and counts the pages that each reader gets.
     #[test]
     fn the_planned_reads_of_that_many_operations_cover_nearly_all_of_the_prefill() {
@@ -95,7 +117,7 @@ mod tests {
             (20, vec![]),
             (100, vec![]),
             (1_000, vec![]),
-            (20, vec![Send, Send, Read, Inbox]),
+            (40, vec![Send, Send, Read, Inbox]),
         ] {
             let mut settings = limited("read-heavy");
             settings.workload.population.prefill = prefill;

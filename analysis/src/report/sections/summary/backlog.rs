@@ -1,6 +1,6 @@
 //! The note on an open loop whose backlog drained through few connections after an outage.
 
-use telegraft_formats::results::{Measurement, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::results::{ArrivalModel, Measurement, RunRow, SERVICE_SUFFIX};
 
 use crate::groups::group::Group;
 use crate::input::run::{Run, known_us};
@@ -41,9 +41,14 @@ impl Drain {
             return None;
         }
         let mean_service_ms = busy / offered_per_ms;
+        let ms = waiting * mean_service_ms / (connections - busy);
+        if !has_constant_rate(run) && !has_waited(run, ms) {
+            // The rate during the outage may have been far below the mean.
+            return None;
+        }
         Some(Drain {
             connections,
-            ms: waiting * mean_service_ms / (connections - busy),
+            ms,
             outage_ms: outage.ms,
         })
     }
@@ -66,6 +71,17 @@ impl Drain {
             outage_ms: median(|drain| drain.outage_ms)?,
         })
     }
+}
+
+fn has_constant_rate(run: &Run) -> bool {
+    let row = run.config();
+    row.arrival != ArrivalModel::Trace && row.target_rate_per_s.is_some()
+}
+
+/// Whether the measured p99 of the wait for a connection is at least `ms`.
+fn has_waited(run: &Run, ms: f64) -> bool {
+    let mut waits_us = run.operations().filter_map(|row| row.queue_p99_us);
+    waits_us.any(|us| us as f64 / 1e3 >= ms)
 }
 
 /// Returns the service time without queues in the cluster, which more connections would not shorten.

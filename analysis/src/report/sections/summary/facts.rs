@@ -5,7 +5,7 @@ use telegraft_formats::results::{ArrivalModel, LatencyUs, LogStorage, SettingVal
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
-use super::notes::notes;
+use super::backlog;
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
@@ -102,7 +102,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         (Label::P99, generator_delay(&groups)),
         (Label::Omitted, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
-        (Label::Notes, notes(context)),
+        (Label::Notes, backlog::note(context)),
         (Label::Hints, (!hints.is_empty()).then(|| hints.join(" "))),
         (Label::Data, (!unused.is_empty()).then(|| unused.join(" "))),
     ];

@@ -5,13 +5,12 @@
 //! | `verdict.rs` | whether the replicas kept what was acknowledged |
 //! | `rows.rs` | the compared configurations |
 //! | `facts.rs` | the conditions of the rows, and how to read them |
-//! | `notes.rs`, `backlog.rs` | what shaped a result without disturbing it |
+//! | `backlog.rs` | the note on a backlog that drained through few connections |
 //! | `layout.rs` | what a printed summary has beyond its public fields |
 
 mod backlog;
 mod facts;
 mod layout;
-mod notes;
 mod rows;
 mod verdict;
 
