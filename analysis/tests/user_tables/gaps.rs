@@ -55,6 +55,30 @@ fn the_time_between_trials_is_left_out() {
 }
 
 #[test]
+fn numbered_bursts_are_trials_only_if_the_log_or_the_user_says_so() {
+    // Every 2 s, 50 requests of 50 ms start at once. The last ones end after 58.05 s.
+    let bursts = |column: &str| {
+        let mut log = format!("start,{column},latency_ms\n");
+        for nth in 0..30 {
+            log += &format!("{},{nth},50\n", START_MS + 1 + 2_000 * nth).repeat(50);
+        }
+        log
+    };
+    assert_eq!(shown(&bursts("round"), ""), "25.84!");
+    assert_eq!(shown(&bursts("round"), "trial=round"), "1000.00");
+    assert_eq!(shown(&bursts("trial"), ""), "1000.00");
+}
+
+#[test]
+fn a_counter_of_steady_requests_gives_no_mark() {
+    let mut log = "start,run,latency_ms\n".to_owned();
+    for nth in 0..500 {
+        log += &format!("{},{},10\n", START_MS + 100 * nth, nth / 2);
+    }
+    assert_eq!(shown(&log, ""), "10.02");
+}
+
+#[test]
 fn rounds_do_not_count_the_time_of_other_configurations() {
     let mut log = "start,nodes,trial,latency_ms\n".to_owned();
     for trial in 0..3 {

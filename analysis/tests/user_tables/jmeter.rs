@@ -416,6 +416,8 @@ fn a_throughput_or_a_percentile_makes_a_table_of_runs() {
         assert!(text.contains("4 runs of 2 configurations"), "{text}");
     }
     // JMeter can add a user's variables to each request.
-    let text = report("responseCode,throughput", "200,900");
-    assert!(text.contains("This is a JMeter log"), "{text}");
+    for column in ["responseCode", "allThreads", "Connect"] {
+        let text = report(&format!("{column},throughput"), "200,900");
+        assert!(text.contains("This is a JMeter log"), "{text}");
+    }
 }

@@ -24,6 +24,9 @@ const MIN_LONG_GAP_NS: u64 = SECOND_NS;
 /// billion intervals do.
 const MIN_LONG_GAP_INTERVALS: u64 = 20;
 
+/// Trials that are shorter on average may be bursts.
+const MIN_TRIAL_NS: u64 = SECOND_NS;
+
 /// The span of fewer requests is over 5 % too short, because it lacks the last interval.
 pub const MIN_REQUESTS: usize = 20;
 
@@ -52,6 +55,8 @@ pub(super) struct Configuration<'l> {
     pub(super) file: &'l FileTimes,
     pub(super) steps: &'l ThreadSteps<'l>,
     pub(super) rows: &'l [usize],
+    /// Whether the user, or the name `trial`, says that the trials are no bursts of one run.
+    pub(super) has_stated_trials: bool,
 }
 
 impl<'l> ThreadSteps<'l> {
@@ -87,9 +92,13 @@ impl Configuration<'_> {
         let requests: usize = counts.sum();
 
         let trials = self.trial_spans();
-        // Such short trials may be a counter of requests.
-        let has_real_trials = requests >= MIN_REQUESTS * trials.len();
-        let between_trials = self.gaps(&span::union(trials));
+        let trial_count = trials.len();
+        let in_trials = span::union(trials);
+        // Trials with few requests may be a counter of requests, and brief ones a counter of bursts.
+        let are_brief = span::total_ns(&in_trials) < MIN_TRIAL_NS * trial_count as u64;
+        let has_real_trials =
+            requests >= MIN_REQUESTS * trial_count && (self.has_stated_trials || !are_brief);
+        let between_trials = self.gaps(&in_trials);
         let mut other_gaps = self.gaps(&busy);
         other_gaps.retain(|gap| {
             gap.ns() >= MIN_LONG_GAP_NS && !span::covers(&between_trials, gap.end_ns)
@@ -102,7 +111,8 @@ impl Configuration<'_> {
             explained.extend(&between_trials);
             self.first_pause(whole, &between_trials)
         } else {
-            ambiguous.extend(&between_trials);
+            let gaps = between_trials.iter();
+            ambiguous.extend(gaps.filter(|gap| gap.ns() >= MIN_LONG_GAP_NS));
             self.first_pause(whole, &[])
         };
 

@@ -20,8 +20,18 @@ const ALL_THREADS: &str = "allThreads";
 /// The columns by which a log is recognized.
 const REQUIRED: [&str; 4] = [TIME_STAMP, ELAPSED, LABEL, SUCCESS];
 
-/// The columns that no table of runs has.
-const PER_REQUEST: [&str; 2] = ["responseCode", "threadName"];
+/// With one of these columns, a header needs no exact `timeStamp`.
+const DISTINCTIVE: [&str; 3] = ["responseCode", "threadName", ALL_THREADS];
+
+/// Further columns that no table of runs has.
+const PER_REQUEST: [&str; 6] = [
+    "responseMessage",
+    "dataType",
+    "sentBytes",
+    "grpThreads",
+    "IdleTime",
+    "Connect",
+];
 
 /// The columns that describe how a request ended.
 const OUTCOME_DETAILS: [&str; 4] = [
@@ -63,7 +73,7 @@ pub(super) fn is_log(sources: &[Source<'_>], columns: &[Column], choices: &Choic
             .all(|required| header().any(|name| is_among(name, &[required])));
         let has_runs = choices.each_row.is_none()
             && header().any(|name| summarizes_run(name, choices))
-            && !header().any(|name| is_among(name, &PER_REQUEST));
+            && !header().any(|name| is_among(name, &DISTINCTIVE) || is_among(name, &PER_REQUEST));
         has_required && header().any(|name| is_distinctive(name)) && !has_runs
     })
 }
@@ -77,9 +87,8 @@ fn summarizes_run(name: &str, choices: &Choices) -> bool {
 /// Users' own scripts write `timestamp`, `elapsed` and `thread_name` too, and not always in ms.
 fn is_distinctive(name: &str) -> bool {
     name == TIME_STAMP
-        || PER_REQUEST
+        || DISTINCTIVE
             .iter()
-            .chain(&[ALL_THREADS])
             .any(|standard| name.eq_ignore_ascii_case(standard))
 }
 

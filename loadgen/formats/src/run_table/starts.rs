@@ -43,6 +43,8 @@ pub(super) struct Starts {
 pub(super) struct Times {
     pub(super) timeline: Timeline,
     pub(super) other_unit: Option<OtherUnit>,
+    /// Whether the user has chosen the column of trials, or it has that name.
+    pub(super) has_stated_trials: bool,
 }
 
 /// The times in the unit of their header, if their size suggests another. A monotonic clock's
@@ -77,6 +79,12 @@ fn names_trials(column: &Column, counts: &[usize]) -> bool {
         && (column.basis == Basis::Chosen || !may_count_requests)
 }
 
+fn states_trials(column: &Column) -> bool {
+    column.meaning == Meaning::Trial
+        && !column.is_from_path
+        && (column.basis == Basis::Chosen || column.words().has("trial"))
+}
+
 impl Starts {
     /// Each column holds only its distinct values, from the first pass.
     pub(super) fn find(
@@ -107,6 +115,7 @@ impl Starts {
             times: Ok(Times {
                 timeline: Timeline::new(file_count),
                 other_unit: OtherUnit::find(column, file_count),
+                has_stated_trials: columns.iter().any(states_trials),
             }),
         })
     }

@@ -80,6 +80,7 @@ struct Reading<'l> {
     timeline: &'l Timeline,
     /// One for each file.
     steps: Vec<ThreadSteps<'l>>,
+    has_stated_trials: bool,
 }
 
 impl Throughput {
@@ -103,10 +104,11 @@ impl<'l> Meter<'l> {
     pub(super) fn new(times: &'l Times, threads: Option<&'l [String]>) -> Self {
         let other_unit = times.other_unit.as_ref();
         let other_timeline = other_unit.and_then(|unit| unit.timeline.as_ref());
+        let reading = |timeline| Reading::new(timeline, threads, times.has_stated_trials);
         Meter {
-            main: Reading::new(&times.timeline, threads),
+            main: reading(&times.timeline),
             other_unit,
-            other: other_timeline.map(|timeline| Reading::new(timeline, threads)),
+            other: other_timeline.map(reading),
         }
     }
 
@@ -133,7 +135,7 @@ impl<'l> Meter<'l> {
 }
 
 impl<'l> Reading<'l> {
-    fn new(timeline: &'l Timeline, threads: Option<&'l [String]>) -> Self {
+    fn new(timeline: &'l Timeline, threads: Option<&'l [String]>, has_stated_trials: bool) -> Self {
         let steps = timeline.files.iter().map(|file| {
             threads.map_or_else(ThreadSteps::default, |threads| {
                 ThreadSteps::new(file, threads)
@@ -142,6 +144,7 @@ impl<'l> Reading<'l> {
         Reading {
             timeline,
             steps: steps.collect(),
+            has_stated_trials,
         }
     }
 
@@ -151,7 +154,13 @@ impl<'l> Reading<'l> {
         let mut requests = 0;
         let mut rounding_uncertainty = None;
         for (file, steps) in zip(&self.timeline.files, &self.steps) {
-            let Some(time) = (Configuration { file, steps, rows }).own_time() else {
+            let configuration = Configuration {
+                file,
+                steps,
+                rows,
+                has_stated_trials: self.has_stated_trials,
+            };
+            let Some(time) = configuration.own_time() else {
                 continue;
             };
             if let Some(pause) = time.pause {
