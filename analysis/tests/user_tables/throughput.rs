@@ -389,9 +389,14 @@ fn a_plot_draws_a_shared_value_once_for_each_configuration() {
     assert_eq!(drawn(&["throughput", "error-rate"]), "=99, =99, =1, =1");
     assert_eq!(
         drawn(&["throughput", "count"]),
-        "status 200=99, status 201=99, \
+        "status 200=99, status 200=99, \
          status 200=990, status 201=990, status 500=10, status 500=10"
     );
+    let says_shared = |metrics: &[&str]| {
+        let texts = crate::query::texts(&query, &layout(metrics));
+        texts.join(" ").contains("cover all outcomes")
+    };
+    assert!(says_shared(&["throughput", "count"]) && !says_shared(&["throughput"]));
     let warnings = query.plot(&layout(&["throughput"])).unwrap().messages;
     assert!(warnings.concat().contains("failed: 20 requests of 2,000"));
     assert_eq!(throughputs(&query), "99.00 99.00 99.00 99.00");

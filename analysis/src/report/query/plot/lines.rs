@@ -114,6 +114,11 @@ impl<'a> Lines<'a> {
         Ok(Lines::new(selection, &series, None))
     }
 
+    /// Returns the dimensions that tell the lines, or their points, apart.
+    pub(super) fn named_dimensions(&self) -> Vec<&'a Dimension> {
+        [&self.series, &self.other_dimensions, self.along.as_slice()].concat()
+    }
+
     /// Names the lines. If several further settings vary, a name has only those that differ from
     /// their defaults.
     pub(super) fn names(&self) -> Vec<String> {

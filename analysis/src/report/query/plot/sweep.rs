@@ -25,6 +25,8 @@ const MAX_CEILINGS: usize = 2;
 
 const CLIPPED_INTERVAL_NOTE: &str = "faint error bar: extends beyond the axis";
 
+const SHARED_VALUE_NOTE: &str = "throughput and error rate cover all outcomes";
+
 enum XAxis<'a> {
     Setting(&'a Dimension),
     Metric(MetricInfo),
@@ -201,6 +203,9 @@ impl<'a> Plotter<'a> {
             metrics.push(metric.clone());
         }
         let mut annotations = arranged.lines.annotate(&self.selection, &metrics);
+        if self.names_outcome_of_shared_value(&arranged.lines) {
+            annotations.essentials.push(SHARED_VALUE_NOTE.to_owned());
+        }
         // The points have their own marks.
         annotations.marked_lines.clear();
         for metric in &self.metrics {
@@ -355,7 +360,7 @@ impl<'a> Plotter<'a> {
         colours::tell_apart(input.series.iter_mut().map(|(_, colour)| colour), false);
         for metric in &self.metrics {
             let mut panel = self.empty_panel(&metric.header, metric.unit);
-            for line in &arranged.lines.rows {
+            for line in &self.lines_of(metric, &arranged.lines) {
                 panel
                     .points
                     .push(self.points(line, metric, &arranged.positions));
@@ -363,6 +368,32 @@ impl<'a> Plotter<'a> {
             panel.ceilings = self.ceilings(&arranged.lines, metric);
             input.quantities.push(panel);
         }
+    }
+
+    /// Returns the rows that each of the `lines` has in a metric's panel. If all outcomes share the
+    /// metric, its whole curve goes to the line of its first point.
+    fn lines_of(&self, metric: &MetricInfo, lines: &Lines<'a>) -> Vec<Vec<Row>> {
+        let mut pooled = self.selection.clone();
+        pooled.pool_outcomes(from_ref(metric));
+        if !pooled.pools_outcomes {
+            return lines.rows.clone();
+        }
+        let mut series = self.series.clone();
+        series.retain(|dimension| !pooled.dataset.is_outcome(dimension));
+        let curves = Lines::new(&pooled, &series, lines.along).rows;
+        let own_curves = |line: &Vec<Row>| {
+            let own = curves.iter().filter(|curve| line.contains(&curve[0]));
+            own.flatten().copied().collect()
+        };
+        lines.rows.iter().map(own_curves).collect()
+    }
+
+    /// Whether a value that all outcomes share is drawn under the name of one of them.
+    fn names_outcome_of_shared_value(&self, lines: &Lines<'a>) -> bool {
+        let Selection { dataset, rows, .. } = &self.selection;
+        let is_shared = |metric| dataset.representatives(rows, metric).is_some();
+        let mut named = lines.named_dimensions().into_iter();
+        self.metrics.iter().any(is_shared) && named.any(|dimension| dataset.is_outcome(dimension))
     }
 
     /// Returns the ceilings that hold along a whole line of a report's plot. Systems and workloads
@@ -445,10 +476,7 @@ impl<'a> Plotter<'a> {
     }
 
     fn points(&self, line: &[Row], metric: &MetricInfo, positions: &[XPosition]) -> Vec<Point> {
-        let selection = &self.selection;
-        let drawn = selection.dataset.representatives(&selection.rows, metric);
         line.iter()
-            .filter(|row| drawn.as_ref().is_none_or(|drawn| drawn.contains(row)))
             .filter_map(|row| self.point(*row, metric, positions))
             .collect()
     }
