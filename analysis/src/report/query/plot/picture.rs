@@ -18,6 +18,8 @@ pub(super) struct Picture<'a> {
     layout: &'a PlotLayout,
     pub(super) custom: Custom,
     pub(super) messages: Vec<String>,
+    /// Explains the marks in a plot that has no room for its notes.
+    short_note: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -58,6 +60,8 @@ impl<'a> JsonPoint<'a> {
     }
 }
 
+const SHORT_REASON: &str = "may be distorted";
+
 /// Stands in a plot over time of a run that the results exclude.
 pub(super) const INVALID_RUN_WARNING: &str = "Warning: includes an invalid run.";
 
@@ -90,10 +94,12 @@ impl<'a> Picture<'a> {
             log: layout.log,
             is_standalone: true,
         };
+        let is_marked = !annotations.doubts.is_empty();
         Picture {
             layout,
             custom,
             messages,
+            short_note: footnote(&[SHORT_REASON.to_owned()]).filter(|_| is_marked),
         }
     }
 
@@ -115,7 +121,12 @@ impl<'a> Picture<'a> {
             self.messages.push(format!(
                 "--size leaves no room for the notes. Put them into your caption: {notes}."
             ));
+            self.custom.notes.extend(self.short_note.take());
             plot = draw(&self.custom);
+            if self.excess_percent(&plot).is_some() {
+                self.custom.notes.clear();
+                plot = draw(&self.custom);
+            }
         }
         if let Some(percent) = self.excess_percent(&plot) {
             return Err(QueryError::Conflict(format!(

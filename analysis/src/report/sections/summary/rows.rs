@@ -14,7 +14,7 @@ use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
 use crate::lists::distinct;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text, doubts};
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
@@ -151,10 +151,12 @@ impl Row {
                 (other, None) => parts.push(other.to_string()),
             }
         }
-        parts.extend(doubts::reasons(&disturbances));
-        Cell::text(parts.join(", "))
-            .marked()
-            .only_if(!parts.is_empty())
+        // Programs read this text, so the table's note names the disturbances.
+        if !disturbances.is_empty() {
+            parts.push("may be distorted".to_owned());
+        }
+        let cell = Cell::text(parts.join(", ")).marked();
+        cell.only_if(!parts.is_empty()).with_doubts(disturbances)
     }
 
     /// Returns the cell of the column `interrupted`.
