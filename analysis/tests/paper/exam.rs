@@ -84,7 +84,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
             generated(name)
         );
     }
-    assert!(!generated("actors-table").contains("sidewaystable"));
+    assert!(!generated("actors-table").contains("\\begin{sidewaystable"));
     let steps = generated("replicas-table");
     // The rows with a CPU limit have neither p50 nor p99.
     for (cpus, is_omitted) in [("0.1", true), ("all", false)] {

@@ -82,12 +82,13 @@ fn a_distorted_row_is_marked_and_its_headline_has_the_ci() {
     let page = &draft.report().markdown;
     for (workload, is_marked) in [("noisy", true), ("write-heavy", false)] {
         let row = crate::line_with(page, &format!("| {workload} | 3 |"), 0);
-        assert_eq!(
-            row.ends_with("| ⚠ may be distorted by CPU steal |"),
-            is_marked,
-            "{row}"
-        );
+        assert_eq!(row.ends_with("| ⚠ may be distorted |"), is_marked, "{row}");
     }
+    let (summary, _) = page.split_once("\n## ").unwrap();
+    assert!(
+        summary.contains("⚠ May be distorted by CPU steal."),
+        "{summary}"
+    );
     assert_order(
         &printed(&draft),
         &["noisy 3 ⚠", "Marked rows: ⚠ may be distorted by CPU steal."],
