@@ -72,7 +72,9 @@ async fn a_build_slower_than_the_baseline_is_a_regression() {
     run(&check).await.exits_with(4).says(&words);
     fs::write(&runs, text).expect("it is written");
     let report = run(&["report", out]).await.exits_with(0).stdout;
-    let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    // On a busy machine, the ratio has a mark.
+    let words = report.split_whitespace().filter(|word| *word != "⚠");
+    let report = words.collect::<Vec<_>>().join(" ");
     assert!(
         report.contains("Effects on throughput") && report.contains("baseline → current 0."),
         "{report}"
