@@ -130,6 +130,19 @@ fn a_short_gap_between_trials_is_counted_and_marked() {
 }
 
 #[test]
+fn a_short_gap_between_brief_trials_is_marked_under_any_name() {
+    for name in ["trial", "run", "rep"] {
+        // Three trials of 0.4 s with 40 requests each. The last one ends after 2 s.
+        let mut log = format!("start,{name},latency_ms\n");
+        for nth in 0..120 {
+            let trial = nth / 40;
+            log += &format!("{},{trial},10\n", START_MS + 10 * nth + 400 * trial);
+        }
+        assert_eq!(shown(&log, ""), "60.00!", "{name}");
+    }
+}
+
+#[test]
 fn an_outage_within_a_trial_is_counted() {
     let renumbered = |log: String| log.replace(",1,", ",0,");
     let log = renumbered(trials("trial", &[0, 20, 60]));

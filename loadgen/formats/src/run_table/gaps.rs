@@ -95,9 +95,9 @@ impl Configuration<'_> {
         let trial_count = trials.len();
         let in_trials = span::union(trials);
         // Trials with few requests may be a counter of requests, and brief ones a counter of bursts.
+        let counts_requests = requests < MIN_REQUESTS * trial_count;
         let are_brief = span::total_ns(&in_trials) < MIN_TRIAL_NS * trial_count as u64;
-        let has_real_trials =
-            requests >= MIN_REQUESTS * trial_count && (self.has_stated_trials || !are_brief);
+        let has_real_trials = !counts_requests && (self.has_stated_trials || !are_brief);
         let between_trials = self.gaps(&in_trials);
         let mut other_gaps = self.gaps(&busy);
         other_gaps.retain(|gap| {
@@ -111,8 +111,9 @@ impl Configuration<'_> {
             explained.extend(&between_trials);
             self.first_pause(whole, &between_trials)
         } else {
+            // A counter of requests explains no short gap: that is only the interval between two.
             let gaps = between_trials.iter();
-            ambiguous.extend(gaps.filter(|gap| gap.ns() >= MIN_LONG_GAP_NS));
+            ambiguous.extend(gaps.filter(|gap| !counts_requests || gap.ns() >= MIN_LONG_GAP_NS));
             self.first_pause(whole, &[])
         };
 
