@@ -40,7 +40,7 @@ and log messages before client requests; `fifo` is a single queue. *Batch*: mess
 heartbeat and the leader's fsyncs are means over trials.";
 
 /// Explains the column that only the table in a paper has.
-const COMMIT_CAPTION: &str = " *Commit*: mean time from proposal to commit, averaged over trials.";
+const COMMIT_CAPTION: &str = " *Commit*: mean time from proposal to commit, averaged over trials. It excludes the wait in the mailbox.";
 
 /// Explains the columns that the table in a paper leaves out.
 const DETAILS: &str = " \
