@@ -111,7 +111,7 @@ impl Configuration<'_> {
             explained.extend(&between_trials);
             self.first_pause(whole, &between_trials)
         } else {
-            // A counter of requests explains no short gap: that is only the interval between two.
+            // If the column only numbers requests, a short gap is an ordinary inter-arrival time.
             let gaps = between_trials.iter();
             ambiguous.extend(gaps.filter(|gap| !counts_requests || gap.ns() >= MIN_LONG_GAP_NS));
             self.first_pause(whole, &[])
