@@ -48,7 +48,7 @@ fn highest_peak<'g>(groups: &[&'g Group<'g>]) -> Option<Peak<'g>> {
 pub(crate) struct Saturation {
     /// The highest offered rate that the cluster kept up with, below any that overloaded it.
     pub(crate) sustained_per_s: Option<f64>,
-    /// The lowest rate that overloaded the cluster.
+    /// The next measured rate, which overloaded the cluster.
     pub(crate) overloaded_per_s: Option<f64>,
     /// The rates between these two that have no valid run. The cluster may sustain them too.
     pub(crate) unmeasured_per_s: Vec<f64>,
@@ -61,10 +61,16 @@ impl Saturation {
         // Skip rates without a measured throughput, such as those that saturated the generator.
         let mut measured = curve.to_vec();
         measured.retain(|group| achieved_per_s(group).is_some());
-        let sustained_count = measured
+        let below_overload = measured
             .iter()
             .take_while(|group| !group.is_overloaded())
             .count();
+        // One overloaded trial can keep the throughput far below the offered rate. That counts only
+        // at the top of the curve: below a sustained rate, it is an outlier.
+        let sustained_count = measured[..below_overload]
+            .iter()
+            .rposition(|group| !group.loses_throughput_to_overload())
+            .map_or(0, |highest| highest + 1);
         let offered = |at: usize| measured.get(at)?.config().target_rate_per_s;
         let sustained_per_s = sustained_count.checked_sub(1).and_then(offered);
         let overloaded_per_s = offered(sustained_count);

@@ -121,13 +121,17 @@ impl<'a> Group<'a> {
 
     /// Whether the group is an open loop that served its offered load in most trials.
     pub(crate) fn keeps_up(&self) -> bool {
-        let falls_behind = |run: &&&Run| {
-            let offered: f64 = run.operations().map(RunRow::scheduled).sum();
-            let served = run.ok_per_s() * run.config().duration_s;
-            overload(run.line()).is_some() || served < offered * MIN_SERVED
-        };
+        let falls_behind =
+            |run: &&&Run| overload(run.line()).is_some() || served_too_little(&[run]);
         let runs = self.measured_runs();
         self.is_open() && runs.iter().filter(falls_behind).count() * 2 < runs.len()
+    }
+
+    /// Whether overloaded trials keep the group's throughput well below its offered load. They may
+    /// be too few for [`Group::is_overloaded`].
+    pub(super) fn loses_throughput_to_overload(&self) -> bool {
+        let runs = self.measured_runs();
+        runs.iter().any(|run| overload(run.line()).is_some()) && served_too_little(&runs)
     }
 
     /// Whether the group is an open loop that fell behind or had too many errors in at least half
@@ -254,6 +258,17 @@ impl<'a> Group<'a> {
         let pool = || pooled(&self.included_runs, op, suffix).map(Rc::new);
         cache.entry(key).or_insert_with(pool).clone()
     }
+}
+
+/// Whether the runs together served less than [`MIN_SERVED`] of their scheduled operations.
+fn served_too_little(runs: &[&Run]) -> bool {
+    let rows = runs.iter().flat_map(|run| run.operations());
+    let scheduled: f64 = rows.map(RunRow::scheduled).sum();
+    let served: f64 = runs
+        .iter()
+        .map(|run| run.ok_per_s() * run.config().duration_s)
+        .sum();
+    served < scheduled * MIN_SERVED
 }
 
 /// Pools the latencies of several runs.

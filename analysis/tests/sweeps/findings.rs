@@ -1,6 +1,7 @@
 //! The tables of a sweep cover all its rows, in every format.
 
 use serde_json::Value;
+use telegraft_test_support::{ensure_column, set_cells};
 
 use super::*;
 use crate::paper::paper;
@@ -283,6 +284,49 @@ fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
         report["summary"]["answers"][1]["text"],
         "Throughput keeps up with 1,000 ops/s offered, but not with 2,000."
     );
+}
+
+/// Returns the sustained and the overloaded rate of a sweep of 1,000, 2,000 and 3,000 ops/s. At
+/// `bad_rates`, the third trial is overloaded, and leaves this many sends `unfinished`. All trials
+/// together complete 3,300 operations.
+fn saturation_with_bad_trials(bad_rates: &'static [u32], unfinished: u64) -> [Option<f64>; 2] {
+    let variants = [1_000_u32, 2_000, 3_000].map(|rate| {
+        variant(move |row| {
+            row.arrival = "open".into();
+            row.target_rate_per_s = Some(f64::from(rate));
+            if bad_rates.contains(&rate) && row.trial == 3 && row.op.as_str() == "send" {
+                row.unfinished = unfinished;
+            }
+        })
+    });
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &variants);
+    let runs = dir.path().join("runs.csv");
+    ensure_column(&runs, "overloaded");
+    set_cells(&runs, "overloaded", "0", |line, _| line > 1);
+    for rate in bad_rates {
+        let run = format!("variant-{}-t3", rate / 1_000 - 1);
+        set_cells(&runs, "overloaded", "1", |_, row| {
+            row.iter().any(|cell| *cell == run)
+        });
+    }
+    let report = json(&report::draft(&[dir.path().to_owned()]).unwrap());
+    let row = &report["tables"]["saturation"]["rows"][0];
+    ["sustained_per_s", "overloaded_per_s"].map(|column| row[column].as_f64())
+}
+
+#[test]
+fn a_rate_is_not_sustained_if_one_overloaded_trial_costs_a_tenth_of_its_throughput() {
+    // 3,300 of 3,800 are 87 %, and 3,300 of 3,500 are 94 %.
+    for (bad_rates, unfinished, expected) in [
+        (&[3_000][..], 500, [Some(2_000.0), Some(3_000.0)]),
+        (&[2_000, 3_000], 500, [Some(1_000.0), Some(2_000.0)]),
+        (&[3_000], 200, [Some(3_000.0), None]),
+        (&[2_000], 500, [Some(3_000.0), None]),
+    ] {
+        let found = saturation_with_bad_trials(bad_rates, unfinished);
+        assert_eq!(found, expected, "{bad_rates:?}, {unfinished}");
+    }
 }
 
 #[test]
