@@ -5,6 +5,7 @@ use telegraft_formats::results::{OrOther, Problem, RunLine, RunVerdict};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
+use super::distortions::SideDoubt;
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};
 use super::rows::{self, Correction, MetricRow};
@@ -72,6 +73,8 @@ pub struct Comparison {
     pub(super) invalid: Vec<InvalidRun>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
+    /// Why a report would mark the compared configurations.
+    pub(super) doubts: Vec<SideDoubt>,
     /// Messages about missing metrics or runs, which make a check for regressions incomplete.
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
@@ -133,6 +136,7 @@ impl Comparison {
             unpaired: Vec::new(),
             invalid: Vec::new(),
             warnings: Vec::new(),
+            doubts: Vec::new(),
             gaps: Vec::new(),
             other_differences: Vec::new(),
             poll_notes: Vec::new(),
@@ -189,6 +193,7 @@ impl Comparison {
             _ => Correction::Bonferroni,
         };
         (self.rows, self.stalls) = self.compare(Selection::Valid, correction);
+        self.doubts = self.doubts_of_pairs();
     }
 
     /// Returns the rows and the stalls of the selected trials.

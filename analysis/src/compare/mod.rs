@@ -11,6 +11,7 @@
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
 //! | `control.rs`, `differs.rs` | machine drift, and other confounders |
+//! | `distortions.rs` | warnings about the values that a report would mark |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
 //! A row compares one statistic (throughput, p50 or p99) of one operation between a pair of
@@ -22,6 +23,7 @@ mod by_setting;
 mod comparison;
 mod control;
 mod differs;
+mod distortions;
 mod judgement;
 mod names;
 mod other_tools;

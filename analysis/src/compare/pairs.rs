@@ -9,9 +9,11 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
 
+use super::distortions;
 use super::trial::{self, Trial};
 use crate::groups::differences::changed;
-use crate::groups::group::runs_in_planned_order;
+use crate::groups::distortion::Distortion;
+use crate::groups::group::{groups, runs_in_planned_order};
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
@@ -22,6 +24,7 @@ use crate::input::system::{
 };
 use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::{Number, all_digits, spread};
+use crate::report::document::Doubt;
 use crate::report::document::text::shortened;
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the
@@ -43,6 +46,8 @@ pub(super) struct Configuration {
     /// The text of the system file, if the system has one.
     system_file: Option<String>,
     definition: Definition,
+    /// See [`distortions::of_valid_runs`].
+    distortions: Vec<Distortion>,
 }
 
 /// Two configurations, or two halves of one.
@@ -63,6 +68,8 @@ pub(super) struct Pair {
     /// The warning if the two sides simulate delays by different mechanisms; see
     /// [`Configuration::delay_warning`].
     pub(super) delay_warning: Option<String>,
+    /// Why a report would mark the configuration of each side.
+    pub(super) doubts: [Vec<Doubt>; 2],
 }
 
 /// What the sides of a pair measured.
@@ -189,11 +196,20 @@ impl Configuration {
             machine_and_build: 0,
             system_file: None,
             definition: Definition::default(),
+            distortions: Vec::new(),
         }
     }
 
     pub(super) fn name(&self) -> String {
         name(&self.workload, &self.system)
+    }
+
+    pub(super) fn doubts(&self) -> Vec<Doubt> {
+        let doubt = |&distortion: &Distortion| Doubt {
+            distortion,
+            subject: format!("{}, {}", self.workload, self.system),
+        };
+        self.distortions.iter().map(doubt).collect()
     }
 
     fn hash(&self) -> Option<&str> {
@@ -247,6 +263,7 @@ impl Configuration {
             may_be_interleaved: false,
             directories_differ: true,
             delay_warning: self.delay_warning(other),
+            doubts: [self, other].map(Configuration::doubts),
         }
     }
 
@@ -480,6 +497,7 @@ fn group_into_configurations(
     machine_and_build: impl Fn(&Run) -> usize,
     parts: SuiteParts,
 ) -> Vec<Configuration> {
+    let report_groups = groups(data);
     let groups = grouped_by(runs_in_planned_order(data), |&run| {
         let row = run.config();
         let system = (&row.system, row.replicas, delay_mechanism(row));
@@ -498,6 +516,7 @@ fn group_into_configurations(
         machine_and_build: machine_and_build(runs[0]),
         system_file: system_file(data, runs[0]),
         definition: Definition::new(data, runs[0]),
+        distortions: distortions::of_valid_runs(&runs, &report_groups),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations

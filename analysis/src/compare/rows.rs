@@ -438,6 +438,7 @@ mod tests {
         };
         let pair = Pair {
             delay_warning: None,
+            doubts: Default::default(),
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,

@@ -16,6 +16,7 @@ use std::time::SystemTime;
 
 use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
+use super::distortions::SideDoubt;
 use super::names;
 use super::pairs::{self, Configuration, Pair};
 use super::rows::{self, MetricRow, SideSample};
@@ -176,6 +177,14 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let mut trend_rows = Vec::new();
     for (history, pair) in on_several_sides.iter().zip(pair_indexes) {
         trend_rows.extend(history.rows(comparison, pair));
+        let is_in_pair = |side: usize| pair.is_some() && (side == 0 || side == last);
+        for (side, member) in history.members().filter(|(side, _)| !is_in_pair(*side)) {
+            let side = LETTERS[side];
+            let doubts = member.doubts().into_iter();
+            comparison
+                .doubts
+                .extend(doubts.map(|doubt| SideDoubt { side, doubt }));
+        }
     }
     find_steps(comparison, &mut trend_rows);
     let short_name = |index: usize| {

@@ -2,6 +2,7 @@
 //! else.
 
 mod cases;
+mod comparisons;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -47,7 +47,7 @@ impl Comparison {
     /// Returns the facts that may invalidate the comparison, beginning with a change of the
     /// machine.
     fn all_warnings(&self) -> Vec<String> {
-        let mut warnings = self.warnings.clone();
+        let mut warnings = [self.distortion_warnings(), self.warnings.clone()].concat();
         if let Some(drift) = self.machine_drift(&self.rows) {
             warnings.insert(0, self.describe_drift(drift));
         }
