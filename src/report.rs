@@ -298,13 +298,16 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
 
 /// Runs `--write-up`.
 fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failure> {
-    let outcome = write_up_with(
+    let (outcome, marked_values) = write_up_with(
         &args.directories,
         &args.percentile_args.percentiles,
         out,
         file,
         args.check,
     )?;
+    for value in marked_values {
+        say!("{value}");
+    }
     let state = match (outcome, args.check) {
         (Outcome::Changed, true) => {
             return Err(Failure::failed(format!(

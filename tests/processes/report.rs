@@ -219,6 +219,23 @@ fn a_write_up_with_a_mistake_stays_unchanged() {
 }
 
 #[test]
+fn a_write_up_that_quotes_a_marked_value_gets_a_warning() {
+    let dir = TempDir::new().expect("a directory");
+    let open = copy("open", dir.path());
+    let file = dir.path().join("write-up.md");
+    let key = "latency/send-at-rate/send/telegraft x3/p99_ms";
+    let source = format!("It is <!-- telegraft:value {key} --><!-- /telegraft -->.");
+    fs::write(&file, source).expect("it can be written");
+    let (code, _, stderr) = run_report(&[&open, Path::new("--write-up"), &file]);
+    assert_eq!(code, Some(0), "{stderr}");
+    assert!(
+        stderr.contains(&format!("`{key}`: includes invalid runs (schedule lag)")),
+        "{stderr}"
+    );
+    assert!(!fs::read_to_string(&file).expect("it exists").contains('⚠'));
+}
+
+#[test]
 fn a_report_that_telegraft_did_not_write_is_never_replaced() {
     let dir = TempDir::new().expect("a directory");
     let well = copy("well", dir.path());

@@ -2,6 +2,7 @@
 
 use super::error::Problem;
 use super::markers::MarkerKind;
+use super::marks;
 use crate::report::document::text::{escape, first_sentence};
 use crate::report::document::{
     Block, Cell, ColumnKind, Document, Figure, MARK, Section, Table, Text,
@@ -10,7 +11,14 @@ use crate::report::document::{
 /// Returns the link target of the figure with the given name.
 pub(super) type Link<'a> = dyn Fn(&str) -> Result<String, Problem> + 'a;
 
-/// Returns the content of a marker as Markdown.
+/// What a marker asks for.
+pub(super) struct Content {
+    pub(super) markdown: String,
+    /// The reasons for a mark that the report has, and `markdown` lacks.
+    pub(super) omitted_marks: Vec<String>,
+}
+
+/// Returns the content of a marker.
 ///
 /// # Errors
 /// If the report has nothing with this name, or a figure's file is missing.
@@ -19,13 +27,17 @@ pub(super) fn content(
     kind: MarkerKind,
     name: &str,
     link: &Link<'_>,
-) -> Result<String, Problem> {
-    match kind {
-        MarkerKind::Table => Ok(table(document, name)?.for_readers().markdown_with_caption()),
-        MarkerKind::Figure => figure(document, name, link),
-        MarkerKind::Findings => findings(document, name),
-        MarkerKind::Value => value(document, name),
-    }
+) -> Result<Content, Problem> {
+    let markdown = match kind {
+        MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
+        MarkerKind::Figure => figure(document, name, link)?,
+        MarkerKind::Findings => findings(document, name)?,
+        MarkerKind::Value => return value(document, name),
+    };
+    Ok(Content {
+        markdown,
+        omitted_marks: Vec::new(),
+    })
 }
 
 fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table, Problem> {
@@ -99,7 +111,7 @@ fn list_items(section: &Section) -> Vec<String> {
 }
 
 /// Returns the cell with the key `TABLE/ROW/COLUMN`.
-fn value(document: &Document, key: &str) -> Result<String, Problem> {
+fn value(document: &Document, key: &str) -> Result<Content, Problem> {
     let parts = key.split_once('/').and_then(|(table, rest)| {
         let (row, column) = rest.rsplit_once('/')?;
         Some((table, row, column))
@@ -139,9 +151,13 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
             keys,
         ));
     };
-    Ok(match table.rows[row_index][column_index].without_doubts() {
-        Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
-        cell => escape(&cell.shown()),
+    let cells = &table.rows[row_index];
+    Ok(Content {
+        markdown: match cells[column_index].without_doubts() {
+            Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
+            cell => escape(&cell.shown()),
+        },
+        omitted_marks: marks::reasons(table, cells, column_index),
     })
 }
 

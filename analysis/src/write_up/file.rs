@@ -10,13 +10,16 @@ use tempfile::NamedTempFile;
 
 use telegraft_formats::results::Percentile;
 
-use super::content::content;
+use super::content::{Content, content};
 use super::error::{LineError, Problem};
 use super::markers::Request;
+use super::marks::MarkedValue;
 use super::refresh::refresh;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::data::Data;
+use crate::lists::distinct;
 use crate::report::document::Document;
+use crate::report::document::text::one_line;
 use crate::{AnalysisError, report};
 
 /// The directory of the plots in a result directory.
@@ -85,17 +88,19 @@ pub fn write_up(
     file: &Path,
     check: bool,
 ) -> Result<Outcome, WriteUpError> {
-    write_up_with(paths, &[], out, file, check)
+    let (outcome, _) = write_up_with(paths, &[], out, file, check)?;
+    Ok(outcome)
 }
 
-/// Like [`write_up`], with these percentiles in the tables.
+/// Like [`write_up`], with these percentiles in the tables. Also returns the quoted values that
+/// the report marks.
 pub fn write_up_with(
     paths: &[PathBuf],
     percentiles: &[Percentile],
     out: &Path,
     file: &Path,
     check: bool,
-) -> Result<Outcome, WriteUpError> {
+) -> Result<(Outcome, Vec<MarkedValue>), WriteUpError> {
     let bytes = fs::read(file).map_err(io_error("read", file))?;
     let source = String::from_utf8(bytes).map_err(|error| WriteUpError::Markers {
         path: file.to_owned(),
@@ -103,7 +108,7 @@ pub fn write_up_with(
     })?;
     let default_results = Results::read(paths, percentiles, out, file)?;
     let mut other_results: BTreeMap<PathBuf, Results> = BTreeMap::new();
-    let text = refresh(&source, |request| {
+    let mut find_content = |request: Request<'_>| {
         let Some(from) = request.from else {
             return default_results.content(request);
         };
@@ -118,18 +123,31 @@ pub fn write_up_with(
             other_results.insert(directory.clone(), results);
         }
         other_results[&directory].content(request)
+    };
+    let mut marked_values = Vec::new();
+    let text = refresh(&source, |request| {
+        let content = find_content(request)?;
+        if !content.omitted_marks.is_empty() {
+            let from = request.from.map(|from| format!(" from {from}"));
+            marked_values.push(MarkedValue {
+                key: one_line(&(request.name.to_owned() + &from.unwrap_or_default())),
+                reasons: content.omitted_marks,
+            });
+        }
+        Ok(content.markdown)
     });
+    let marked_values = distinct(marked_values);
     let text = text.map_err(|errors| WriteUpError::Markers {
         path: file.to_owned(),
         errors,
     })?;
     if text == source {
-        return Ok(Outcome::Same);
+        return Ok((Outcome::Same, marked_values));
     }
     if !check {
         replace(file, &text).map_err(io_error("write", file))?;
     }
-    Ok(Outcome::Changed)
+    Ok((Outcome::Changed, marked_values))
 }
 
 /// The report of some results, with the directory of its plots.
@@ -170,7 +188,7 @@ impl Results {
     }
 
     /// Returns what a marker asks for.
-    fn content(&self, request: Request<'_>) -> Result<String, Problem> {
+    fn content(&self, request: Request<'_>) -> Result<Content, Problem> {
         let link = |name: &str| {
             let file = format!("{name}.svg");
             let path = self.out.join(PLOTS).join(&file);

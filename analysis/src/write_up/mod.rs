@@ -11,7 +11,8 @@
 //! `ROW` consists of the row's text cells before its first number, joined with `/`; the last ones
 //! may be left out. The first matching row is used. Marks (⚠) are ignored, and `x` matches `×`.
 //! `COLUMN` is the column's name in the table's CSV file. For example,
-//! `latency/chat/send/telegraft x3/p99_ms` is a number.
+//! `latency/chat/send/telegraft x3/p99_ms` is a number. A value that may be distorted is written without
+//! its mark, and `telegraft report --write-up` warns about it.
 //!
 //! A marker can end with ` from DIR`, the path of another result directory relative to the file. So
 //! one text can quote several results.
@@ -25,9 +26,12 @@ mod content;
 mod error;
 mod file;
 mod markers;
+mod marks;
 mod refresh;
 
 pub use error::{LineError, Problem};
 #[doc(hidden)]
 pub use file::write_up_with;
 pub use file::{Outcome, WriteUpError, write_up};
+#[doc(hidden)]
+pub use marks::MarkedValue;

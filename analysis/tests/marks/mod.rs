@@ -3,6 +3,7 @@
 
 mod cases;
 mod comparisons;
+mod documents;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -61,7 +61,7 @@ impl Table {
 
     /// Returns the number of leading columns that name a row. In a table of texts alone, the first
     /// column names it, unless there is no other.
-    fn name_columns(&self) -> usize {
+    pub(crate) fn name_columns(&self) -> usize {
         let mut columns = self.columns.iter();
         let first_number = columns.position(|column| column.kind != ColumnKind::Text);
         first_number.unwrap_or(usize::from(self.columns.len() > 1))

@@ -60,7 +60,7 @@ fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
     refresh(source, |request| {
         let plots = request.from.unwrap_or("plots");
         let link = |name: &str| Ok(format!("{plots}/{name}.svg"));
-        content(&document(), request.kind, request.name, &link)
+        content(&document(), request.kind, request.name, &link).map(|content| content.markdown)
     })
 }
 
@@ -220,6 +220,6 @@ fn a_label_with_a_warning_sign_has_a_key_with_and_without_it() {
     for key in ["t/old/n", "t/⚠ old/n"] {
         let kind = crate::write_up::markers::MarkerKind::Value;
         let value = content(&document, kind, key, &|_| Ok(String::new()));
-        assert_eq!(value.ok().as_deref(), Some("123"), "{key}");
+        assert_eq!(value.unwrap().markdown, "123", "{key}");
     }
 }

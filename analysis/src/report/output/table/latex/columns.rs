@@ -91,19 +91,19 @@ impl LatexColumn {
         let mut cells = Vec::new();
         let mut texts = Vec::new();
         for row in &table.rows {
-            let (cell, text) = match (&row[at], &row[at + 1]) {
+            let mut cell = latex(&row[at], &align);
+            let mut text = shown(&row[at]);
+            match (row[at].unmarked(), &row[at + 1]) {
                 (Cell::Number(value), Cell::Interval(low, high)) => {
-                    match margin(*value, *low, *high)? {
-                        margin if margin.value > 0.0 => (
-                            format!("{}\\,$\\pm$\\,{}", num(*value), num(margin)),
-                            format!("{value}\u{2009}±\u{2009}{margin}"),
-                        ),
-                        _ => (num(*value), value.to_string()),
+                    let margin = margin(value, *low, *high)?;
+                    if margin.value > 0.0 {
+                        cell += &format!("\\,$\\pm$\\,{}", num(margin));
+                        text += &format!("\u{2009}±\u{2009}{margin}");
                     }
                 }
-                (cell, Cell::Unknown) => (latex(cell, &align), shown(cell)),
+                (_, Cell::Unknown) => {}
                 _ => return None,
-            };
+            }
             cells.push(cell);
             texts.push(text);
         }

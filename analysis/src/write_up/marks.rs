@@ -1,0 +1,55 @@
+//! Finds the marks of a quoted value. The text gets the plain number, so its author is warned.
+
+use std::fmt;
+
+use crate::report::document::{Cell, ColumnKind, MARK, Table, doubts};
+
+/// A value that a write-up quotes without the mark that it has in the report.
+#[derive(Debug, PartialEq)]
+pub struct MarkedValue {
+    /// `TABLE/ROW/COLUMN`, and the directory if the marker names one.
+    pub(super) key: String,
+    pub(super) reasons: Vec<String>,
+}
+
+impl fmt::Display for MarkedValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{MARK} The report marks `{}`: {}. Say so in your text, or measure again.",
+            self.key,
+            self.reasons.join("; ")
+        )
+    }
+}
+
+/// Returns why the report marks a cell, or the row that the cell is a value of.
+pub(super) fn reasons(table: &Table, row: &[Cell], column: usize) -> Vec<String> {
+    let (names, _) = row.split_at(table.name_columns());
+    if column < names.len() {
+        return Vec::new();
+    }
+    let mut sources: Vec<&Cell> = names.iter().chain([&row[column]]).collect();
+    if table.columns[column].kind == ColumnKind::Interval {
+        sources.extend(row[..column].last());
+    }
+    let remark = table.position("remark").map(|at| &row[at]);
+    sources.extend(remark);
+    let all_doubts: Vec<_> = sources
+        .iter()
+        .flat_map(|cell| cell.doubts())
+        .cloned()
+        .collect();
+    let mut reasons = doubts::reasons(&all_doubts);
+    // A remark has the other reasons as its text.
+    if let Some(remark) = remark.filter(|remark| remark.is_marked()) {
+        let text = remark.unmarked().shown();
+        let is_new = |part: &&str| !reasons.iter().any(|reason| reason.contains(part));
+        let others: Vec<String> = text.split(", ").filter(is_new).map(str::to_owned).collect();
+        reasons.extend(others);
+    }
+    if reasons.is_empty() && names.iter().any(Cell::is_marked) {
+        reasons.push(format!("see the notes of the table `{}`", table.name));
+    }
+    reasons
+}
