@@ -38,6 +38,12 @@ pub(crate) fn for_stdout(styled: String) -> String {
     }
 }
 
+/// Returns the number of columns of stdout, if it is a terminal.
+pub(crate) fn terminal_width() -> Option<usize> {
+    let (terminal_size::Width(columns), _) = terminal_size::terminal_size_of(io::stdout())?;
+    Some(usize::from(columns))
+}
+
 /// Returns a path as a shell reads it, for commands that a user can copy.
 pub(crate) fn shell_word(path: &Path) -> String {
     let text = path.display().to_string();

@@ -6,6 +6,7 @@ use telegraft_analysis::report::query::{TableFormat, TableLayout};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
+use crate::output;
 use crate::query::{LAYOUT, QueryArgs, SETTINGS_HELP, extension};
 
 const EXAMPLES: &str = "\
@@ -86,5 +87,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
             "--out must end in .txt, .csv, .md, .tex or .json, unless --format is given",
         ))?,
     };
-    args.query.run(out, |query| query.table(&layout))
+    // Only a terminal wraps long lines, so pipes and files get the table in one piece.
+    let terminal_width = output::terminal_width().filter(|_| out.is_none());
+    let max_width = terminal_width.unwrap_or(usize::MAX);
+    args.query
+        .run(out, |query| query.table_within(&layout, max_width))
 }

@@ -3,11 +3,12 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
+use std::process::Command;
 
-use telegraft_test_support::copy_results;
+use telegraft_test_support::{copy_results, has_program};
 use tempfile::TempDir;
 
-use crate::harness::slot;
+use crate::harness::{BINARY, slot};
 use crate::runs::{Ended, Running, file, suite_of_sends, telegraft};
 
 /// Returns a directory with results in `a`, and a user's table.
@@ -24,6 +25,32 @@ async fn run(dir: &TempDir, line: &str) -> Ended {
     Running::start(telegraft(&words).current_dir(dir))
         .ended()
         .await
+}
+
+#[tokio::test]
+async fn only_a_terminal_gets_a_wide_table_in_parts() {
+    if !has_program("script") {
+        return;
+    }
+    let dir = workspace();
+    let widest = |text: &str| text.lines().map(|line| line.chars().count()).max();
+    let piped = run(&dir, "table a").await.exits_with(0).stdout;
+    assert!(widest(&piped) > Some(80), "{piped}");
+    // `script` gives the program a terminal.
+    let call = format!(
+        "stty cols 80 rows 24; '{BINARY}' table a 2>/dev/null; '{BINARY}' table a --out t.txt 2>/dev/null"
+    );
+    let mut command = Command::new("script");
+    command.args(["-qec", &call, "/dev/null"]).current_dir(&dir);
+    let shown = Running::start(&mut command)
+        .ended()
+        .await
+        .exits_with(0)
+        .stdout;
+    assert!(widest(&shown) <= Some(80), "{shown}");
+    assert!(shown.contains("p99"), "{shown}");
+    let written = fs::read_to_string(dir.path().join("t.txt")).expect("a table");
+    assert_eq!(written, piped);
 }
 
 #[tokio::test]

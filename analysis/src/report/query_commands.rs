@@ -30,11 +30,21 @@ impl Query {
 
     /// Makes a table.
     pub fn table(&self, layout: &TableLayout) -> Result<Output, QueryError> {
+        self.table_within(layout, usize::MAX)
+    }
+
+    /// Like [`Query::table`], but splits a text table that is wider than `max_width` characters.
+    #[doc(hidden)]
+    pub fn table_within(
+        &self,
+        layout: &TableLayout,
+        max_width: usize,
+    ) -> Result<Output, QueryError> {
         let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
         self.select(&settings, split_by(&settings), |selection| {
             let (table, messages) = table::build_with_messages(selection, layout)?;
             Ok(Output {
-                bytes: render(&table, layout).into_bytes(),
+                bytes: render(&table, layout, max_width).into_bytes(),
                 messages,
             })
         })
@@ -104,11 +114,11 @@ impl Query {
     }
 }
 
-fn render(table: &Table, layout: &TableLayout) -> String {
+fn render(table: &Table, layout: &TableLayout, max_width: usize) -> String {
     match layout.format {
         TableFormat::Text => {
             text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
-                + &table.text_with_notes()
+                + &table.text_within(max_width)
         }
         TableFormat::Csv => table.csv(),
         TableFormat::Markdown => table.markdown_with_conditions(),

@@ -3,6 +3,7 @@
 mod labels;
 mod metrics;
 mod single_runs;
+mod terminal;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -58,6 +58,8 @@ pub(crate) struct Column {
     pub(crate) data_only: bool,
     /// Whether the column holds the confidence intervals of the previous column.
     pub(crate) is_confidence_interval: bool,
+    /// Whether the column has a setting that names the rows of `telegraft table`.
+    pub(crate) is_setting: bool,
     /// A second key, under which programs and write-ups find the same values.
     pub(crate) alias: Option<&'static str>,
     /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
@@ -135,6 +137,7 @@ impl Column {
             file_only: false,
             data_only: false,
             is_confidence_interval: false,
+            is_setting: false,
             alias: None,
             labels: Vec::new(),
         }

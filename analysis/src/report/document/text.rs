@@ -231,11 +231,16 @@ pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
 
 /// Breaks a text into lines for a terminal. All but the first start with `indent`.
 pub(crate) fn wrap(text: &str, indent: &str) -> Vec<String> {
+    wrap_to(WIDTH, text, indent)
+}
+
+/// Like [`wrap`], for lines of another width.
+pub(crate) fn wrap_to(width: usize, text: &str, indent: &str) -> Vec<String> {
     // A unit stays on the line of its number.
     let text = one_line(text)
         .replace(" %", "\u{a0}%")
         .replace(" ms", "\u{a0}ms");
-    let options = textwrap::Options::new(WIDTH)
+    let options = textwrap::Options::new(width)
         .subsequent_indent(indent)
         .word_splitter(textwrap::WordSplitter::NoHyphenation);
     let lines = textwrap::wrap(&text, options).into_iter();

@@ -221,14 +221,13 @@ impl Builder<'_> {
         });
         let cells: Vec<Cell> = cells.collect();
         let [key, header] = [&dimension.key, &dimension.header].map(|text| one_line(text));
-        self.push(
-            if is_numeric {
-                Column::owned_number(key, header, "")
-            } else {
-                Column::owned_text(key, header)
-            },
-            cells,
-        );
+        let mut column = if is_numeric {
+            Column::owned_number(key, header, "")
+        } else {
+            Column::owned_text(key, header)
+        };
+        column.is_setting = true;
+        self.push(column, cells);
     }
 
     /// Adds the second keys of settings for programs, if each line has one value.

@@ -4,8 +4,8 @@ use comfy_table::{
     CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, TableStyle, Width,
 };
 
-use crate::report::document::text::{WIDTH, one_line, wrap};
-use crate::report::document::{ColumnKind, Table};
+use crate::report::document::text::{WIDTH, one_line, wrap_to};
+use crate::report::document::{Cell, Column, ColumnKind, Table};
 
 /// The width that tables must fit.
 pub(crate) const TERMINAL_WIDTH: usize = 110;
@@ -35,18 +35,67 @@ impl Table {
         self.lines(TERMINAL_WIDTH, 0).join("\n") + "\n"
     }
 
-    /// Returns the table with its caption and notes. A wide table exceeds the terminal, so that no
-    /// number is broken.
+    /// Returns the table with its caption and notes. The table is as wide as its numbers need.
     pub(crate) fn text_with_notes(&self) -> String {
-        let needed: usize = (0..self.columns.len())
-            .map(|index| self.min_width(index, 0) + GAP)
-            .sum();
-        let mut lines = self.lines(needed.max(WIDTH), 0);
-        lines.push(String::new());
+        self.text_within(usize::MAX)
+    }
+
+    /// Like [`Table::text_with_notes`], but a table that exceeds `max_width` is split into parts.
+    pub(crate) fn text_within(&self, max_width: usize) -> String {
+        let mut lines = Vec::new();
+        for part in self.parts_with_settings(max_width) {
+            let width = part.min_table_width(0).max(WIDTH).min(max_width);
+            lines.extend(part.lines(width, 0));
+            lines.push(String::new());
+        }
         for text in [&self.caption].into_iter().chain(&self.all_notes()) {
-            lines.extend(wrap(text.terminal().trim(), ""));
+            lines.extend(wrap_to(WIDTH.min(max_width), text.terminal().trim(), ""));
         }
         lines.join("\n").trim_end().to_owned() + "\n"
+    }
+
+    /// Splits the table into parts of at most `max_width`, which repeat the settings of the rows. If
+    /// the settings leave no room for a value, the parts repeat a row number instead.
+    fn parts_with_settings(&self, max_width: usize) -> Vec<Table> {
+        // The rule below the header also covers the padding of the last column.
+        let fits = |part: &Table| part.min_table_width(0).saturating_sub(1) <= max_width;
+        let settings = self.columns.iter().take_while(|column| column.is_setting);
+        let parts = self.parts(settings.count(), fits);
+        if parts.iter().all(fits) {
+            return parts;
+        }
+        let mut numbered = self.clone();
+        numbered.columns.insert(0, Column::number("row", "row", ""));
+        for (number, row) in (1..).zip(&mut numbered.rows) {
+            row.insert(0, Cell::count(number));
+        }
+        numbered.parts(1, fits)
+    }
+
+    /// Divides the columns among parts that each begin with the first `label_columns`. A part has
+    /// at least one more column, even if it then does not fit. A value and its confidence interval
+    /// stay together.
+    fn parts(&self, label_columns: usize, fits: impl Fn(&Table) -> bool) -> Vec<Table> {
+        let mut first = self.clone();
+        let mut rest = self.clone();
+        while !fits(&first) {
+            let is_value = |column: &Column| !column.is_confidence_interval;
+            let last_value = first.columns.iter().rposition(is_value);
+            let Some(end) = last_value.filter(|at| *at > label_columns) else {
+                break;
+            };
+            while first.columns.len() > end {
+                first.remove_column(end);
+            }
+        }
+        for _ in label_columns..first.columns.len() {
+            rest.remove_column(label_columns);
+        }
+        let mut parts = vec![first];
+        if rest.columns.len() > label_columns {
+            parts.extend(rest.parts(label_columns, fits));
+        }
+        parts
     }
 
     /// Returns the header, its rule, and one line for each row, however long.
@@ -66,35 +115,31 @@ impl Table {
     /// Returns the header lines and the row lines for a narrow terminal. Columns that do not
     /// fit go into further parts, which repeat the names of the rows.
     pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
-        let Some(mut first) = self.for_terminal() else {
+        let Some(table) = self.for_terminal() else {
             return Vec::new();
         };
-        let mut rest = first.clone();
         // In a table of texts alone, the first column names the rows.
-        let label_columns = first
+        let label_columns = table
             .columns
             .iter()
             .position(|column| column.kind != ColumnKind::Text)
             .unwrap_or(1);
-        let width = |table: &Table| {
-            (0..table.columns.len())
-                .map(|index| table.min_width(index, label_columns) + GAP)
-                .sum::<usize>()
+        let fits = |part: &Table| part.min_table_width(label_columns) <= WIDTH + GAP;
+        let headers_and_rows = |part: Table| {
+            // The padding of the last column is trimmed.
+            let mut lines = part.lines(WIDTH + 1, label_columns).into_iter();
+            let headers = lines.by_ref().take_while(|line| !is_rule(line)).collect();
+            [headers, lines.collect()]
         };
-        while first.columns.len() > label_columns + 1 && width(&first) > WIDTH + GAP {
-            first.remove_column(first.columns.len() - 1);
-        }
-        for _ in label_columns..first.columns.len() {
-            rest.remove_column(label_columns);
-        }
-        // The padding of the last column is trimmed.
-        let mut lines = first.lines(WIDTH + 1, label_columns).into_iter();
-        let headers = lines.by_ref().take_while(|line| !is_rule(line)).collect();
-        let mut parts = vec![[headers, lines.collect()]];
-        if rest.columns.len() > label_columns {
-            parts.extend(rest.narrow_parts());
-        }
-        parts
+        let mut parts = table.parts(label_columns, fits).into_iter();
+        let first = parts.next();
+        // A later part needs no row without a value in it.
+        let later = parts.filter_map(Table::without_blanks);
+        first
+            .into_iter()
+            .chain(later)
+            .map(headers_and_rows)
+            .collect()
     }
 
     /// Lays the table out. In the first `label_columns` columns, short cells may be wrapped too.
@@ -158,6 +203,13 @@ impl Table {
             .collect()
     }
 
+    /// Returns the sum of the columns' least widths, with a gap after each.
+    fn min_table_width(&self, label_columns: usize) -> usize {
+        (0..self.columns.len())
+            .map(|index| self.min_width(index, label_columns) + GAP)
+            .sum()
+    }
+
     /// Returns the width at which no number is wrapped and no word is broken.
     fn min_width(&self, index: usize, label_columns: usize) -> usize {
         let longest_word = |text: &str| text.split(' ').map(|word| word.chars().count()).max();
@@ -180,7 +232,6 @@ fn is_rule(line: &str) -> bool {
 mod tests {
     use super::*;
     use crate::report::document::Text;
-    use crate::report::document::{Cell, Column};
 
     fn table(headers: [&'static str; 2]) -> Table {
         let columns = headers.map(|header| Column::text("key", header));
