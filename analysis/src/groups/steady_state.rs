@@ -70,7 +70,11 @@ fn exceeds_drift(group: &Group<'_>, run: &Run) -> bool {
 }
 
 /// Returns the factor between a trial's quarters that a shared machine's drift alone seldom reaches.
-/// Longer quarters even out more of it. `docs/measuring.md` has the measurements on `null`.
+/// Longer quarters even out more of it.
+///
+/// `telegraft bench write-heavy --systems null --warmup 500ms` measured these factors in undisturbed
+/// trials, on a shared virtual machine with two cores. In 47 trials of 2 s, the median was 1.06, and
+/// one was above 1.8. In 9 trials of 10 s, the largest was 1.21.
 fn machine_drift(duration_s: f64) -> f64 {
     if duration_s < 10.0 { 1.8 } else { 1.5 }
 }

@@ -87,7 +87,8 @@ impl Budget {
     }
 
     /// Returns the descriptors that busy links keep however many clients arrive. Without this bound,
-    /// an overload would leave hardly a link for the accepted clients.
+    /// an overload would leave hardly a link for the accepted clients. It is 72 with a limit of 256,
+    /// and 288 with a limit of 1,024.
     pub(crate) fn protected_forwarding(&self) -> usize {
         let beyond_reserve = self.file_limit - (self.file_limit / 2).min(SERVER_RESERVE as usize);
         (beyond_reserve + self.kept_for_forwarding()) / 2

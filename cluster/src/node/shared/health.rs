@@ -1,5 +1,5 @@
 //! How a replica judges itself: can it store, and is it behind? A leader asks the same about its followers, with the same two
-//! thresholds (`consensus/health.rs`). ARCHITECTURE.md has a table of what follows from the answers.
+//! thresholds (`consensus/health.rs`). ARCHITECTURE.md says what follows from the answers.
 
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

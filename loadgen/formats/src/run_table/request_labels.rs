@@ -164,6 +164,9 @@ fn has_error_numbers(column: &Column) -> bool {
 }
 
 /// Whether an unknown column tells requests apart, as a setting or an operation does.
+///
+/// It does if its values come in long blocks. It also does if it has at most [`MAX_TRIALS`] values
+/// that are words or equally frequent numbers. Ids, clocks and long texts never do.
 fn is_setting(column: &Column, tally: &ValueCounts) -> bool {
     let distinct = tally.counts.len();
     let rows: usize = tally.counts.iter().sum();
