@@ -232,7 +232,8 @@ async fn only_one_process_at_a_time_writes_into_a_result_directory() {
     let running = Running::start(&mut command);
     let results = dir.path().join("results");
     until("the first run begins", async || {
-        results.join("runs.csv").exists().then_some(())
+        let runs = fs::read_to_string(results.join("runs.csv")).ok()?;
+        runs.contains('\n').then_some(())
     })
     .await;
 
@@ -240,8 +241,10 @@ async fn only_one_process_at_a_time_writes_into_a_result_directory() {
     let holder = format!("process {} on ", running.pid());
     assert!(output.stderr.contains(&holder), "{}", output.stderr);
     // A report can still be written.
-    run(&["report", &out, "--out", &path_in(dir.path(), "report")]).await;
-    assert!(results.join("runs.csv").exists());
+    run(&["report", &out, "--out", &path_in(dir.path(), "report")])
+        .await
+        .exits_with(0);
+    assert!(dir.path().join("report/report.md").exists());
 
     // A killed process does not keep the lock.
     running.signal(rustix::process::Signal::KILL);

@@ -3,5 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 
 mod arbitrary;
+mod promises;
 mod schedules;
 mod scripts;
