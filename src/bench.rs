@@ -306,7 +306,7 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
 fn exit_code(outcome: &SuiteTotals) -> Exit {
     if outcome.violated > 0 {
         Exit::Inconsistent
-    } else if outcome.lost_host.is_some() {
+    } else if outcome.lost_host.is_some() || outcome.has_full_disk {
         Exit::Failed
     } else if outcome.interrupted {
         Exit::Interrupted

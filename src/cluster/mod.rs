@@ -3,6 +3,7 @@
 mod page;
 mod supervisor;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -25,7 +26,7 @@ use crate::help::heading;
 use crate::options::TuningOptions;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
-use crate::tracing_setup;
+use crate::{output, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -181,6 +182,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
             args.conditions.extra_settings().node_arguments(),
         ]
         .concat(),
+        needs_only_majority: true,
         ..Extras::default()
     };
     let speed = Speed::new(extras.arguments.clone(), timeout);
@@ -192,8 +194,17 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         () = interrupts.next() => return Ok(Exit::Done),
         started = LocalCluster::start_with(options, extras) => started?,
     };
-    let printed = print_header(args.format).and_then(|()| print(&cluster.replicas(), args.format));
+    let absent: BTreeMap<u64, String> = cluster.ended().into_iter().collect();
+    let mut running = cluster.replicas();
+    running.retain(|replica| !absent.contains_key(&replica.id));
+    let printed = print_header(args.format).and_then(|()| print(&running, args.format));
     printed.map_err(Failure::io("print the replicas"))?;
+    for (id, exit_reason) in &absent {
+        say!("telegraft: {exit_reason}");
+        say!("{}", replacement_advice(*id, &running, args));
+        // Release the process, or its exit status would fail the cluster's stop.
+        cluster.kill(*id).await?;
+    }
     if let Some(page) = &page {
         say!("Page: {}", page.address());
     }
@@ -207,7 +218,10 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         .certs
         .as_deref()
         .map(|directory| ClientCerts::load(directory, Right::Chat));
-    let supervisor = Supervisor::new(&mut cluster, args, speed, certs.transpose()?);
+    let mut supervisor = Supervisor::new(&mut cluster, args, speed, certs.transpose()?);
+    for id in absent.into_keys() {
+        supervisor.record_exit(id);
+    }
     let serving = async {
         match page {
             Some(page) => page.serve(actions, view).await,
@@ -228,6 +242,18 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         () = interrupts.next() => {}
     }
     supervised.map(|()| Exit::Done)
+}
+
+/// Says how to replace a replica that has not started. The default target of `admin` may be that replica.
+fn replacement_advice(id: u64, running: &[Replica], args: &Args) -> String {
+    let urls: Vec<&str> = running.iter().map(|replica| replica.url.as_str()).collect();
+    let mut command = format!("telegraft admin replace {id} --target {}", urls.join(","));
+    if let Some(directory) = &args.certs {
+        command += &format!(" --certs {}", output::shell_word(directory));
+    }
+    format!(
+        "⚠ The cluster runs without replica {id}, and has left its files as they are. To replace it, run in another terminal:\n  {command}"
+    )
 }
 
 fn print_header(format: Format) -> io::Result<()> {

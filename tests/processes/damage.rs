@@ -18,7 +18,7 @@ fn segments(data_dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Finds the first or the last occurrence of `text` in the first segment that contains it.
-fn find(data_dir: &Path, text: &str, last: bool) -> (PathBuf, usize) {
+pub(crate) fn find(data_dir: &Path, text: &str, last: bool) -> (PathBuf, usize) {
     for path in segments(data_dir) {
         let bytes = fs::read(&path).expect("a segment");
         let mut windows = bytes.windows(text.len()).enumerate();
@@ -35,7 +35,7 @@ fn find(data_dir: &Path, text: &str, last: bool) -> (PathBuf, usize) {
     panic!("{text:?} is not in the log in {}", data_dir.display());
 }
 
-fn flip_a_bit(path: &Path, offset: usize) {
+pub(crate) fn flip_a_bit(path: &Path, offset: usize) {
     let file = OpenOptions::new().read(true).write(true).open(path);
     let file = file.expect("a segment");
     let mut byte = [0; 1];

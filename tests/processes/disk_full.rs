@@ -10,7 +10,8 @@ use telegraft_test_support::skip;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent, get, post};
-use crate::harness::{Cluster, slot, until};
+use crate::harness::{Cluster, TIMEOUT, slot, until};
+use crate::runs::{Results, Running, path_in, run, telegraft};
 
 /// Room for a log's first segment (32 MiB) and a replica's other files, but not for a second
 /// segment.
@@ -196,4 +197,45 @@ async fn a_follower_with_a_full_disk_delays_no_write_and_catches_up_later() {
     })
     .await;
     chat.holds_exactly(&sent).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn a_run_that_fills_the_disk_ends_the_suite_and_a_resume_with_more_space_repeats_it() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let Some(disk) = SmallDisk::mount(&dir.path().join("disk")) else {
+        return;
+    };
+    let out = path_in(dir.path(), "disk/out");
+    // The second run writes 49 MB, which needs a second segment.
+    let bench = "bench send-only --replicas 1 --message-bytes 64,32KiB,128 --rate 500 --duration 3s --warmup 0s --out";
+    let arguments: Vec<&str> = bench.split(' ').chain([out.as_str()]).collect();
+    let running = Running::start(&mut telegraft(&arguments));
+    let ended = running.ended_within(2 * TIMEOUT).await.exits_with(1);
+    let ended = ended.says(&["the disk is full", "bench --resume"]);
+
+    let results = Results::open(&out);
+    let [first, second] = results.runs()[..] else {
+        panic!("the suite did not end after its second run: {ended:?}");
+    };
+    assert_eq!(results.row(first, "all").audit.as_str(), "ok");
+    let report = results.text("report.md");
+    assert!(report.contains("The disk was full"), "{report}");
+    for text in [&ended.stdout, &ended.stderr, &report] {
+        assert!(
+            !text.to_lowercase().contains("overloaded") && !text.contains("more connections"),
+            "{text}"
+        );
+    }
+    let data = format!("{out}/data/{second}");
+    ended.says(&[&format!("Remove the replicas' data: {data}\n")]);
+
+    std::fs::remove_dir_all(&data).expect("the data was kept");
+    disk.make_room();
+    run(&["bench", "--resume", &out]).await.exits_by_schedule();
+    let resumed = Results::open(&out);
+    assert_eq!(resumed.runs().len(), 3);
+    assert_eq!(resumed.row(first, "all"), results.row(first, "all"));
+    assert_eq!(resumed.row(second, "all").audit.as_str(), "ok");
 }

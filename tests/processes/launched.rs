@@ -23,6 +23,11 @@ impl Launched {
     }
 
     pub(crate) async fn start_with(more: &[&str], stderr: Stdio) -> Launched {
+        Launched::start_replicas(3, more, stderr).await
+    }
+
+    /// Starts a cluster that began with three replicas, and that prints `count` running ones.
+    pub(crate) async fn start_replicas(count: usize, more: &[&str], stderr: Stdio) -> Launched {
         let slot = slot().await;
         let mut child = Command::new(BINARY)
             .args(["cluster", "--replicas", "3", "--format", "json", "--quiet"])
@@ -41,12 +46,12 @@ impl Launched {
             _slot: slot,
         };
         let reading = tokio::task::spawn_blocking(move || {
-            let lines = BufReader::new(stdout).lines().take(3);
+            let lines = BufReader::new(stdout).lines().take(count);
             let lines: Result<Vec<String>, _> = lines.collect();
             lines.expect("it prints text")
         });
         let read = tokio::time::timeout(TIMEOUT, reading).await;
-        let read = read.expect("it prints three replicas in time");
+        let read = read.expect("it prints its replicas in time");
         for line in read.expect("reading does not fail") {
             let value: serde_json::Value = serde_json::from_str(&line).expect("a line of JSON");
             let names: Vec<&String> = value.as_object().expect("an object").keys().collect();
@@ -54,7 +59,7 @@ impl Launched {
             let replica = serde_json::from_value(value).expect("a replica");
             launched.replicas.push(replica);
         }
-        assert_eq!(launched.replicas.len(), 3);
+        assert_eq!(launched.replicas.len(), count);
         launched
     }
 

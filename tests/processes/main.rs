@@ -1,9 +1,11 @@
 //! Tests with real processes. Clusters are started, killed, damaged, overloaded and given full
 //! disks, and must keep what they have acknowledged. Other tests run the commands that load them.
 
+mod absent_replicas;
 mod baseline;
 mod batches;
 mod bench;
+mod blocked_terminal;
 mod causes;
 mod chat;
 mod check;
@@ -66,6 +68,7 @@ mod resume;
 mod resume_keeps;
 mod retention;
 mod runs;
+mod second_writer;
 mod shards;
 mod small_disks;
 mod stress;

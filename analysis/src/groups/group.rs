@@ -137,7 +137,8 @@ impl<'a> Group<'a> {
     /// Whether the group is an open loop that fell behind or had too many errors in at least half
     /// of its trials, and not just because of a fault.
     pub(crate) fn is_overloaded(&self) -> bool {
-        let was_down = |run: &&Run| run.line().has_unreachable_majority();
+        let was_down =
+            |run: &&Run| run.line().has_unreachable_majority() || run.line().has_full_disk();
         if !self.is_open() || self.runs.iter().all(was_down) {
             return false;
         }

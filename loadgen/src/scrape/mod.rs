@@ -40,6 +40,8 @@ use self::leaders::leader;
 use self::replica::{Scrape, State};
 use self::rows::ScrapedRows;
 
+/// The metric that counts how often a replica has found its disk full.
+pub(crate) const DISK_FULLS: &str = "telegraft_disk_fulls_total";
 /// The time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
 /// The timeout of a scrape, before the allowance for a replica's RTT. It is under a second, so that

@@ -80,10 +80,9 @@ impl<'a> Supervisor<'a> {
     ) -> Failure {
         loop {
             for (id, exit_reason) in self.cluster.ended() {
-                let previous = self.halted.insert(id, ProcessState::Down);
-                if previous != Some(ProcessState::Down) {
+                if self.process_state(id) != ProcessState::Down {
                     say!("telegraft: {exit_reason}");
-                    self.record_event(EventKind::Fault, format!("Replica {id} has exited."));
+                    self.record_exit(id);
                 }
             }
             if !self.args.page && self.halted.len() == self.cluster.replicas().len() {
@@ -107,6 +106,12 @@ impl<'a> Supervisor<'a> {
                 }
             }
         }
+    }
+
+    /// Records that a replica has exited by itself.
+    pub(super) fn record_exit(&mut self, id: u64) {
+        self.halted.insert(id, ProcessState::Down);
+        self.record_event(EventKind::Fault, format!("Replica {id} has exited."));
     }
 
     fn record_event(&mut self, kind: EventKind, text: String) {

@@ -1,7 +1,7 @@
 //! The table of invalid runs: what they measured, and how to get a valid run.
 
 use telegraft_formats::results::RunVerdict;
-use telegraft_formats::results::cause::{verdict_advice, why_invalid};
+use telegraft_formats::results::cause::{other_writer_advice, verdict_advice, why_invalid};
 
 use super::warnings;
 use crate::groups::settings::CLOSED;
@@ -59,6 +59,14 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
     let line = run.line();
     let arrival = line.arrival.known().unwrap_or(CLOSED);
     let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
+    if verdict == RunVerdict::Interrupted && line.has_full_disk() {
+        return "The disk was full. Free more disk space, or use less load.".to_owned();
+    }
+    if run.audit_impossible()
+        && let Some(advice) = other_writer_advice(line)
+    {
+        return advice.to_owned();
+    }
     if run.audit_impossible() && line.is_load() {
         return "Keep all replicas up until the audit is over, or use --no-audit.".to_owned();
     }

@@ -90,6 +90,7 @@ pub(crate) fn invalid_reason_in_words(run: &Run) -> String {
     let words = match run.sole_verdict() {
         Some(RunVerdict::AuditFailed) if run.audit_impossible() => "it could not be audited",
         Some(RunVerdict::AuditFailed) => "its audit failed",
+        Some(RunVerdict::Interrupted) if run.line().has_full_disk() => "the disk was full",
         Some(RunVerdict::Interrupted) => "it was interrupted",
         Some(RunVerdict::Errors) => "too many operations failed",
         Some(RunVerdict::NothingDue) => "no operation was scheduled",

@@ -78,7 +78,12 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .into_iter()
                     .filter(|other| other.id != id);
                 let urls: Vec<String> = others.map(|other| other.url).collect();
-                command.args(["--join", &urls.join(",")]);
+                if urls.is_empty() {
+                    // The only member has its cluster in its log. ⚠ With `--bootstrap`, an emptied one would serve an empty chat.
+                    command.args(["--peers", &format!("{id}={}", member.replica.peer)]);
+                } else {
+                    command.args(["--join", &urls.join(",")]);
+                }
             } else {
                 let founders = (1..).zip(&known.founders);
                 let peers: Vec<String> = founders
@@ -88,7 +93,7 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .args(["--peers", &peers.join(",")])
                     // `--bootstrap` only affects an empty directory. If a replica has lost its data, its peers refuse
                     // it.
-                    .arg("--bootstrap")
+                    .args(cluster.may_bootstrap(id).then_some("--bootstrap"))
                     .args(extras.cluster_id.iter().flat_map(|id| ["--cluster-id", id]));
             }
             command

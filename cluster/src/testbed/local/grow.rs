@@ -50,18 +50,7 @@ impl LocalCluster {
         }
         let is_removed = |member: &Member| member.was_member && !named(member.replica.id);
         while let Some(index) = self.members.iter().position(is_removed) {
-            let mut member = self.members.remove(index);
-            let id = member.replica.id;
-            self.known.joined.remove(&id);
-            self.known.removed.insert(id);
-            layout::store(&self.options.data_dir, &self.known)?;
-            if let Some(process) = member.process.take() {
-                stop_process(&member.replica, &process).await?;
-            }
-            if let Some(links) = &mut self.fault_links {
-                links.remove(id);
-            }
-            followed.stopped.push(id);
+            followed.stopped.push(self.retire(index).await?);
         }
         // A new member has no vote at first. A voter that does not run here was started by another launcher.
         for member in status.members.iter().filter(|member| !member.voter) {
@@ -84,7 +73,25 @@ impl LocalCluster {
         Ok(followed)
     }
 
-    async fn leader_status(&self) -> Option<NodeStatus> {
+    /// Stops a replica that is not a member any more, and never starts it again. Its files stay.
+    pub(super) async fn retire(&mut self, index: usize) -> Result<NodeId, LocalError> {
+        let member = self.members.remove(index);
+        let id = member.replica.id;
+        self.known.joined.remove(&id);
+        self.known.removed.insert(id);
+        layout::store(&self.options.data_dir, &self.known)?;
+        if let Some(process) = &member.process
+            && member.is_running()
+        {
+            stop_process(&member.replica, process).await?;
+        }
+        if let Some(links) = &mut self.fault_links {
+            links.remove(id);
+        }
+        Ok(id)
+    }
+
+    pub(super) async fn leader_status(&self) -> Option<NodeStatus> {
         for member in self.members.iter().filter(|member| member.is_running()) {
             let status = self.client.status(&member.replica.url).await;
             if let Ok(status) = status

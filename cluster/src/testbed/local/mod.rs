@@ -1,5 +1,6 @@
 //! Local clusters: one process of the `telegraft` binary for each replica, on this machine.
 
+mod absent;
 mod command;
 mod control;
 mod disks;
@@ -135,10 +136,11 @@ impl LocalCluster {
         Box::pin(Self::start_replicas(options, extras))
     }
 
-    async fn start_replicas(options: LocalOptions, extras: Extras) -> Result<Self, LocalError> {
+    async fn start_replicas(options: LocalOptions, mut extras: Extras) -> Result<Self, LocalError> {
         let elects_early = extras.elects_early
             && options.system == System::Telegraft
             && !options.data_dir.exists();
+        extras.needs_only_majority &= layout::path(&options.data_dir).exists();
         let options = options::absolute(options)?;
         let assigned = reservation::assign(&options)?;
         let mut cluster = LocalCluster::new(options, extras, assigned, Dialers::default())?;

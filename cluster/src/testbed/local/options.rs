@@ -110,6 +110,9 @@ pub struct Extras {
     pub uneven: Uneven,
     /// Further arguments of `telegraft node`, the same for all replicas.
     pub arguments: Vec<String>,
+    /// A cluster that has run before starts without the replicas that fail, if a majority of its voters still has its data.
+    /// [`LocalCluster::ended`](super::LocalCluster::ended) names them.
+    pub needs_only_majority: bool,
 }
 
 impl Extras {

@@ -88,7 +88,7 @@ impl LocalCluster {
 
     /// Waits until a leader serves, and then for a short time until the other replicas recognize
     /// it.
-    pub(super) async fn wait_until_ready(&self) -> Result<(), LocalError> {
+    pub(super) async fn wait_until_ready(&mut self) -> Result<(), LocalError> {
         if let Some(program) = &self.options.program {
             return self.wait_for_program(program.as_ref()).await;
         }
@@ -96,10 +96,8 @@ impl LocalCluster {
         let mut limit = ReadyDeadline::new(timeout);
         let mut led_since = None;
         loop {
-            if let Some((_, end)) = self.ended().into_iter().next() {
-                return Err(LocalError::NotServing(end));
-            }
             let healths = self.healths().await;
+            self.check_ended().await?;
             let leads = |health: &Health| matches!(health, Health::Leads(_));
             if healths.iter().any(|(_, health)| leads(health)) {
                 let since = *led_since.get_or_insert_with(Instant::now);
@@ -107,8 +105,15 @@ impl LocalCluster {
                     .iter()
                     .any(|(_, health)| matches!(health, Health::Not { .. }));
                 if all || since.elapsed() >= FOLLOWERS_TIMEOUT {
-                    return Ok(());
+                    if !self.extras.needs_only_majority || self.exits().is_empty() {
+                        return Ok(());
+                    }
+                    if let Some(leader) = self.leader_status().await {
+                        return self.accept_absent(&leader, &healths).await;
+                    }
                 }
+            } else {
+                led_since = None;
             }
             if limit.is_over(&healths) && led_since.is_none() {
                 return Err(self.no_leader(timeout, &healths));

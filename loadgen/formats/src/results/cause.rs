@@ -176,7 +176,7 @@ pub fn processors_used(row: &RunRow) -> Option<f64> {
 /// Returns the cause of long waits for a connection, if the run had such waits.
 fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     let wait_us = line.queue_p99_us.filter(|us| *us >= LONG_WAIT_US)?;
-    if is_load_unjudged(line) || line.has_unreachable_replica() {
+    if is_load_unjudged(line) || line.has_unreachable_replica() || line.has_full_disk() {
         return None;
     }
     if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {
@@ -247,6 +247,18 @@ pub fn why_invalid(line: &RunLine) -> Option<Cause> {
             )
         }),
         _ => None,
+    }
+}
+
+/// Returns advice for a run whose log kept growing after the load; none for any other run.
+#[doc(hidden)]
+pub fn other_writer_advice(row: &RunRow) -> Option<&'static str> {
+    if !row.has_writes_after_load() {
+        None
+    } else if row.is_load() {
+        Some("If another client writes to the cluster, stop it, or skip the audit with --no-audit.")
+    } else {
+        Some("No other client may write to the cluster until the audit is over.")
     }
 }
 

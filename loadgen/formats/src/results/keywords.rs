@@ -429,6 +429,17 @@ impl AuditResult {
     /// How that reason begins if no majority responded.
     #[doc(hidden)]
     pub const UNREACHABLE_MAJORITY: &str = "no majority of the replicas reported its status";
+
+    /// That reason if all replicas responded, but their log kept growing.
+    #[doc(hidden)]
+    pub const STILL_WRITING: &str =
+        "the replicas keep applying new entries after the load has ended";
+}
+
+impl SteadyResult {
+    /// The column `steady` if a replica's disk was full during the run.
+    #[doc(hidden)]
+    pub const FULL_DISK: &str = "not judged: the disk was full";
 }
 
 impl SloResult {

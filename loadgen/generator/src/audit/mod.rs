@@ -96,9 +96,12 @@ enum AuditError {
         "the log grew during the audit, and the replicas did not catch up, so this is unconfirmed: {0}"
     )]
     Unconfirmed(String),
-    /// The log grows in every round.
-    #[error("the replicas keep applying new entries after the load has ended")]
-    StillWriting,
+    /// All replicas respond and apply entries, but the log does not stop growing.
+    #[error("{}", AuditResult::STILL_WRITING)]
+    StillWriting {
+        /// The last index of the log.
+        index: u64,
+    },
     /// A task of the audit panicked.
     #[error("the audit failed: {0}")]
     Panicked(#[from] JoinError),
@@ -170,7 +173,9 @@ async fn try_audit(
         // ⚠ Only evidence of such an entry discards the findings.
         caught_up = match wait_for_catch_up(index).await {
             Ok(later) if later.index > index => later,
-            Err(AuditError::Behind { index: later, .. }) if later > index => {
+            Err(
+                AuditError::Behind { index: later, .. } | AuditError::StillWriting { index: later },
+            ) if later > index => {
                 return Err(AuditError::Unconfirmed(
                     Verdict::Violated(round.findings).text(),
                 ));
@@ -178,7 +183,9 @@ async fn try_audit(
             _ => return Ok(Verdict::Violated(round.findings)),
         };
     }
-    Err(AuditError::StillWriting)
+    Err(AuditError::StillWriting {
+        index: caught_up.index,
+    })
 }
 
 /// The result of reading all replicas once.
@@ -330,6 +337,8 @@ async fn wait_for_catch_up(
     limit: Duration,
 ) -> Result<CaughtUp, AuditError> {
     let deadline = Instant::now() + limit;
+    let last_quarter = deadline - limit / 4;
+    let mut index_at_last_quarter = None;
     let mut previously_caught_up_at = None;
     let mut leader_read = LeaderRead::new(driver, urls, rooms);
     loop {
@@ -342,9 +351,8 @@ async fn wait_for_catch_up(
             .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let is_caught_up = responses.iter().all(Result::is_ok)
-            && !readable.is_empty()
-            && readable.iter().all(|applied| applied.index == index);
+        let all_respond = responses.iter().all(Result::is_ok) && !readable.is_empty();
+        let is_caught_up = all_respond && readable.iter().all(|applied| applied.index == index);
         // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
         // the log yet.
         if is_caught_up && previously_caught_up_at == Some(index) {
@@ -354,7 +362,17 @@ async fn wait_for_catch_up(
             });
         }
         previously_caught_up_at = if is_caught_up { Some(index) } else { None };
+        if all_respond && Instant::now() >= last_quarter {
+            index_at_last_quarter.get_or_insert(index);
+        }
         if Instant::now() >= deadline {
+            // A replica that is stuck or still catching up has applied no entry that is this new.
+            if all_respond
+                && let Some(recent) = index_at_last_quarter
+                && readable.iter().all(|applied| applied.index > recent)
+            {
+                return Err(AuditError::StillWriting { index });
+            }
             return Err(AuditError::Behind {
                 index,
                 limit,

@@ -1,6 +1,7 @@
 //! Tests the audit against scripted replicas over HTTP.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use telegraft_formats::results::RunRow;
 use telegraft_formats::systems::{Promise, System, SystemFile};
@@ -269,7 +270,7 @@ async fn unreachable_replicas_are_named_as_the_reason() {
     ] {
         let urls = servers.map(|server| server.url.clone());
         let driver = driver::of(System::Telegraft);
-        let verdict = audit(driver, expected(), &urls, 1, std::time::Duration::ZERO).await;
+        let verdict = audit(driver, expected(), &urls, 1, Duration::ZERO).await;
         let row = RunRow {
             audit: verdict.result(),
             ..RunRow::default()
@@ -277,6 +278,48 @@ async fn unreachable_replicas_are_named_as_the_reason() {
         assert!(row.has_unreachable_replica(), "{verdict:?}");
         assert_eq!(row.has_unreachable_majority(), is_majority, "{verdict:?}");
     }
+}
+
+/// Starts a replica that applies `step` entries before each response.
+async fn applying(id: u64, index: u64, step: u64) -> ScriptedServer {
+    let mut replica = Replica {
+        index,
+        ..Replica::new(id)
+    };
+    ScriptedServer::start(move |request| {
+        replica.index += step;
+        replica.respond(request)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn writes_after_the_load_are_the_reason_only_if_all_replicas_apply_them() {
+    let is_still_written = async |servers: [ScriptedServer; 2]| {
+        let urls = servers.each_ref().map(|server| server.url.clone());
+        let driver = driver::of(System::Telegraft);
+        let verdict = audit(driver, expected(), &urls, 1, Duration::from_secs(4)).await;
+        assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
+        let row = RunRow {
+            audit: verdict.result(),
+            ..RunRow::default()
+        };
+        row.has_writes_after_load()
+    };
+    let written = [applying(1, 5_000, 1).await, applying(2, 5_000, 1).await];
+    let stuck = [applying(1, 5_000, 1).await, applying(2, 5_000, 0).await];
+    let catching_up = [applying(1, 9_000, 0).await, applying(2, 5_000, 1).await];
+    let dead = [
+        applying(1, 5_000, 1).await,
+        ScriptedServer::start(|_| Reply::Reset).await,
+    ];
+    let found = tokio::join!(
+        is_still_written(written),
+        is_still_written(stuck),
+        is_still_written(catching_up),
+        is_still_written(dead),
+    );
+    assert_eq!(found, (true, false, false, false));
 }
 
 /// Two replicas of a user's own system.

@@ -7,6 +7,7 @@
 //!    for each round.
 //! 3. `runner.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps
 //!    in between. `reuse.rs` lets several runs share the cluster of a program that warms up slowly.
+//!    `full_disk.rs` finds a run that has filled the disk.
 //! 4. `judge.rs` judges the whole suite by its result files. `failures.rs` records the runs that
 //!    left none.
 //!
@@ -22,6 +23,7 @@ mod begin;
 mod checks;
 mod expected_time;
 mod failures;
+mod full_disk;
 mod judge;
 mod leader;
 mod leftovers;
@@ -139,6 +141,8 @@ pub struct SuiteTotals {
     pub interrupted: bool,
     /// Names the host whose loss has interrupted the suite: exit code 1.
     pub lost_host: Option<String>,
+    /// Whether a run has filled the disk, which has interrupted the suite: exit code 1.
+    pub has_full_disk: bool,
     /// Lines for the terminal that the report does not have, such as findings of audits.
     pub notes: Vec<String>,
 }

@@ -309,8 +309,14 @@ impl SuiteTotals {
     fn add(&mut self, result: RunResult) {
         self.runs += 1;
         self.failed += usize::from(!result.stopped);
+        // The run's data stays on the disk, so the next run would fail too.
+        let has_full_disk = result.audited.facts.has_full_disk;
+        self.has_full_disk |= has_full_disk;
+        self.interrupted |= has_full_disk;
         match result.audited.audit {
             audit::Verdict::Violated(_) => self.violated += 1,
+            // A resume repeats this run without `--repeat-unaudited`.
+            audit::Verdict::Impossible(_) if has_full_disk => {}
             audit::Verdict::Impossible(_) => self.not_audited += 1,
             audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
         }

@@ -181,6 +181,7 @@ impl SuiteTotals {
         self.failed += round.failed;
         self.has_repeatable_failure |= round.has_repeatable_failure;
         self.interrupted |= round.interrupted;
+        self.has_full_disk |= round.has_full_disk;
         self.notes.extend(round.notes);
     }
 }

@@ -15,7 +15,7 @@ use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
 
-use super::{baseline, leader};
+use super::{baseline, full_disk, leader};
 use crate::jobs::pilot::{self, Settling};
 use crate::jobs::run::{
     Audited, Cluster, Generators, Origin, PlannedRun, Run, RunError, RunOptions, RunResult, summary,
@@ -89,6 +89,10 @@ impl Runner {
     ) -> Result<Option<Audited>, RunError> {
         let first_leader = self.user_program_leader(&run.planned, launcher).await;
         let mut audited = Box::pin(run.measure(Some(&mut *launcher), progress)).await?;
+        if let Some(audited) = &mut audited {
+            audited.facts.has_full_disk =
+                full_disk::has_disturbed(run, audited, &launcher.urls()).await;
+        }
         if let Some(audited) = &mut audited
             && let Some(first_leader) = first_leader
         {
@@ -144,8 +148,7 @@ impl Runner {
     ) -> Result<Option<RunResult>, JobError> {
         progress.stage("stopping the cluster");
         let planned = &run.planned;
-        let keeps_data =
-            matches!(&audited, Ok(Some(audited)) if !passed_or_skipped(&audited.audit));
+        let keeps_data = matches!(&audited, Ok(Some(audited)) if audited.facts.has_full_disk || !passed_or_skipped(&audited.audit));
         let last_leader = self.last_leader(planned, &*launcher).await;
         let shutdown = Shutdown {
             kept_data: if keeps_data {
@@ -341,6 +344,7 @@ impl Runner {
     /// Removes the replicas' data unless it is kept, and adds the notes on the cluster's end.
     fn clean_up(&self, run: &Run, shutdown: Shutdown, data_dir: PathBuf, result: &mut RunResult) {
         let id = &run.planned.id;
+        let is_violated = matches!(result.audited.audit, audit::Verdict::Violated(_));
         if let Err(error) = shutdown.stopped
             && self.context.machines.lost().is_none()
         {
@@ -350,6 +354,12 @@ impl Runner {
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
         match shutdown.kept_data {
+            // ⚠ The data of a violation is evidence, so nothing advises removing it.
+            Some(Ok(moved)) if result.audited.facts.has_full_disk && !is_violated => {
+                result
+                    .notes
+                    .push(full_disk::note(id, &moved.unwrap_or(data_dir)));
+            }
             Some(Ok(moved)) => result.notes.push(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()

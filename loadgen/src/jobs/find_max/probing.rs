@@ -220,6 +220,11 @@ impl Prober {
         if self.context.stop.is_stopped() && !violated {
             return Err(EarlyEnd::Interrupted);
         }
+        // A full disk says nothing about the rate that the cluster sustains.
+        if result.audited.facts.has_full_disk && !violated {
+            let reason = format!("the search has stopped:\n{}", result.notes.join("\n"));
+            return Err(JobError::in_run(&result.line.run_id)(reason).into());
+        }
         let probe = judge(rate, nth, &result);
         self.context
             .results

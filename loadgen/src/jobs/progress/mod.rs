@@ -41,17 +41,21 @@ enum Display {
     },
 }
 
-/// The state that the job shares with the thread that redraws it.
+/// The state that the job shares with the thread that draws it. A thread that needs both locks takes
+/// `display` first.
 struct Screen {
-    display: Display,
-    status: Status,
+    /// Locked while a thread writes to stderr, which blocks after Ctrl-S or on a full pipe.
+    display: Mutex<Display>,
+    /// ⚠ Never locked during a write: the task that updates it also injects the faults.
+    status: Mutex<Status>,
 }
 
 impl Screen {
-    fn draw(&mut self) {
-        let status = &self.status;
+    fn draw(&self) {
+        let display = &mut *lock(&self.display);
+        let status = lock(&self.status).clone();
         let now = Instant::now();
-        match &mut self.display {
+        match display {
             Display::Lines {
                 last_printed: Some(at),
             } if now - *at >= LINE_INTERVAL => {
@@ -59,8 +63,7 @@ impl Screen {
                 say!("  {}{}", left.unwrap_or_default(), status.run_text());
                 *at = now;
             }
-            Display::Quiet | Display::Lines { .. } => {}
-            Display::Bars { suite, run, .. } => {
+            Display::Bars { suite, run, .. } if !suite.is_finished() => {
                 suite.set_position(status.finished() as u64);
                 suite.set_message(status.job_text(now));
                 run.set_position((status.fraction_done(now) * STEPS as f64) as u64);
@@ -69,15 +72,16 @@ impl Screen {
                 // wrap, and an old bar would stay on the screen.
                 let _ = io::stderr().write_all(b"\r");
             }
+            Display::Quiet | Display::Lines { .. } | Display::Bars { .. } => {}
         }
     }
 }
 
-/// The progress of a job.
+/// The progress of a job. Only the reports before and after a run may wait for the terminal.
 pub(crate) struct Progress {
-    screen: Arc<Mutex<Screen>>,
-    /// The thread that redraws the screen ends when this is dropped.
-    _redrawing: mpsc::SyncSender<()>,
+    screen: Arc<Screen>,
+    /// Wakes the thread that draws the screen. That thread ends when this is dropped.
+    redraw: mpsc::SyncSender<()>,
 }
 
 impl Progress {
@@ -104,31 +108,36 @@ impl Progress {
             let run = bars.add(run);
             Display::Bars { bars, suite, run }
         };
-        let screen = Arc::new(Mutex::new(Screen { display, status }));
-        let (_redrawing, dropped) = mpsc::sync_channel(0);
+        let screen = Arc::new(Screen {
+            display: Mutex::new(display),
+            status: Mutex::new(status),
+        });
+        let (redraw, requests) = mpsc::sync_channel(1);
         if !quiet {
             let screen = Arc::clone(&screen);
-            // Without the thread, each report still draws the screen; ignore the error.
+            // Without the thread, the job still prints its summaries; ignore the error.
             let _ = thread::Builder::new().spawn(move || {
-                while dropped.recv_timeout(REDRAW) == Err(RecvTimeoutError::Timeout) {
-                    lock(&screen).draw();
+                while requests.recv_timeout(REDRAW) != Err(RecvTimeoutError::Disconnected) {
+                    screen.draw();
                 }
             });
         }
-        Progress { screen, _redrawing }
+        Progress { screen, redraw }
     }
 
+    /// Changes the status, without waiting for the terminal.
     fn update(&self, change: impl FnOnce(&mut Status)) {
-        let mut screen = lock(&self.screen);
-        change(&mut screen.status);
-        screen.draw();
+        change(&mut lock(&self.screen.status));
+        // If a request is pending, it draws this change too.
+        let _ = self.redraw.try_send(());
     }
 
     /// Reports that the next run begins.
     pub(crate) fn begin(&mut self, title: &str, lengths: RunDurations) {
-        let Screen { display, status } = &mut *lock(&self.screen);
+        let display = &mut *lock(&self.screen.display);
         let now = Instant::now();
-        status.begin(title, lengths, now);
+        lock(&self.screen.status).begin(title, lengths, now);
+        let status = lock(&self.screen.status).clone();
         if let Display::Lines { last_printed } = display {
             *last_printed = Some(now);
             let nth = status.finished() + 1;
@@ -164,7 +173,7 @@ impl Progress {
 
     /// Reports the summary of a finished run.
     pub(crate) fn done(&self, summary: &str) {
-        match &mut lock(&self.screen).display {
+        match &mut *lock(&self.screen.display) {
             Display::Quiet => {}
             Display::Lines { last_printed } => {
                 *last_printed = None;
@@ -178,14 +187,14 @@ impl Progress {
     /// Reports the summary of one of many short runs. A terminal does not show it, because it would
     /// scroll without pause.
     pub(crate) fn done_in_line_mode(&self, summary: &str) {
-        if matches!(lock(&self.screen).display, Display::Lines { .. }) {
+        if matches!(*lock(&self.screen.display), Display::Lines { .. }) {
             self.done(summary);
         }
     }
 
     /// Removes the bars at the end of the job, and ends the lines of the current run.
     pub(crate) fn finish(&self) {
-        match &mut lock(&self.screen).display {
+        match &mut *lock(&self.screen.display) {
             Display::Quiet => {}
             Display::Lines { last_printed } => *last_printed = None,
             Display::Bars { suite, run, .. } => {

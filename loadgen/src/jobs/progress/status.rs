@@ -23,6 +23,7 @@ const CHART_SECONDS: usize = 10;
 const LEVELS: [char; 9] = ['_', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// The state of a job.
+#[derive(Clone)]
 pub(super) struct Status {
     began: Instant,
     /// The number of runs, with those that an earlier job has finished; none if it is not known
@@ -41,7 +42,7 @@ pub(super) struct Status {
 }
 
 /// The state of the current run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct CurrentRun {
     title: String,
     /// The planned time under load; none if the run has no duration of its own.

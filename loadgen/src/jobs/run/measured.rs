@@ -183,6 +183,8 @@ pub struct ClusterFacts {
     pub(crate) leader: Option<u64>,
     /// The elections after the load.
     pub(super) elections: Vec<ElectionRow>,
+    /// Whether a replica's disk was full, and operations or the audit did not succeed.
+    pub(crate) has_full_disk: bool,
 }
 
 impl ClusterFacts {

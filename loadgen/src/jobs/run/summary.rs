@@ -1,6 +1,6 @@
 //! The summary of a run for the terminal.
 
-use telegraft_formats::results::cause::{Cause, why_invalid};
+use telegraft_formats::results::cause::{Cause, other_writer_advice, why_invalid};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
 use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
@@ -102,7 +102,10 @@ pub(super) fn invalid_note(
             format!("; {cause}"),
             cause.advice((&workload.arrival).into()),
         ),
-        None => (String::new(), flaw.advice(workload)),
+        None => (
+            String::new(),
+            other_writer_advice(line).unwrap_or(flaw.advice(workload)),
+        ),
     };
     let note = format!(
         "⚠ {} {problem} ({}): {}{cause_text}.{metrics_sentence} {advice}",

@@ -132,6 +132,8 @@ pub(super) fn judge(
     } else if is_interrupted {
         // This comes before a failed audit, because a resumed suite repeats an interrupted run.
         Some((Flaw::Interrupted, "it was stopped early".to_owned()))
+    } else if audited.facts.has_full_disk {
+        Some((Flaw::Interrupted, "the disk was full".to_owned()))
     } else if matches!(audited.audit, audit::Verdict::Impossible(_)) {
         Some((Flaw::NotAudited, audited.audit.text()))
     } else if let Some(reason) = run.abandonment_reason(measured) {
@@ -150,7 +152,7 @@ pub(super) fn judge(
         late_start_reason(measured).map(|reason| (Flaw::ScheduleMissed, reason))
     };
     // SLOs are only for whole runs.
-    let is_complete = !is_interrupted;
+    let is_complete = !is_interrupted && !audited.facts.has_full_disk;
     let slo_workload = run.workload_with_local_slos();
     let misses = if is_complete {
         misses(&slo_workload, total, deliveries, measured.window.length())
@@ -267,6 +269,10 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let Audited {
         measured, facts, ..
     } = audited;
+    // A full disk stops the writes at any load.
+    if facts.has_full_disk {
+        return false;
+    }
     let first_fault = facts.faults().first().map(|fault| fault.start);
     let mut window = measured.window;
     if let Some(first_fault) = first_fault {
@@ -313,6 +319,13 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> SteadinessCheck {
     let Audited {
         measured, facts, ..
     } = audited;
+    if facts.has_full_disk {
+        return SteadinessCheck {
+            verdict: Steadiness::NotJudged,
+            text: SteadyResult::FULL_DISK.to_owned(),
+            flaw: None,
+        };
+    }
     if let Some(why) = why_not_judged(run.workload(), facts) {
         return SteadinessCheck::not_judged(why);
     }

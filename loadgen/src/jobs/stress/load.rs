@@ -312,7 +312,9 @@ impl ActiveRun<'_> {
             }
             load.clients_done.stop();
         };
-        self.progress.phase("waiting for the replicas to catch up");
+        let reporting = self
+            .progress
+            .in_background(|progress| progress.phase("waiting for the replicas to catch up"));
         let faults_ended = Instant::now();
         let limit = RECOVERY_TIMEOUT * nemesis.slowness;
         let healing = async {
@@ -322,7 +324,7 @@ impl ActiveRun<'_> {
             Ok(faults_ended.elapsed())
         };
         let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
-        let ((), healed) = tokio::join!(last_operations, healing);
+        let ((), (), healed) = tokio::join!(reporting, last_operations, healing);
         let recovery_time = match healed {
             Ok(time) => time,
             Err(failure) => {

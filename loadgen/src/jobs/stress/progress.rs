@@ -10,9 +10,11 @@ use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;
+use crate::hosts::blocking;
 use crate::jobs::progress::{LINE_INTERVAL, REDRAW, bar_style, time_remaining_text};
 
 /// How the progress is shown.
+#[derive(Clone)]
 pub(super) enum StressProgress {
     Quiet,
     Lines,
@@ -40,6 +42,13 @@ impl StressProgress {
             StressProgress::Lines => say!("{what}"),
             StressProgress::Bar(bar) => bar.set_message(what.to_owned()),
         }
+    }
+
+    /// Draws on another thread, so that the rest of the caller's task goes on. ⚠ A terminal blocks
+    /// after Ctrl-S, and during the load that task also injects the faults.
+    pub(super) async fn in_background(&self, draw: impl FnOnce(&StressProgress) + Send + 'static) {
+        let progress = self.clone();
+        blocking(move || draw(&progress)).await;
     }
 
     /// Prints a line that stays on the screen.
@@ -74,15 +83,19 @@ impl StressProgress {
             if faults.is_empty() {
                 faults.push_str("quiet");
             }
-            if let StressProgress::Bar(bar) = self {
-                bar.set_position(now.saturating_duration_since(from).as_secs());
-            }
-            self.phase(&format!(
+            let text = format!(
                 "{}, {} ok, {} unknown, {leader}: {faults}",
                 time_remaining_text(load_end.saturating_duration_since(now)),
                 live.ok.load(Ordering::Relaxed),
                 live.unknown.load(Ordering::Relaxed),
-            ));
+            );
+            let draw = move |progress: &StressProgress| {
+                if let StressProgress::Bar(bar) = progress {
+                    bar.set_position(now.saturating_duration_since(from).as_secs());
+                }
+                progress.phase(&text);
+            };
+            self.in_background(draw).await;
         }
     }
 

@@ -240,6 +240,18 @@ impl RunRow {
             .contains(AuditResult::UNREACHABLE_MAJORITY)
     }
 
+    /// Whether the audit was not possible because the log kept growing after the load.
+    #[doc(hidden)]
+    pub fn has_writes_after_load(&self) -> bool {
+        self.audit.as_str().contains(AuditResult::STILL_WRITING)
+    }
+
+    /// Whether a replica's disk was full during the run. Its writes then failed, whatever the load.
+    #[doc(hidden)]
+    pub fn has_full_disk(&self) -> bool {
+        self.steady.as_str().contains(SteadyResult::FULL_DISK)
+    }
+
     /// Whether the schedule lag is short enough for reports to include the run. Response times
     /// include the lag, and a virtual machine under load often pauses for 10 ms.
     pub fn has_short_schedule_lag(&self) -> bool {

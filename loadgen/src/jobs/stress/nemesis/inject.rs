@@ -22,9 +22,8 @@ use crate::faults::schedule::ScheduledFault;
 use crate::faults::targets::{Target, links_text};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::plan::BALLAST_MESSAGES;
+use crate::scrape::DISK_FULLS;
 
-/// The metric that counts how often a replica has found its disk full.
-const DISK_FULLS: &str = "telegraft_disk_fulls_total";
 /// The lowest limit of a throttle, in bytes per second.
 const LOWEST_THROTTLE: u64 = 1 << 10;
 

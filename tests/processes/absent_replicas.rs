@@ -1,0 +1,243 @@
+//! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+
+use rustix::process::Signal;
+use telegraft_cluster::local::LocalCluster;
+use tempfile::TempDir;
+
+use crate::chat::{Chat, Sent};
+use crate::damage::{find, flip_a_bit};
+use crate::harness::{Slots, is_running, options, slot, until};
+use crate::launched::Launched;
+use crate::runs::{Ended, path_in, run};
+
+/// A cluster of three founders that has acknowledged some messages.
+struct Stored {
+    dir: TempDir,
+    chat: Chat,
+    sent: Vec<Sent>,
+    _slot: Slots,
+}
+
+impl Stored {
+    /// Returns the cluster after a clean stop.
+    async fn stopped() -> Stored {
+        let (stored, launched) = Stored::running().await;
+        stop(launched).await;
+        stored
+    }
+
+    async fn running() -> (Stored, Launched) {
+        let dir = TempDir::new().expect("a directory");
+        let launched = Launched::start(&["--data-dir", &path_in(dir.path(), "data")]).await;
+        let chat = Chat::new(urls(&launched)).await;
+        let mut session = chat.session().await;
+        let mut sent = Vec::new();
+        for text in ["first message", "second message", "third message"] {
+            sent.push(chat.send(&session.next_key(), text).await);
+            // Each replica then has the message in a batch of its own, which is no torn end of its log.
+            chat.holds_exactly(&sent).await;
+        }
+        let stored = Stored {
+            dir,
+            chat,
+            sent,
+            _slot: slot().await,
+        };
+        (stored, launched)
+    }
+
+    fn data_dir(&self) -> String {
+        path_in(self.dir.path(), "data")
+    }
+
+    fn replica_dir(&self, id: u64) -> PathBuf {
+        self.dir.path().join(format!("data/node-{id}"))
+    }
+
+    fn empty(&self, id: u64) {
+        fs::remove_dir_all(self.replica_dir(id)).expect("it exists");
+    }
+
+    /// Corrupts a replica's log, and returns the segment.
+    fn corrupt(&self, id: u64) -> PathBuf {
+        let (segment, offset) = find(&self.replica_dir(id), "first message", false);
+        flip_a_bit(&segment, offset);
+        segment
+    }
+
+    /// Starts the cluster, and checks that exactly the replicas `ids` serve all messages.
+    async fn serves_with(&mut self, ids: &[u64]) -> Launched {
+        let stderr = File::create(self.dir.path().join("stderr")).expect("it is created");
+        let arguments = ["--data-dir", &self.data_dir()];
+        let launched = Launched::start_replicas(ids.len(), &arguments, stderr.into()).await;
+        let started: Vec<u64> = launched.replicas.iter().map(|replica| replica.id).collect();
+        assert_eq!(started, ids);
+        self.chat.urls = urls(&launched);
+        self.chat.holds_exactly(&self.sent).await;
+        launched
+    }
+
+    fn stderr(&self) -> String {
+        fs::read_to_string(self.dir.path().join("stderr")).expect("it exists")
+    }
+
+    /// Runs the command that the cluster has advised.
+    async fn follow_advice(&self) {
+        let command = until("the advice is printed", async || {
+            let stderr = self.stderr();
+            let (_, advice) = stderr.split_once("terminal:\n  telegraft ")?;
+            Some(advice.split_once('\n')?.0.to_owned())
+        })
+        .await;
+        let arguments: Vec<&str> = command.split(' ').collect();
+        run(&arguments).await.exits_with(0);
+    }
+
+    /// Waits until the launcher has recorded that a replica is no member any more.
+    async fn wait_until_removed(&self, id: u64) {
+        until("cluster.json has the removal", async || {
+            let text = fs::read(self.dir.path().join("data/cluster.json")).ok()?;
+            let layout: serde_json::Value = serde_json::from_slice(&text).ok()?;
+            let removed = layout["removed"].as_array()?;
+            removed.contains(&id.into()).then_some(())
+        })
+        .await;
+    }
+
+    async fn refuses_to_start(&self) -> Ended {
+        let ended = run(&["cluster", "--data-dir", &self.data_dir()]).await;
+        assert_eq!(ended.stdout, "");
+        ended.exits_with(1)
+    }
+}
+
+fn urls(launched: &Launched) -> Vec<String> {
+    let replicas = launched.replicas.iter();
+    replicas.map(|replica| replica.url.clone()).collect()
+}
+
+async fn stop(mut launched: Launched) {
+    launched.signal(Signal::TERM);
+    assert_eq!(launched.ended().await, Some(0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cluster_starts_without_a_lost_replica_and_its_advice_replaces_it() {
+    let mut stored = Stored::stopped().await;
+    stored.empty(1);
+    stop(stored.serves_with(&[2, 3]).await).await;
+    assert!(stored.stderr().contains("there is no data directory"));
+
+    let launched = stored.serves_with(&[2, 3]).await;
+    stored.follow_advice().await;
+    stored.wait_until_removed(1).await;
+    stop(launched).await;
+    assert!(!stored.replica_dir(1).exists());
+    stop(stored.serves_with(&[2, 3, 4]).await).await;
+
+    // A replica that has joined can be lost too.
+    stored.empty(4);
+    let launched = stored.serves_with(&[2, 3]).await;
+    stored.follow_advice().await;
+    stop(launched).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_command_starts_without_a_corrupt_replica_and_its_log_stays() {
+    let mut stored = Stored::stopped().await;
+    let segment = stored.corrupt(3);
+    let before = fs::read(&segment).expect("it exists");
+
+    let started = LocalCluster::start(options(stored.data_dir().as_ref(), 3)).await;
+    let error = started.expect_err("the library needs all replicas");
+    assert!(
+        error.to_string().contains("replica 3 has stopped"),
+        "{error}"
+    );
+
+    let launched = stored.serves_with(&[1, 2]).await;
+    stored.follow_advice().await;
+    stop(launched).await;
+    let stderr = stored.stderr();
+    assert!(stderr.contains(&*segment.to_string_lossy()), "{stderr}");
+    assert!(fs::read(&segment).expect("it exists") == before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_emptied_replicas_and_a_corrupt_one_never_start() {
+    let stored = Stored::stopped().await;
+    stored.empty(1);
+    stored.empty(2);
+    stored.corrupt(3);
+    for _ in 0..2 {
+        stored.refuses_to_start().await.says(&["No majority"]);
+        assert!(!stored.replica_dir(1).exists() && !stored.replica_dir(2).exists());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority() {
+    let stored = Stored::stopped().await;
+    stored.empty(1);
+    stored.empty(2);
+    stored.corrupt(3);
+    // Without this record, replicas 1 and 2 bootstrap, as they do under an earlier version.
+    let record = stored.replica_dir(3).join("peers.json");
+    let aside = stored.dir.path().join("peers.json");
+    fs::rename(&record, &aside).expect("it exists");
+    stored.refuses_to_start().await.says(&["have not met"]);
+    assert!(stored.replica_dir(1).join("log").exists());
+    fs::rename(&aside, &record).expect("it exists");
+    stored.refuses_to_start().await.says(&["have not met"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_majority_the_advice_recovers_from_the_survivor() {
+    let mut stored = Stored::stopped().await;
+    stored.empty(1);
+    stored.corrupt(2);
+    let refused = stored.refuses_to_start().await;
+    let survivor = refused.stderr.lines().last().expect("an error").trim();
+    assert!(survivor.ends_with("node-3"), "{refused:?}");
+    let recover = ["recover", "--data-dir", survivor, "--yes"];
+    run(&recover).await.exits_with(0);
+
+    let launched = stored.serves_with(&[3]).await;
+    let add = ["admin", "add", "--target", &launched.targets()];
+    run(&add).await.exits_with(0);
+    stop(launched).await;
+    assert!(!stored.stderr().contains("admin replace"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_only_member_that_joined_later_restarts_but_never_bootstraps() {
+    let (mut stored, launched) = Stored::running().await;
+    let target = &launched.replicas[2].url;
+    run(&["admin", "add", "--target", target])
+        .await
+        .exits_with(0);
+    for founder in &launched.replicas {
+        let remove = [
+            "admin",
+            "remove",
+            &founder.id.to_string(),
+            "--target",
+            target,
+        ];
+        run(&remove).await.exits_with(0);
+        until("the removed replica ends", async || {
+            (!is_running(founder.pid)).then_some(())
+        })
+        .await;
+    }
+    stop(launched).await;
+    stop(stored.serves_with(&[4]).await).await;
+
+    stored.empty(4);
+    let refused = stored.refuses_to_start().await;
+    refused.says(&["there is no data directory"]);
+    assert!(!stored.replica_dir(4).exists());
+}
