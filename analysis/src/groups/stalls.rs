@@ -29,11 +29,11 @@ pub(crate) struct Stall<'a> {
 }
 
 impl Stall<'_> {
-    /// Returns each replica's p99 of log writes in milliseconds, if it is at least half the wait.
-    pub(crate) fn slow_log_writes_ms(&self) -> Vec<f64> {
+    /// Counts the replicas whose p99 of log writes is at least half the wait.
+    pub(crate) fn replicas_with_slow_log_writes(&self) -> usize {
         let rows = self.run.stages.iter().filter(|row| row.stage == LOG_WRITE);
         let p99_ms = rows.filter_map(|row| Some(row.p99_us? as f64 / 1e3));
-        p99_ms.filter(|ms| *ms >= self.wait_ms / 2.0).collect()
+        p99_ms.filter(|ms| *ms >= self.wait_ms / 2.0).count()
     }
 }
 

@@ -44,7 +44,9 @@ fn a_report_like_the_default_one_is_short_and_its_files_have_the_details() {
     let words = |text: &str| text.split_whitespace().count();
     assert!(words(&many) <= 8_000, "{} words", words(&many));
     assert!(words(&many) < words(&few) * 11 / 10, "trials add words");
-    assert!(many.contains("All runs (240 rows): see `tables/every-run.md`."));
+    assert!(many.contains(
+        "All runs (240 rows): see `tables/every-run.md`, written by `telegraft report`."
+    ));
 
     let send_row = "| chat | send | telegraft ×3 |";
     let file = fs::read_to_string(dir.path().join("20/tables/latency.md")).unwrap();

@@ -157,15 +157,12 @@ fn the_terminal_names_each_reason_once() {
 }
 
 #[test]
-fn a_stall_s_warning_quotes_log_writes_of_at_least_half_its_length() {
+fn a_stall_s_warning_counts_replicas_with_log_writes_of_at_least_half_its_length() {
     // The stall takes 400 ms.
     for (p99_us, quoted) in [
         ([199_999, 900, 900], None),
-        ([200_000, 900, 900], Some("200 ms on 1 replica.")),
-        (
-            [200_000, 900, 380_000],
-            Some("200 to 380 ms on 2 replicas."),
-        ),
+        ([200_000, 900, 900], Some("1 replica.")),
+        ([200_000, 900, 380_000], Some("2 replicas.")),
     ] {
         let dir = result("mine", Flaw::Stall, 7_000);
         let path = dir.path().join("results");
@@ -178,7 +175,7 @@ fn a_stall_s_warning_quotes_log_writes_of_at_least_half_its_length() {
         fs::write(path.join("stages.csv"), stages).unwrap();
         let warnings = draft(&path).summary().warnings.concat();
         assert!(warnings.contains("stalled, for up to 400 ms"), "{warnings}");
-        let quote = warnings.split_once("p99 of log writes was about ");
+        let quote = warnings.split_once("log writes were slow on ");
         match (quote, quoted) {
             (Some((_, rest)), Some(quoted)) => assert!(rest.starts_with(quoted), "{warnings}"),
             (found, _) => assert!(found.is_none() && quoted.is_none(), "{warnings}"),

@@ -6,11 +6,12 @@ use telegraft_test_support::assert_golden;
 use super::paper;
 
 /// The generated files that the golden file has.
-const PINNED_FILES: [&str; 9] = [
+const PINNED_FILES: [&str; 10] = [
     "abstract",
     "method",
     "actors-answer",
     "actors-table",
+    "latency-answer",
     "elections-answer",
     "elections-table",
     "replicas-table",
@@ -19,7 +20,7 @@ const PINNED_FILES: [&str; 9] = [
 ];
 
 #[test]
-fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five_lessons() {
+fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_seven_lessons() {
     let exam = crate::committed("exam");
     let generated = paper(&exam);
     let pinned = PINNED_FILES.map(|name| format!("==> {name} <==\n{}\n", generated(name)));
@@ -53,7 +54,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_five
     }
     assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
     let conclusions = generated("conclusions");
-    assert_eq!(conclusions.matches("\\item").count(), 5, "{conclusions}");
+    assert_eq!(conclusions.matches("\\item").count(), 7, "{conclusions}");
     for condition in ["After a leader crash", "faults of the stress test"] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }

@@ -1,8 +1,10 @@
 //! The texts of the paper, and the wording of reports.
 
+mod conditions;
 mod exam;
 mod preconditions;
 mod saturation;
+mod statements;
 mod subject;
 mod typical_chat;
 mod unsettled;

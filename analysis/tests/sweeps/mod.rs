@@ -307,7 +307,7 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
         draft.summary().warnings.join(" ")
     };
     assert!(!warnings(1, "valid").contains("SLO"));
-    assert!(warnings(2, "valid").starts_with("⚠ The only configuration missed an SLO."));
+    assert!(warnings(2, "valid").starts_with("⚠ The only configuration with an SLO missed it."));
     assert!(!warnings(2, "invalid:generator-saturated").contains("SLO"));
 
     let (dir, draft) = results(2, "valid");
@@ -315,7 +315,8 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
     let miss = "missed an SLO with its 3 trials pooled: send: ";
     assert!(draft.report().markdown.contains(miss));
     let threats = crate::paper::paper(&path)("threats");
-    for expected in ["A service-level objective (SLO) is", miss] {
+    let in_words = "with its 3 trials pooled: the median latency of sends was ";
+    for expected in ["A service-level objective (SLO) is", in_words] {
         assert!(threats.contains(expected), "{threats}");
     }
     // Without histograms, each trial is judged alone.
@@ -325,6 +326,9 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
         markdown.contains("missed an SLO in 2 of 3 trials"),
         "{markdown}"
     );
+    let threats = crate::paper::paper(&path)("threats");
+    let in_words = "the median latency of sends was 9~ms, but should be at most 2~ms.";
+    assert!(threats.contains(in_words), "{threats}");
 }
 
 #[test]

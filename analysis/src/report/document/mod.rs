@@ -21,6 +21,7 @@ pub(crate) use table::{
 pub(crate) use text::{Span, Text};
 pub(crate) use titles::{MICROBENCH_PREFIX, TableId};
 
+use crate::lists::grouped_by;
 use crate::plots::{Drawing, Plot};
 use layout::MAX_UNFOLDED_ROWS;
 
@@ -85,6 +86,13 @@ pub(crate) struct Link {
     /// The anchor and the title of the section that it comes from.
     pub(crate) section: (String, String),
     pub(crate) text: Text,
+}
+
+impl Link {
+    /// Groups the answers by their section, so that a page asks each question once.
+    pub(crate) fn by_section(links: &[Link]) -> Vec<Vec<&Link>> {
+        grouped_by(links, |link| link.section.clone())
+    }
 }
 
 /// A plot with its caption.

@@ -46,7 +46,10 @@ fn write_block(block: &Block, plot_prefix: &str) -> String {
         Block::Answer(text) => format!("**{}**\n", text.markdown()),
         Block::Paragraph(text) => format!("{}\n", text.markdown()),
         Block::List(items) | Block::Warnings(items) => items.iter().map(item).collect(),
-        Block::Links(links) => links.iter().map(link).collect(),
+        Block::Links(links) => Link::by_section(links)
+            .iter()
+            .map(|answers| question(answers))
+            .collect(),
         Block::Facts(facts) => facts.iter().map(fact).collect(),
         Block::Table(table) => table.markdown_with_caption() + &command(&table.command),
         Block::FileOnlyTable(table) => format!("{}\n", table.reference().markdown()),
@@ -97,16 +100,21 @@ fn item(text: &Text) -> String {
     format!("- {}\n", text.markdown())
 }
 
-fn link(link: &Link) -> String {
-    let (_, title) = &link.section;
+/// Links to a section. A single answer follows on the same line, and several follow as a list.
+fn question(answers: &[&Link]) -> String {
+    let (_, title) = &answers[0].section;
     // Viewers of Markdown make the anchor of a heading from its words.
     let mut anchor = title.to_lowercase().replace(' ', "-");
     anchor.retain(|c| c.is_alphanumeric() || c == '-');
-    format!(
-        "- [{}](#{anchor}) {}\n",
-        escape(title),
-        link.text.markdown()
-    )
+    let link = format!("- [{}](#{anchor})", escape(title));
+    if let [only] = answers {
+        return format!("{link} {}\n", only.text.markdown());
+    }
+    let items: String = answers
+        .iter()
+        .map(|answer| format!("  {}", item(&answer.text)))
+        .collect();
+    format!("{link}\n{items}")
 }
 
 fn fact((label, text): &(String, Text)) -> String {

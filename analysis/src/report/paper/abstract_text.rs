@@ -83,11 +83,7 @@ pub(super) fn paragraphs(
     let mut speed = None;
     let mut outage = None;
     if !experiment.is_sweep() {
-        speed = match main_group.map(Group::leading_metric) {
-            Some(Metric::DeliveryLatency) => deliveries(context),
-            _ => speed::rate_for_abstract(context)
-                .or_else(|| latency::sentence(context, main_group?)),
-        };
+        speed = speed_sentences(context, main_group);
         outage = failover::outage_for_abstract(context);
     }
     let gaps = conclusions::coverage_gaps_note(context);
@@ -100,6 +96,7 @@ pub(super) fn paragraphs(
             conclusions::below_ceiling(context),
             conclusions::replicas_for_abstract(context),
             versions.and_then(Versions::headline),
+            versions.and_then(latency::note_on_versions_headline),
         ])),
         paragraph(present([
             Some(method.to_owned()),
@@ -118,6 +115,20 @@ pub(super) fn paragraphs(
             },
         ])),
     ]
+}
+
+/// Gives the main configuration's delivery latency, or else its throughput and response time.
+fn speed_sentences(context: &Context<'_>, main_group: Option<&Group<'_>>) -> Option<String> {
+    let main_group = main_group?;
+    let (sentence, note) = if main_group.leading_metric() == Metric::DeliveryLatency {
+        let note = latency::cpu_limit_note(&latency::delivery_groups(context));
+        (deliveries(context)?, note)
+    } else {
+        let sentence =
+            speed::rate_for_abstract(context).or_else(|| latency::sentence(context, main_group));
+        (sentence?, latency::cpu_limit_note(&[main_group]))
+    };
+    Some(present([Some(sentence), note]).join(" "))
 }
 
 /// Names the result directories, so that nobody takes another's measurements for their own.

@@ -2,6 +2,8 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::conditions::{delay_conclusion, placement_conclusion};
+use super::latency::note_on_versions_headline;
 use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
@@ -40,7 +42,7 @@ pub(super) struct Conclusion {
 
 impl Conclusion {
     /// Returns a lesson from these configurations. Reasons that the data do not support are `None`.
-    fn new(
+    pub(super) fn new(
         context: &Context<'_>,
         groups: &[&Group<'_>],
         lesson: String,
@@ -66,6 +68,8 @@ pub(super) fn conclusions(
         actor_design_conclusion(context),
         consistency_conclusion(context, verdict),
         consensus_conclusion(context),
+        delay_conclusion(context),
+        placement_conclusion(context),
         outage_conclusion(context),
         replicas_conclusion(context),
         versions.and_then(versions_conclusion),
@@ -73,10 +77,12 @@ pub(super) fn conclusions(
 }
 
 fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
+    let mut caveats = versions.caveats();
+    caveats.extend(note_on_versions_headline(versions));
     Some(Conclusion {
         lesson: versions.headline()?,
         reasons: Vec::new(),
-        caveats: versions.caveats(),
+        caveats,
     })
 }
 

@@ -7,13 +7,16 @@ use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::{P50, P90, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
-use crate::report::sections::results::floor;
 use crate::report::sections::results::latency::{generator_delay, latency_sentence};
+use crate::report::sections::results::versions::Versions;
+use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::phrases::mix;
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
+
+const CPU_LIMIT_NOTE: &str = "Latency under a CPU limit may include the limiter's pauses.";
 
 const COLUMNS: [Column; 5] = [
     Column::text("workload", "workload"),
@@ -44,6 +47,28 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
     let mut label = vec![group.config().workload.clone(), mix(context, group)];
     label.dedup();
     latency_sentence(context, group, &label.join(", "))
+}
+
+/// Returns the configurations that the sentence on delivery latency rests on.
+pub(super) fn delivery_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    results::latency::main_group(context).map_or(Vec::new(), |main| {
+        delivery::groups(context, main.directory())
+    })
+}
+
+/// Returns the note that must follow sentences on the latencies of `groups`, if any of them had a
+/// CPU limit.
+pub(super) fn cpu_limit_note(groups: &[&Group<'_>]) -> Option<String> {
+    if groups.iter().all(|group| group.config().cpus().is_none()) {
+        return None;
+    }
+    Some(CPU_LIMIT_NOTE.to_owned())
+}
+
+/// Returns the [`cpu_limit_note`] for the headline of two versions, if that compares latencies.
+pub(super) fn note_on_versions_headline(versions: &Versions<'_, '_>) -> Option<String> {
+    let first = *versions.groups().first()?;
+    cpu_limit_note(&[first]).filter(|_| first.is_open())
 }
 
 /// Has a row for each operation of each load. A user's program has no table of lower bounds, so

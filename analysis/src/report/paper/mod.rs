@@ -3,6 +3,7 @@
 
 mod abstract_text;
 mod conclusions;
+mod conditions;
 mod latency;
 mod microbench;
 mod questions;
@@ -28,7 +29,7 @@ use crate::report::output::{own_files, values};
 use crate::report::sections::compose::compose;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::versions::Versions;
-use crate::report::sections::results::{actors, places};
+use crate::report::sections::results::{actors, places, systems};
 use crate::report::sections::summary::{self, Summary};
 use crate::report::sections::{threats, warnings};
 use crate::report::wording::audience::Audience;
@@ -408,6 +409,9 @@ fn method(
                 "Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}"
             ));
         }
+    }
+    if let Some(sentence) = systems::versions_sentence(&context.all()) {
+        paragraphs.push(paragraph(&Text::plain(sentence)));
     }
     let versions = versions.map_or(String::new(), |versions| {
         format!(

@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, latency, replicas, saturation, speed, typical_chat};
+use super::{conclusions, conditions, latency, replicas, saturation, speed, typical_chat};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -231,7 +231,7 @@ fn throughput_section(
     for question in [Question::Workload, Question::Disk, Question::Limit] {
         secondary_findings.extend(summary.answers_to(question).map(str::to_owned));
     }
-    let rates = present([speed::answer(context), speed::peak(context)]);
+    let rates = speed::answer(context);
     let saturation = if rates.is_empty() {
         Vec::new()
     } else {
@@ -272,13 +272,16 @@ fn latency_section(
         table(document, TableId::Delivery)
     };
     times.extend(loads.iter().filter_map(sentence));
+    let quoted_groups = [latency::delivery_groups(context), loads.clone()].concat();
+    times.extend(latency::cpu_limit_note(&quoted_groups));
     times.extend(present([
         own_program::delayed_ack(all_systems, Audience::Examiner),
         results::latency::pool_wait_caveat(context),
         results::growth::answer(context),
     ]));
     let hints = own_program::hints(context);
-    let delays = present([floor::answer(context), failover::answer(context)]);
+    let delays = conditions::delay_findings(context);
+    let outage = present([failover::answer(context)]);
     let workload = loads.first().map_or("", |group| &group.config().workload);
     let plot = figure(document, "floor").or(figure(document, &format!("percentiles-{workload}")));
     let lower_bounds = non_empty(floor::short_table(context));
@@ -307,7 +310,7 @@ fn latency_section(
         } else {
             Some(NO_ADDED_DELAYS)
         },
-        answer: [times, hints, delays].map(paragraph).concat(),
+        answer: [times, hints, delays, outage].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
         timelines: over_time::main_fault_timelines(experiment),
         tables,
@@ -316,10 +319,14 @@ fn latency_section(
 }
 
 fn placement_section(context: &Context<'_>) -> PaperSection {
-    let answers = places::answers(context).into_iter();
+    let mut answers = places::answers(context);
+    if !answers.is_empty() {
+        let groups = places::groups(context);
+        answers.extend(latency::cpu_limit_note(&groups));
+    }
     PaperSection {
         name: "places",
-        answer: answers.map(Text::plain).collect(),
+        answer: answers.into_iter().map(Text::plain).collect(),
         tables: vec![places::table_with(context, english::site_name).brief()],
         switch: Some("HasPlaces"),
         ..PaperSection::default()
@@ -342,7 +349,13 @@ fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection
 }
 
 fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
-    let sentences = summary.answers_to(Question::Replicas).map(str::to_owned);
+    let answers = summary.answers_to(Question::Replicas);
+    let mut sentences: Vec<String> = answers.map(str::to_owned).collect();
+    // The answer compares latencies in an open loop, and throughput otherwise.
+    let main_curve = results::replicas::curves(context).pop().unwrap_or_default();
+    if !sentences.is_empty() && main_curve.iter().any(|group| group.is_open()) {
+        sentences.extend(latency::cpu_limit_note(&main_curve));
+    }
     let plots = [
         "cost-replicas",
         "throughput-replicas",
@@ -377,10 +390,9 @@ fn versions_section(
     versions: Option<&Versions<'_, '_>>,
 ) -> PaperSection {
     let paragraphs = versions.map(|compared| {
-        [
-            compared.sentences(),
-            other_program_verdicts(all_systems, versions),
-        ]
+        let mut sentences = compared.sentences();
+        sentences.extend(latency::cpu_limit_note(&compared.groups()));
+        [sentences, other_program_verdicts(all_systems, versions)]
     });
     PaperSection {
         name: "versions",
@@ -417,6 +429,12 @@ fn systems_section(
         tables.push(table);
     }
     let mut sentences = present([rates, outages]);
+    // In a sweep of systems, the method names the versions.
+    if !sentences.is_empty() && !context.is_part_of_sweep {
+        sentences.extend(systems::versions_sentence(
+            &all_systems.select(is_other_system),
+        ));
+    }
     if versions.is_none() {
         sentences.extend(other_program_verdicts(all_systems, None));
     }

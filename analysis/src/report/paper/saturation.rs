@@ -1,6 +1,7 @@
 //! Answers the paper's hypothesis that throughput saturates as the clients of a closed loop grow.
 
 use super::conclusions::throughput_change;
+use super::latency::cpu_limit_note;
 use super::speed::{clients, median};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -119,8 +120,10 @@ pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
     }
     steps.sort_by_key(|step| step.replicas() != MAIN_CLUSTER_SIZE);
     let mut sentences = Vec::new();
+    let mut quoted_groups = Vec::new();
     for alike in grouped_by(steps, |step| (step.trend(), step.from.config().clients)) {
         sentences.push(alike[0].sentences(context));
+        quoted_groups.push(alike[0].to);
         let sizes: Vec<usize> = alike[1..].iter().map(Step::replicas).collect();
         let others = match sizes[..] {
             [] => continue,
@@ -129,5 +132,6 @@ pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
         };
         sentences.push(format!("The answer is the same with {others}."));
     }
+    sentences.extend(cpu_limit_note(&quoted_groups));
     sentences
 }

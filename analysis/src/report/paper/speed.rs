@@ -2,9 +2,11 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::latency::cpu_limit_note;
 use super::workloads::{chat_first, mostly};
 use crate::groups::group::Group;
 use crate::input::run::{P50, P99};
+use crate::lists::present;
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::sweep_figures;
@@ -65,27 +67,27 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, main: &'c Group<'a>) -> &'c Group<'
     }
 }
 
-/// Gives the throughput of the [`main_group`] configuration.
-pub(super) fn answer(context: &Context<'_>) -> Option<String> {
-    rate_with_interval(context, main_group(context)?, "")
+/// Gives the throughput of the [`main_group`] configuration, and the main cluster's peak throughput
+/// if another load reached it.
+pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
+    let Some(main) = main_group(context) else {
+        return Vec::new();
+    };
+    let mut sentences = present([rate_with_interval(context, main, "")]);
+    let fastest = fastest(context, main);
+    if fastest != main {
+        sentences.extend(rate_with_interval(context, fastest, "peak closed-loop "));
+    }
+    sentences.extend(cpu_limit_note(&[main, fastest]));
+    sentences
 }
 
-/// Like [`answer`], without the confidence interval.
+/// Like [`answer`], without the confidence interval. It also omits the peak, because the maximum of
+/// many measurements is biased upwards.
 pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = main_group(context)?;
     let rate = format!("throughput is {} ops/s", rate(group)?);
     Some(sentence(context, group, &rate, mostly(context, group)))
-}
-
-/// Gives the main cluster's peak throughput, if another load reached it. The maximum of many
-/// measurements is biased upwards, so the abstract omits it.
-pub(super) fn peak(context: &Context<'_>) -> Option<String> {
-    let main = main_group(context)?;
-    let fastest = fastest(context, main);
-    if fastest == main {
-        return None;
-    }
-    rate_with_interval(context, fastest, "peak closed-loop ")
 }
 
 /// Gives a rate with its interval, its load and its median response time.

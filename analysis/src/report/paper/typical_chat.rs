@@ -1,11 +1,12 @@
 //! The latency of a typical chat on each number of replicas.
 
-use super::latency::main_groups;
+use super::latency::{cpu_limit_note, main_groups};
 use super::workloads::is_like_chat;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::run::{P50, P99};
+use crate::lists::present;
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replica_costs::change;
@@ -40,7 +41,11 @@ pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 
 /// Introduces the workload, and compares the largest cluster with the smallest.
 pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    let effect = effect_sentence(context, sizes)?;
+    let effect = present([
+        Some(effect_sentence(context, sizes)?),
+        cpu_limit_note(sizes),
+    ])
+    .join(" ");
     let workload = &sizes[0].config().workload;
     let percent = sig3(share_of_sends(context, sizes[0]) * 100.0);
     Some(format!(

@@ -96,7 +96,8 @@ const METHOD: [&str; 3] = [
 
 /// Where readers find what the report leaves out.
 const FILES: &str = "\
-These tables aggregate all operations. The files in `tables/` also have a row per operation type. \
+These tables aggregate all operations. The files that `telegraft report` writes to `tables/` also have \
+a row per operation type. \
 The command below a table or plot shows the same values, without single trials and horizontal \
 ceiling lines. Run it in the result directory or, for a report of several directories, in their \
 parent.";

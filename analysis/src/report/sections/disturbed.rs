@@ -13,7 +13,7 @@ use crate::groups::group::Group;
 use crate::groups::stalls::{Stall, stalls};
 use crate::groups::steady_state;
 use crate::input::run::Run;
-use crate::lists::{distinct, join_non_empty, listed, span, text_if};
+use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{sig3, signed_percent};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
@@ -77,7 +77,7 @@ fn warning(context: &Context<'_>, kinds: &[DisturbedRuns<'_, '_>], audience: Aud
     let groups = distinct(kinds.iter().flat_map(DisturbedRuns::marked_groups));
     if let Some(names) = configuration_names(context, &groups) {
         let subject = match kinds {
-            [only] if only.quotes_log_writes() => "The stall",
+            [only] if only.mentions_log_writes() => "The stall",
             [_] => "This",
             _ => "Taken together, these runs",
         };
@@ -214,7 +214,7 @@ impl<'c, 'a> DisturbedRuns<'c, 'a> {
         }
     }
 
-    fn quotes_log_writes(&self) -> bool {
+    fn mentions_log_writes(&self) -> bool {
         matches!(&self.evidence, Evidence::Stalls(stalls) if slow_log_writes(stalls).is_some())
     }
 
@@ -283,19 +283,16 @@ fn configuration_names(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
     })
 }
 
-/// Quotes the log writes of the longest stall that had slow ones. The replicas estimate that
-/// percentile from a histogram, so it can exceed the longest wait.
+/// Counts the replicas with slow log writes, in the longest stall that had any. It gives no times,
+/// because the replicas estimate them from coarse histogram buckets.
 fn slow_log_writes(stalls: &[Stall<'_>]) -> Option<String> {
-    stalls.iter().rev().find_map(|stall| {
-        let p99_ms = stall.slow_log_writes_ms();
-        let replicas = pluralize(p99_ms.len(), "replica");
-        let run = match stalls {
-            [_] => "that run".to_owned(),
-            _ => format!("a run that stalled for {} ms", sig3(stall.wait_ms)),
-        };
-        let p99_ms = span(p99_ms, sig3)?;
-        Some(format!(
-            " In {run}, the p99 of log writes was about {p99_ms} ms on {replicas}."
-        ))
-    })
+    let stall = stalls
+        .iter()
+        .rfind(|stall| stall.replicas_with_slow_log_writes() > 0)?;
+    let replicas = pluralize(stall.replicas_with_slow_log_writes(), "replica");
+    let run = match stalls {
+        [_] => "that run".to_owned(),
+        _ => format!("a run that stalled for {} ms", sig3(stall.wait_ms)),
+    };
+    Some(format!(" In {run}, log writes were slow on {replicas}."))
 }

@@ -24,6 +24,14 @@ const REQUESTS: &[Setting] = &[
     HttpClient,
 ];
 const DELAYS: &[Setting] = &[Rtt, ClientRtt, SyncTime];
+const PLACES: &[Setting] = &[
+    RoundTrips,
+    Placement,
+    LeaderSite,
+    ClientSite,
+    SlowReplica,
+    SlowSyncTime,
+];
 const TIMERS: &[Setting] = &[ElectionTimeout, Heartbeat];
 const ACTOR: &[Setting] = &[Batch, MailboxSize, Mailbox];
 
@@ -45,6 +53,10 @@ pub(crate) enum Claim {
     ActorDesign,
     /// The outage is about one election timeout, or longer.
     FailoverTime,
+    /// A slower network or disk raises latency.
+    DelayCost,
+    /// The sites of replicas and clients, or one slow disk, change latency by this much.
+    PlacementCost,
 }
 
 impl Claim {
@@ -62,13 +74,16 @@ impl Claim {
 
     fn allowed_settings(self) -> Vec<Setting> {
         match self {
-            Claim::ReplicationCost | Claim::Saturation => {
+            Claim::ReplicationCost | Claim::Saturation | Claim::DelayCost => {
                 [REQUESTS, TIMERS, DELAYS, &[Durability, Cpus]].concat()
             }
             Claim::CpuCost => [REQUESTS, TIMERS, &[Durability, Cpus]].concat(),
             Claim::CpuLimitHelps => [REQUESTS, &[Durability]].concat(),
             Claim::ActorDesign => [REQUESTS, TIMERS, DELAYS, ACTOR, &[Durability]].concat(),
             Claim::FailoverTime => [REQUESTS, TIMERS, DELAYS, &[Durability, Fault]].concat(),
+            Claim::PlacementCost => {
+                [REQUESTS, TIMERS, DELAYS, PLACES, &[Durability, Cpus]].concat()
+            }
         }
     }
 
@@ -89,6 +104,7 @@ impl Claim {
             }
             Claim::CpuLimitHelps => !is_overload && group.config().replicas <= MAX_LIMITED_REPLICAS,
             Claim::ActorDesign => is_overload && is_closed,
+            Claim::DelayCost | Claim::PlacementCost => !is_overload,
         }
     }
 }

@@ -449,7 +449,7 @@ pub(crate) fn if_short(finding: String) -> Option<String> {
 /// Names the table that stands in place of a finding.
 pub(crate) fn table_reference(table: TableId) -> String {
     format!(
-        "See the table “{}” (tables/{}.md).",
+        "See the table “{}” (tables/{}.md, written by telegraft report).",
         table.title(),
         <&str>::from(table)
     )

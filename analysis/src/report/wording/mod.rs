@@ -11,6 +11,7 @@
 //! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
 //! | `effects.rs` | the table of a sweep's effects |
 //! | `election_timeouts.rs` | the note beside compared outages |
+//! | `slo_misses.rs` | missed SLOs in words |
 //! | `colours.rs` | colours of plots |
 
 pub(crate) mod audience;
@@ -29,6 +30,7 @@ pub(crate) mod load;
 pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
 pub(crate) mod site;
+pub(crate) mod slo_misses;
 pub(crate) mod trials;
 pub(crate) mod units;
 pub(crate) mod varied;

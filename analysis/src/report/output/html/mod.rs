@@ -209,7 +209,7 @@ fn list(items: impl Iterator<Item = String>) -> String {
 /// Lists each question, linked to its section, with its answers.
 fn links(links: &[Link]) -> String {
     let mut items = String::new();
-    for answers in links.chunk_by(|one, next| one.section == next.section) {
+    for answers in Link::by_section(links) {
         let (anchor, title) = &answers[0].section;
         items += &format!(
             "<dt><a href=\"#{}\">{}</a></dt>\n",

@@ -34,12 +34,14 @@ pub(crate) fn files(table: &Table) -> [(String, String); 3] {
 }
 
 impl Table {
-    /// Names the table and its file, for a report that does not show it.
+    /// Names the table and its file, for a report that does not show it. It also names the command
+    /// that writes the file, because a report may be shared without its tables.
     pub(crate) fn reference(&self) -> Text {
         let rows = pluralize(self.rows.len(), "row");
         let title = format!("{} ({rows}): see ", self.title());
         let file = Text::code(format!("tables/{}.md", self.name));
-        Text::plain(title).then(file).then(Text::plain("."))
+        let origin = Text::parse(", written by `telegraft report`.");
+        Text::plain(title).then(file).then(origin)
     }
 
     /// Returns title, caption, table and notes, separated by empty lines.

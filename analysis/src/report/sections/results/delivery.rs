@@ -49,9 +49,14 @@ struct Median<'c, 'a> {
     text: String,
 }
 
+/// Returns the configurations of a directory that measured deliveries.
+pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<&'c Group<'a>> {
+    context.select(|group| has_deliveries(group) && group.directory() == directory)
+}
+
 /// Gives the lowest and the highest median of a directory, and says if they may differ by chance.
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
-    let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
+    let groups = groups(context, directory);
     let mut medians = Vec::new();
     for group in &groups {
         let (us, time) = match cells::response(group, &delivery(), P50) {

@@ -7,6 +7,8 @@ use telegraft_formats::workload::AS_NEEDED;
 
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
 use crate::input::op::{Op, SEND};
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
@@ -83,19 +85,21 @@ pub(crate) fn with_lower_bounds<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Gr
     let bounds: Vec<_> = known
         .filter_map(|group| Some((group, lower_bound_ms(context, group)?)))
         .collect();
-    let has_delays = |(group, _): &(&Group<'_>, f64)| {
-        let row = group.config();
-        row.hosts.is_some()
-            || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
-                .into_iter()
-                .flatten()
-                .any(|us| us > 0)
-    };
-    if bounds.iter().any(has_delays) {
+    if bounds.iter().any(|(group, _)| has_delays(group)) {
         bounds
     } else {
         Vec::new()
     }
+}
+
+/// Whether a configuration ran on hosts or with an added delay.
+fn has_delays(group: &Group<'_>) -> bool {
+    let row = group.config();
+    row.hosts.is_some()
+        || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
+            .into_iter()
+            .flatten()
+            .any(|us| us > 0)
 }
 
 /// Whether the runs contradict a bound. It rests on the median fsync, so a few operations may be
@@ -120,24 +124,46 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table_of(context, with_lower_bounds(context), cells::system)
 }
 
-/// Like [`with_lower_bounds`], but only with single clients if several configurations have one.
+/// Like [`with_lower_bounds`]. If several configurations have a single client, it returns only
+/// these and the open loops with delays.
 fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
-    let mut single_client = with_lower_bounds(context);
-    single_client.retain(|(group, _)| group.config().clients == 1);
-    if single_client.len() < 2 {
-        with_lower_bounds(context)
-    } else {
-        single_client
+    let has_one_client = |group: &Group<'_>| group.config().clients == 1;
+    let mut rows = with_lower_bounds(context);
+    if rows
+        .iter()
+        .filter(|(group, _)| has_one_client(group))
+        .count()
+        > 1
+    {
+        rows.retain(|(group, _)| has_one_client(group) || group.is_open() && has_delays(group));
     }
+    rows
 }
 
 /// Like [`table`], but in words, and only for the [`shortlist`].
 pub(crate) fn short_table(context: &Context<'_>) -> Table {
     table_of(context, shortlist(context), |group| {
-        let mut words = vec![phrases::replicas(context, group)];
-        words.extend(phrases::settings(context, group, &[Setting::Clients]));
+        let words = cluster_and_load(context, group, Setting::Clients);
         cells::marked_for(Cell::text(words.join(", ")), group)
     })
+}
+
+/// Names the cluster, the rate of an open loop, and the settings except the one `already_named`.
+fn cluster_and_load(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    already_named: Setting,
+) -> Vec<String> {
+    let mut words = vec![phrases::replicas(context, group)];
+    if Setting::Rate.of(group.config()).is_some() {
+        words.push(english::setting(Setting::Rate, group.config()));
+    }
+    words.extend(phrases::load(
+        context,
+        group,
+        &[Setting::Rate, already_named],
+    ));
+    words
 }
 
 fn table_of(
@@ -208,28 +234,55 @@ pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
         .next()
 }
 
+/// Compares the median send latency of two configurations that differ only in a `delay`.
+pub(crate) fn delay_effect(
+    context: &Context<'_>,
+    delay: Setting,
+    near: &Group<'_>,
+    far: &Group<'_>,
+) -> Option<String> {
+    let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
+    let [with_long, with_short] = [far, near].map(|group| english::with(delay, group.config()));
+    let comparison = difference(far, near, SEND, Metric::P50);
+    let text = format!(
+        "{with_long}, median send latency is {slow} ms, compared with {fast} ms {with_short}{}",
+        comparison
+            .and_then(phrases::insignificant)
+            .unwrap_or_default()
+    );
+    let mut common = vec![far.config().workload.clone()];
+    common.extend(cluster_and_load(context, far, delay));
+    Some(phrases::ended_comparison(
+        &text,
+        &common,
+        comparison.as_slice(),
+    ))
+}
+
+/// Returns the clusters with a single client and their lower bounds, from the first directory that
+/// has any.
+fn single_clients<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
+    let mut rows = with_lower_bounds(context);
+    rows.retain(|(group, _)| group.config().clients == 1 && group.config().replicas > 1);
+    keep_first_directory(rows, |(group, _)| group.directory())
+}
+
+/// Returns the configurations that [`answer`] rests on.
+pub(crate) fn groups_of_answer<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    if let [near, .., far] = by_round_trip(context)[..] {
+        return vec![near, far];
+    }
+    let rows = single_clients(context);
+    rows.into_iter().map(|(group, _)| group).collect()
+}
+
 /// Says how far a single client's sends are above the lower bound, or else how their latency grows
 /// with the RTT.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [near, .., far] = by_round_trip(context)[..] {
-        let change = english::change(&[Setting::Rtt], far.config(), near.config());
-        let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
-        let cluster = phrases::replicas(context, far);
-        let text =
-            format!("{change}, median send latency is {slow} instead of {fast} ms on {cluster}");
-        return Some(phrases::ended_with_load(
-            context,
-            &text,
-            far,
-            &[Setting::Rtt],
-        ));
+        return delay_effect(context, Setting::Rtt, near, far);
     }
-    let single_client = with_lower_bounds(context).into_iter().filter(|(group, _)| {
-        let row = group.config();
-        row.clients == 1 && row.replicas > 1
-    });
-    let single_client =
-        keep_first_directory(single_client.collect(), |(group, _)| group.directory());
+    let single_client = single_clients(context);
     let (first, _) = single_client.first()?;
     if unreliable_directories(context).contains(&first.directory()) {
         return Some(UNRELIABLE.to_owned());

@@ -3,7 +3,7 @@
 pub(crate) mod actors;
 pub(crate) mod capacity;
 pub(crate) mod consistency;
-pub(super) mod delivery;
+pub(crate) mod delivery;
 pub(super) mod efficiency;
 pub(crate) mod elections;
 pub(crate) mod failover;

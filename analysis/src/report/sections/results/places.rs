@@ -270,6 +270,23 @@ pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     all
 }
 
+/// Returns the configurations of the table.
+pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    distinct(rows(context).iter().map(|row| row.group))
+}
+
+/// Returns the findings that compare these `groups`, beginning with the position of the leader.
+pub(crate) fn comparisons(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
+    let mut rows = rows(context);
+    rows.retain(|row| groups.contains(&row.group));
+    [
+        leader_findings(&rows),
+        minority_findings(&rows),
+        read_findings(&rows),
+    ]
+    .concat()
+}
+
 /// Whether every run has a single client and simulated sites or disks. The report then has no use
 /// for sweeps and throughputs.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {

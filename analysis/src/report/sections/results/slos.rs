@@ -6,8 +6,10 @@ use crate::input::slo::pooled_slo_misses;
 use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
+use crate::report::wording::caveats::workload_and_load;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalized, some_of};
+use crate::report::wording::slo_misses::misses_in_words;
 
 const DEFINITION: &str = "A service-level objective (SLO) is a bound that a workload sets on latency, throughput or errors.";
 
@@ -31,18 +33,39 @@ enum Basis {
 
 impl SloVerdict<'_, '_> {
     fn miss_sentence(&self) -> String {
-        let basis = match self.basis {
+        format!(
+            "{}: {} missed an SLO {}: {}.",
+            self.group.config().workload,
+            self.group.system(),
+            self.basis.phrase(),
+            self.misses.join("; ")
+        )
+    }
+
+    /// Like [`Self::miss_sentence`], for readers who do not know the keys of workload files.
+    fn miss_sentence_in_words(&self, context: &Context<'_>) -> String {
+        let misses: Vec<String> = self
+            .misses
+            .iter()
+            .map(|text| misses_in_words(text))
+            .collect();
+        format!(
+            "The workload {} missed an SLO {}: {}.",
+            workload_and_load(context, self.group),
+            self.basis.phrase(),
+            misses.join("; ")
+        )
+    }
+}
+
+impl Basis {
+    fn phrase(self) -> String {
+        match self {
             Basis::Pooled { trials } => format!("with its {trials} trials pooled"),
             Basis::SingleTrials { missed, trials } => {
                 format!("in {}", some_of(missed, trials, "trial"))
             }
-        };
-        format!(
-            "{}: {} missed an SLO {basis}: {}.",
-            self.group.config().workload,
-            self.group.system(),
-            self.misses.join("; ")
-        )
+        }
     }
 }
 
@@ -56,10 +79,20 @@ fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<SloVerdict<'c, 'a>> {
         .collect()
 }
 
+fn was_judged(run: &Run) -> bool {
+    run.rows.iter().any(|row| !row.slo.as_str().is_empty())
+}
+
+/// Whether a configuration has an SLO. Without `suite.toml`, only its runs tell.
+fn has_slo(context: &Context<'_>, group: &Group<'_>) -> bool {
+    let workload = context.workload(group);
+    workload.is_some_and(|workload| !workload.slo.is_empty())
+        || group.runs.iter().any(|run| was_judged(run))
+}
+
 fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdict<'c, 'a>> {
-    let has_slo = |run: &&Run| run.rows.iter().any(|row| !row.slo.as_str().is_empty());
     let valid = group.runs.iter().copied().filter(|run| run.valid());
-    let runs: Vec<&Run> = valid.filter(has_slo).collect();
+    let runs: Vec<&Run> = valid.filter(|run| was_judged(run)).collect();
     let rows = runs.iter().flat_map(|run| &run.rows);
     let trial_misses = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
     // If every trial meets an SLO, so do all trials together, and no pooling is needed. If the SLOs
@@ -95,19 +128,18 @@ pub(crate) fn warning(context: &Context<'_>, audience: Audience) -> Option<Strin
     if missed.is_empty() {
         return None;
     }
-    let count = capitalized(&some_of(
-        missed.len(),
-        context.groups.len(),
-        "configuration",
-    ));
+    let with_slo = context.select(|group| has_slo(context, group)).len();
+    let count = capitalized(&some_of(missed.len(), with_slo, "configuration"));
     Some(match audience {
-        Audience::User => format!("{count} missed an SLO."),
+        Audience::User => format!("{count} with an SLO missed it."),
         Audience::Examiner => {
             let named = missed.iter().take(MAX_NAMED_IN_PAPER);
-            let sentences: Vec<String> = named.map(SloVerdict::miss_sentence).collect();
+            let sentences: Vec<String> = named
+                .map(|verdict| verdict.miss_sentence_in_words(context))
+                .collect();
             let selection = text_if(sentences.len() < missed.len(), ", including these");
             format!(
-                "{DEFINITION} {count} missed one{selection}. {}",
+                "{DEFINITION} {count} with an SLO missed it{selection}. {}",
                 sentences.join(" ")
             )
         }

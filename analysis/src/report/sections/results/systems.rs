@@ -171,6 +171,24 @@ fn throughput_sentence(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
     ))
 }
 
+/// Names each system but the default one with its recorded version: `etcd 3.5.30`.
+fn versions(groups: &[&Group<'_>]) -> Vec<String> {
+    let rows = groups.iter().map(|group| group.config());
+    let others = rows.filter(|row| !is_default(row));
+    distinct(
+        others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
+    )
+}
+
+/// Gives the [`versions`] in a sentence. Returns `None` if none was recorded.
+pub(crate) fn versions_sentence(groups: &[&Group<'_>]) -> Option<String> {
+    let versions = versions(groups);
+    if versions.is_empty() {
+        return None;
+    }
+    Some(format!("The runs used {}.", listed(versions, "and")))
+}
+
 /// Lists the systems with their results and guarantees.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let columns = [
@@ -196,13 +214,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = side_by_side(context, &groups).concat();
     let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
     let mut table = context.table(TableId::Systems, &caption, &groups, &columns);
-    let others = groups
-        .iter()
-        .map(|group| group.config())
-        .filter(|row| !is_default(row));
-    let versions = distinct(
-        others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
-    );
+    let versions = versions(&groups);
     for group in groups {
         let row = group.config();
         let op = main_op(group);

@@ -237,7 +237,7 @@ impl<'c, 'a> Versions<'c, 'a> {
             .map(|group| group.config().system.as_str())
     }
 
-    fn groups(&self) -> Vec<&Group<'a>> {
+    pub(crate) fn groups(&self) -> Vec<&Group<'a>> {
         let both = self
             .pairs
             .iter()
