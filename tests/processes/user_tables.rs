@@ -99,7 +99,7 @@ fn repeated_rows_are_trials_unless_an_unknown_column_tells_them_apart() {
     let table = "batch,errors,tps\n1,0,90\n1,2,100\n1,0,110\n8,0,300\n8,0,#REF!\n";
     let done = report(table, &[]);
     done.says("5 runs of 2 configurations");
-    done.says("1 3 100 78.0–128 0.667");
+    done.says("1 3 ⚠ 100 78.0–128 0.667");
     done.says("differ in \"errors\" were merged");
     done.says("\"tps\" has no value in 1 line (line 6)");
     report(table, &["--columns", "ignore=batch"]).says("5 runs of 1 configuration");
@@ -371,7 +371,7 @@ fn errors_stand_beside_the_rate_and_beside_the_winner() {
             &[],
         );
         done.says("Operations failed in 1 of 2 configurations");
-        done.says(&format!("retry 1 900 {bad}"));
+        done.says(&format!("retry 1 ⚠ 900 {bad}"));
         done.says("lock → retry⚠");
     }
     let faults = report("failed_nodes,tps\n0,400\n1,300\n", &[]);

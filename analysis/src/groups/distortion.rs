@@ -29,6 +29,15 @@ pub(crate) enum Distortion {
     NotAudited,
     #[strum(to_string = "may be distorted by {0}")]
     Disturbance(DisturbanceKind),
+    /// This and the next two concern only a user's table of runs.
+    #[strum(to_string = "over 1 % of the operations failed")]
+    HighErrorRate,
+    /// The most failed operations in a run, if their share is unknown.
+    #[strum(to_string = "operations failed (up to {0} in a run)")]
+    ErrorCount(u64),
+    /// The unit of the errors is unknown.
+    #[strum(to_string = "operations failed")]
+    Errors,
     /// This and the following ones concern only the throughput of a user's request log.
     #[strum(to_string = "counts gaps without requests")]
     IncludesGaps,

@@ -14,8 +14,8 @@ use crate::lists::text_if;
 impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
-        let settings = self.settings(&[OP.to_owned()]);
-        self.select(&settings, split_by(&settings), |selection| {
+        let split = split_by(&self.settings(&[OP.to_owned()]));
+        self.select(&self.settings(&[]), None, split, |selection| {
             let mut list = selection.list();
             if self.choices.is_none() {
                 list +=
@@ -41,7 +41,7 @@ impl Query {
         max_width: usize,
     ) -> Result<Output, QueryError> {
         let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
-        self.select(&settings, split_by(&settings), |selection| {
+        self.select(&settings, None, split_by(&settings), |selection| {
             let (table, messages) = table::build_with_messages(selection, layout)?;
             Ok(Output {
                 bytes: render(&table, layout, max_width).into_bytes(),
@@ -55,19 +55,22 @@ impl Query {
         let settings = self.settings(&[std::slice::from_ref(&layout.x), &layout.series].concat());
         let split = split_by(&settings);
         if layout.cdf {
-            return self.select(&settings, split, |selection| {
+            return self.select(&settings, None, split, |selection| {
                 plot::cdf::draw(selection, layout)
             });
         }
         // In a user's file, `time` is a column like any other.
         if self.choices.is_none() && same_name(&layout.x, plot::time::TIME) {
-            return self.select(&settings, split.over_time(), |selection| {
+            return self.select(&settings, None, split.over_time(), |selection| {
                 plot::time::draw(selection, layout)
             });
         }
-        self.select(&settings, split, |selection| {
-            plot::sweep::draw(selection, layout)
-        })
+        let draw = |selection: Selection<'_>| plot::sweep::draw(selection, layout);
+        if layout.allows_metric_as_x() {
+            self.select(&self.settings(&layout.series), Some(&layout.x), split, draw)
+        } else {
+            self.select(&settings, None, split, draw)
+        }
     }
 
     /// Returns the names of the dimensions that the query uses.
@@ -77,15 +80,18 @@ impl Query {
         names.cloned().collect()
     }
 
+    /// `x_axis` names a setting or a metric.
     fn select(
         &self,
         settings: &[String],
+        x_axis: Option<&str>,
         split: Split,
         arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
     ) -> Result<Output, QueryError> {
         if let Some(choices) = &self.choices {
             let mut choices = choices.clone();
             choices.settings = settings.to_vec();
+            choices.x_axis = x_axis.map(str::to_owned);
             for filter in &self.filters {
                 choices
                     .filters

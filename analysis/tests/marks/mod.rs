@@ -4,6 +4,7 @@
 mod cases;
 mod comparisons;
 mod documents;
+mod user_tables;
 
 use std::collections::BTreeMap;
 use std::fs;

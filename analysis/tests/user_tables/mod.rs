@@ -3,10 +3,12 @@
 mod drawn_outcomes;
 mod gaps;
 mod jmeter;
+mod named_settings;
 mod outcomes;
 mod sample_names;
 mod schedules;
 mod sets_and_logs;
+mod stamps;
 mod throughput;
 
 use std::fs;

@@ -401,3 +401,60 @@ fn a_plot_draws_a_shared_value_once_for_each_configuration() {
     assert!(warnings.concat().contains("failed: 20 requests of 2,000"));
     assert_eq!(throughputs(&query), "99.00 99.00 99.00 99.00");
 }
+
+fn throughput_by_nodes() -> PlotLayout {
+    PlotLayout {
+        x: "nodes".to_owned(),
+        y: vec!["throughput".to_owned()],
+        ..PlotLayout::default()
+    }
+}
+
+#[test]
+fn a_legend_of_the_outcomes_only_gets_a_warning_where_they_share_a_line() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = "start,nodes,latency_ms,status\n".to_owned();
+    for (nodes, from_s) in [(1, 0), (3, 10)] {
+        for (nth, start) in steady(from_s, 10).enumerate() {
+            let status = if nth % 20 == 0 { 500 } else { 200 };
+            log += &format!("{start},{nodes},10,{status}\n");
+        }
+    }
+    let query = write_log(dir.path(), &log, TIME);
+    let layout = |legend: &[&str]| PlotLayout {
+        legend: legend.iter().map(|name| name.to_string()).collect(),
+        ..throughput_by_nodes()
+    };
+    for (legend, series, is_warned) in [(&["ok", "failed"][..], "", true), (&["all"], "all", false)]
+    {
+        let drawn = points(&query, layout(legend));
+        assert_eq!(drawn.len(), 2);
+        for point in drawn {
+            assert_eq!(point["series"], series);
+            assert_eq!(point["y"].as_f64().unwrap().round(), 95.0);
+        }
+        let warnings = query.plot(&layout(legend)).unwrap().messages.concat();
+        assert_eq!(warnings.contains("--legend is not used"), is_warned);
+    }
+    assert!(query.plot(&layout(&["a", "b", "c"])).is_err());
+}
+
+#[test]
+fn a_plot_without_any_throughput_names_the_rounded_times() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = "start,nodes,latency_ms\n".to_owned();
+    for (nodes, from_s) in [(1, 0), (3, 10)] {
+        log.extend(steady(from_s, 5).map(|start| format!("{},{nodes},10\n", start / 1000)));
+    }
+    let query = write_log(dir.path(), &log, TIME);
+    let latency_by_throughput = PlotLayout {
+        x: "throughput".to_owned(),
+        y: vec!["p99".to_owned()],
+        ..PlotLayout::default()
+    };
+    for layout in [throughput_by_nodes(), latency_by_throughput] {
+        let error = query.plot(&layout).unwrap_err().to_string();
+        assert!(error.contains("all times are multiples of 1 s"), "{error}");
+        assert!(!error.contains("errors="), "{error}");
+    }
+}

@@ -41,12 +41,21 @@ fn phrase(same_phrase: &[&Doubt]) -> String {
     for doubt in same_phrase {
         match (doubt.distortion, doubt.distortion.flaw()) {
             (Distortion::Disturbance(kind), _) => disturbances.push(kind.to_string()),
+            (Distortion::ErrorCount(_), _) => return highest_error_count(same_phrase).to_string(),
             (_, Some(flaw)) => return format!("includes invalid runs ({flaw})"),
             (other, None) => return other.to_string(),
         }
     }
     let disturbances = listed(distinct(disturbances), "or");
     format!("may be distorted by {disturbances}")
+}
+
+fn highest_error_count(doubts: &[&Doubt]) -> Distortion {
+    let counts = doubts.iter().map(|doubt| match doubt.distortion {
+        Distortion::ErrorCount(count) => count,
+        _ => 0,
+    });
+    Distortion::ErrorCount(counts.fold(0, u64::max))
 }
 
 /// Names each reason once: `overloaded` and `may be distorted by a stall or CPU steal`.

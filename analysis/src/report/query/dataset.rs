@@ -82,8 +82,8 @@ pub(crate) trait Dataset {
         None
     }
 
-    /// Says why the input lacks a metric, if the user can change that.
-    fn missing_metric_advice(&self, _name: &str) -> Option<String> {
+    /// Says why some rows lack a metric, if the user can change that.
+    fn missing_metric_advice(&self, _name: &str, _rows: &[Row]) -> Option<String> {
         None
     }
 

@@ -248,7 +248,7 @@ impl<'a> Selection<'a> {
             )),
             None => {
                 let error = unknown_name_error("metric", name, self.metric_names());
-                match self.dataset.missing_metric_advice(name) {
+                match self.dataset.missing_metric_advice(name, &self.rows) {
                     Some(advice) => QueryError::Conflict(format!("{error}. {advice}")),
                     None => error,
                 }

@@ -7,9 +7,10 @@ use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
 };
-use super::{notes, request_notes, throughput_notes};
+use super::{error_marks, notes, request_notes, throughput_notes};
+use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
-use crate::lists::{grouped_by, span, text_if};
+use crate::lists::{grouped_by, join_non_empty, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
@@ -35,6 +36,8 @@ pub(crate) struct UserDataset<'t> {
     measures: Vec<(MetricInfo, Measure<'t>)>,
     /// Some of the measures again, under their second names.
     aliases: Vec<(MetricInfo, Measure<'t>)>,
+    /// One for each row.
+    error_marks: Vec<Option<Distortion>>,
 }
 
 impl<'t> UserDataset<'t> {
@@ -45,6 +48,7 @@ impl<'t> UserDataset<'t> {
             .chain(other_measures(table));
         UserDataset {
             table,
+            error_marks: error_marks::distortions(table),
             aliases: measures(table)
                 .iter()
                 .filter_map(Measure::alias)
@@ -106,7 +110,13 @@ impl<'t> UserDataset<'t> {
                 .map(Flag::Distorted)
                 .collect();
         }
-        Vec::new()
+        // The errors are the reason for the mark, and are not distorted themselves.
+        let measure = self.measure(metric);
+        if measure.is_some_and(|measure| measure.column.meaning.is_outcome()) {
+            return Vec::new();
+        }
+        let mark = self.error_marks[row];
+        mark.map(Flag::Distorted).into_iter().collect()
     }
 
     fn sample(&self, row: Row, metric: &MetricInfo) -> Option<Sample> {
@@ -175,11 +185,10 @@ fn metric_info(name: &str, stem: &str, units: Units, kind: MetricKind) -> Metric
 }
 
 fn measure_info(measure: &Measure<'_>) -> MetricInfo {
-    let mut numbers = measure.column.numbers.iter().flatten();
     let kind = match measure.column.meaning {
         Meaning::Rate => MetricKind::Other,
         meaning if meaning.is_latency() => MetricKind::Latency,
-        _ if numbers.all(|number| number.fract() == 0.0) => MetricKind::Count,
+        _ if measure.column.is_whole() => MetricKind::Count,
         _ => MetricKind::Other,
     };
     MetricInfo {
@@ -358,21 +367,18 @@ impl Dataset for UserDataset<'_> {
         Some(groups.filter_map(with_most_successes).collect())
     }
 
-    fn missing_metric_advice(&self, name: &str) -> Option<String> {
-        let table = self.table;
+    fn missing_metric_advice(&self, name: &str, rows: &[Row]) -> Option<String> {
+        let table = &self.table.select(rows);
         let requests = table.requests.as_ref()?;
-        let outcome_advice = || {
-            request_notes::unknown_outcome_warning(table, requests)
-                .or_else(|| request_notes::no_failure_note(table))
-        };
-        let advice = if same_name(name, &throughput_info(table).name) {
-            request_notes::missing_times_advice(table, requests).or_else(outcome_advice)
+        let unknown_outcome = request_notes::unknown_outcome_warning(table, requests);
+        let mut advice = Vec::new();
+        if same_name(name, &throughput_info(table).name) {
+            advice.extend(request_notes::missing_times_advice(table, requests).or(unknown_outcome));
+            advice.extend(throughput_notes::obstacle_warnings(table, requests));
         } else if same_name(name, &error_rate_info(table).name) {
-            outcome_advice()
-        } else {
-            None
-        };
-        Some(advice?.terminal())
+            advice.extend(unknown_outcome.or_else(|| request_notes::no_failure_note(table)));
+        }
+        (!advice.is_empty()).then(|| join_non_empty(advice.iter().map(Text::terminal), " "))
     }
 
     fn latency_name(&self) -> String {

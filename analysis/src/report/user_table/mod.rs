@@ -4,6 +4,7 @@ mod aggregate;
 mod axes;
 mod comparisons;
 mod dataset;
+mod error_marks;
 mod figures;
 mod notes;
 mod plots;

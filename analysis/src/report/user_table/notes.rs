@@ -7,7 +7,7 @@ use telegraft_formats::run_table::{
 
 use super::axes::Axis;
 use super::figures::{columns, has_failures, has_percentages, phrase, varied};
-use super::request_notes;
+use super::{request_notes, throughput_notes};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
 use crate::report::document::Text;
@@ -55,6 +55,7 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         .filter_map(|meaning| missing_metric_note(table, meaning));
     request_notes::no_failure_note(table)
         .into_iter()
+        .chain(throughput_notes::assumed_starts_note(table))
         .chain(axes.iter().filter_map(confounded_note))
         .chain(guessed)
         .chain(numbers_read_as_names(table))

@@ -1,15 +1,18 @@
 //! Plots the metrics of a user's table along each setting.
 
+use std::iter::zip;
+
 use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, is_numeric};
 use super::figures::{Measure, phrase, setting_name, varied};
-use super::tables;
+use super::{error_marks, tables};
 use crate::lists::{distinct, even_chunks, join_non_empty};
 use crate::plots::bars::{self, MAX_BARS};
+use crate::plots::marked_label;
 use crate::plots::sweep::{self, DrawnEstimate};
 use crate::report::document::text::one_line;
-use crate::report::document::{Figure, Text};
+use crate::report::document::{Doubt, Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, View};
 use crate::report::wording::cells::{heading, numbered};
 
@@ -103,29 +106,30 @@ fn named_bars(
         join_non_empty(parts, ", ")
     };
     let ranks = axis.setting.ranks();
-    let mut ordered = table.configurations.clone();
-    ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
+    let mut ordered: Vec<_> = zip(&table.configurations, error_marks::doubts(table)).collect();
+    ordered.sort_by(|(one, _), (other, _)| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let mut plots = Vec::new();
     let mut plotted = vec![(&measures[0], "")];
     if let Some(tail) = tail {
         plotted.push((tail, "-latency"));
     }
     for (measure, suffix) in plotted {
-        let bar = |rows: &Vec<usize>| {
-            Some((
-                name(rows),
-                DrawnEstimate::from(measure.displayed_estimate(rows)?),
-            ))
-        };
-        let all_bars: Vec<_> = ordered.iter().filter_map(bar).collect();
+        let mut all_bars = Vec::new();
+        for (rows, doubts) in &ordered {
+            if let Some(estimate) = measure.displayed_estimate(rows) {
+                let label = marked_label(&name(rows), !doubts.is_empty());
+                all_bars.push(((label, DrawnEstimate::from(estimate)), doubts.clone()));
+            }
+        }
         let command = tables::command(view, vec![measure.argument(view)]);
         for (chunk_index, chunk) in even_chunks(&all_bars, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
-            let plot = bars::draw(&heading(file, title), &measure.axis(), chunk);
+            let (drawn, doubts): (Vec<_>, Vec<Vec<Doubt>>) = chunk.iter().cloned().unzip();
+            let plot = bars::draw(&heading(file, title), &measure.axis(), &drawn);
             plots.push(Figure {
                 command: command.clone(),
-                ..Figure::from_plot(plot, "Each row is one configuration.")
+                ..Figure::from_marked_plot(plot, "Each row is one configuration.", &doubts.concat())
             });
         }
     }

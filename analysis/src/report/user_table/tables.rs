@@ -10,10 +10,10 @@ use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
     Measure, columns, measures, other_measures, outcome_cell, outcome_measures, setting_name,
 };
-use super::{UserDataset, notes, request_notes};
+use super::{UserDataset, error_marks, notes, request_notes};
 use crate::lists::text_if;
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::query::{TableLayout, View};
 
 const SINGLE_TRIAL_CAPTION: &str =
@@ -47,6 +47,8 @@ struct Builder<'t> {
     table: Table,
     /// The names of its metrics on the command line.
     metrics: Vec<String>,
+    /// The doubts on the metrics of each row.
+    doubts: Vec<Vec<Doubt>>,
 }
 
 /// Returns the summary, and a table of the unknown metrics if they are many.
@@ -154,6 +156,7 @@ impl<'t> Builder<'t> {
             view,
             table,
             metrics: Vec::new(),
+            doubts: error_marks::doubts(source),
         };
         for setting in columns(source, Meaning::is_setting) {
             builder.add(setting_column(setting), |rows| {
@@ -193,7 +196,9 @@ impl<'t> Builder<'t> {
             .units
             .columns(&measure.key_stem, &measure.name, None);
         columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
+        let position = self.table.columns.len();
         self.add_estimate_columns(measure, columns);
+        self.mark(position);
         self.metrics.push(measure.argument(self.view));
     }
 
@@ -215,10 +220,21 @@ impl<'t> Builder<'t> {
                 .units
                 .columns(&measure.key_stem, &measure.name, None)
                 .remove(0);
+            let position = self.table.columns.len();
             self.add(column, |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))
             });
+            if !measure.column.meaning.is_outcome() {
+                self.mark(position);
+            }
             self.metrics.push(measure.argument(self.view));
+        }
+    }
+
+    /// Gives the cells of a column the doubts of their rows.
+    fn mark(&mut self, position: usize) {
+        for (line, doubts) in zip(&mut self.table.rows, &self.doubts) {
+            line[position] = line[position].clone().with_doubts(doubts.clone());
         }
     }
 

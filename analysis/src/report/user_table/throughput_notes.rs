@@ -47,21 +47,44 @@ pub(super) fn distortions(throughput: &Throughput) -> impl Iterator<Item = Disto
 /// Returns one warning for each kind of obstacle and of uncertainty.
 pub(super) fn warnings(table: &RunTable, requests: &Requests) -> Vec<Text> {
     let all = named_throughputs(table, requests);
-    let obstacles = all
-        .iter()
-        .filter_map(|named| named.throughput.per_s.as_ref().err());
     let uncertain = all.iter().flat_map(|named| {
         let uncertainties = named.throughput.uncertainties.iter();
         uncertainties.map(move |&uncertainty| Uncertain { named, uncertainty })
     });
-    let mut warnings = Vec::new();
-    for same_kind in grouped_by(obstacles, |obstacle| discriminant(*obstacle)) {
-        warnings.push(obstacle_warning(same_kind[0]));
-    }
+    let mut warnings = obstacle_warnings(table, requests);
     for same_kind in grouped_by(uncertain, |uncertain| discriminant(&uncertain.uncertainty)) {
         warnings.push(uncertainty_warning(table, &same_kind));
     }
     warnings
+}
+
+/// Returns one warning for each reason why a throughput is missing.
+pub(super) fn obstacle_warnings(table: &RunTable, requests: &Requests) -> Vec<Text> {
+    let all = named_throughputs(table, requests);
+    let obstacles = all
+        .iter()
+        .filter_map(|named| named.throughput.per_s.as_ref().err());
+    grouped_by(obstacles, |obstacle| discriminant(*obstacle))
+        .iter()
+        .map(|same_kind| obstacle_warning(same_kind[0]))
+        .collect()
+}
+
+/// Says that the times were read as starts, if that is a guess which matters. It is no warning,
+/// because the throughput may well be right.
+pub(super) fn assumed_starts_note(table: &RunTable) -> Option<Text> {
+    let mut throughputs = table.requests.as_ref()?.throughputs.iter().flatten();
+    if !throughputs.any(|throughput| throughput.relies_on_assumed_starts) {
+        return None;
+    }
+    let time = *columns(table, |meaning| meaning == Meaning::Time).first()?;
+    let text = Text::plain(format!(
+        "{:?} is read as the start of each request, and some latencies are long enough for that to affect the throughput.",
+        time.name
+    ));
+    Some(text.then(Text::parse(
+        " If it is the end, rename the column to `end_time`, both in the file and after `time=` in `--columns`.",
+    )))
 }
 
 /// Returns the settings that tell configurations apart.

@@ -36,8 +36,10 @@ pub struct Choices {
     pub decimal: Option<char>,
     /// The setting and the value of each `--where`. They select the metric of a log with several.
     pub filters: Vec<(String, String)>,
-    /// The settings that a table or plot names. A file name or any column of a log may have them.
+    /// The settings that a table or plot names. A file name or any column may have them.
     pub settings: Vec<String>,
+    /// The x axis of a plot, if a metric would do. Otherwise it is among the `settings`.
+    pub x_axis: Option<String>,
 }
 
 impl FromStr for Choices {
@@ -132,9 +134,14 @@ impl Choices {
         self.names.iter().all(|(chosen, _)| *chosen != meaning)
     }
 
-    /// Whether a table or plot uses a column as a setting.
+    /// Returns the names that a table or plot may use as settings.
+    pub(super) fn setting_names(&self) -> impl Iterator<Item = &String> {
+        self.settings.iter().chain(&self.x_axis)
+    }
+
+    /// Whether a table or plot uses a column of a log as a setting.
     pub(super) fn names_setting(&self, column: &str) -> bool {
-        self.settings.iter().any(|name| answers_to(column, name))
+        self.setting_names().any(|name| answers_to(column, name))
     }
 
     /// Whether the user has said that no column has this meaning.

@@ -255,6 +255,12 @@ impl Column {
         is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
     }
 
+    /// Whether no number has a fraction.
+    pub fn is_whole(&self) -> bool {
+        let mut numbers = self.numbers.iter().flatten();
+        numbers.all(|number| number.fract() == 0.0)
+    }
+
     /// Whether the column varies in multiples of 5.
     pub(super) fn has_round_steps(&self) -> bool {
         let is_step = |text: &String| {

@@ -166,7 +166,7 @@ pub(super) fn open<'a>(
     }
     let chosen_names = choices.names.iter().map(|(_, name)| name);
     let wanted: Vec<&str> = chosen_names
-        .chain(&choices.settings)
+        .chain(choices.setting_names())
         .map(String::as_str)
         .filter(|name| {
             !columns

@@ -289,7 +289,7 @@ fn has_setting_values(column: &Column, has_words: bool) -> bool {
         all_values_repeat(column) || is_round(column) && spread(column) >= MIN_SETTING_SPREAD
     } else {
         // The index that pandas and R write has no name.
-        !column.name.starts_with(UNNAMED) && (is_whole(column) || looks_chosen(column))
+        !column.name.starts_with(UNNAMED) && (column.is_whole() || looks_chosen(column))
     }
 }
 
@@ -411,7 +411,7 @@ fn looks_chosen(column: &Column) -> bool {
 fn is_dependent_setting(column: &Column, guessed_value_counts: &[usize], has_trials: bool) -> bool {
     // The column could have been guessed instead of a label with equally many values.
     let is_alternative_label = guessed_value_counts.contains(&column.frequencies().len())
-        && is_whole(column)
+        && column.is_whole()
         && is_sweep(column);
     is_alternative_label || is_round(column) && (has_trials || all_values_repeat(column))
 }
@@ -440,14 +440,6 @@ fn is_round_number(number: f64) -> bool {
 fn digits(number: f64) -> String {
     let digits = number.abs().to_string().replace('.', "");
     digits.trim_matches('0').to_owned()
-}
-
-fn is_whole(column: &Column) -> bool {
-    column
-        .numbers
-        .iter()
-        .flatten()
-        .all(|number| number.fract() == 0.0)
 }
 
 /// Whether the numbers rise or fall at least tenfold. Those of `id` only count the rows.

@@ -8,7 +8,7 @@
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs` | the fixed meanings of JMeter's columns |
-//! | `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput of a log, step by step |
+//! | `stamps.rs`, `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput of a log, step by step |
 //! | `aggregates.rs` | the totals of a log's configurations |
 //! | `span.rs`, `key_hasher.rs` | spans of time, and a fast hash |
 //! | `pooling.rs` | a request log without its guessed split |
@@ -17,6 +17,8 @@
 //! | `column.rs`, `decimal.rs`, `spelling.rs` | a column, its decimal mark, and whether it has numbers |
 //! | `names.rs`, `choices.rs` | what names usually mean, and what `--columns` says |
 //! | `meanings.rs`, `labels.rs` | the meaning of each column: by its name, and then by its cells |
+//! | `named_settings.rs` | the columns of runs that a command uses as settings |
+//! | `run_errors.rs` | the failed operations of runs |
 //! | `error.rs` | errors |
 
 mod aggregates;
@@ -35,6 +37,7 @@ mod latencies;
 mod long_form;
 mod meanings;
 mod metric_rows;
+mod named_settings;
 mod names;
 mod outcome_cells;
 mod outcome_columns;
@@ -45,9 +48,11 @@ mod paths;
 mod pooling;
 mod request_labels;
 mod requests;
+mod run_errors;
 mod run_names;
 mod span;
 mod spelling;
+mod stamps;
 mod starts;
 mod status_conflicts;
 mod survey;
@@ -75,6 +80,7 @@ use names::Words;
 pub use names::{Meaning, Unit};
 pub use pooling::Pooled;
 pub use requests::Requests;
+pub use run_errors::RunErrors;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
 pub use throughput::{Obstacle, Throughput, Uncertainty};
 pub use timeline::Pause;
@@ -120,7 +126,13 @@ impl RunTable {
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
-            _ => read_trials(&sources, columns, choices)?,
+            _ => {
+                let table = read_trials(&sources, columns.clone(), choices)?;
+                match named_settings::with_labels(choices, &table.columns) {
+                    Some(labelled) => read_trials(&sources, columns, &labelled)?,
+                    None => table,
+                }
+            }
         };
         table.label_aliases = path_aliases::labels(&from_paths, &table.columns);
         Ok(table)

@@ -21,7 +21,7 @@ pub enum Meaning {
     Load,
     /// The number of a repetition.
     Trial,
-    /// The start of a request, or its end in a log of k6.
+    /// The start or the end of a request.
     Time,
     /// Nothing that a report uses.
     Ignore,
@@ -216,6 +216,14 @@ impl Words {
         list_contains(SETTINGS, &self.without(&[NUMBER_OF, "count"]))
             || self.has(TARGETS) && (self.has(RATES) || self.has("rate load"))
             || self.meaning().is_some_and(Meaning::is_setting)
+    }
+
+    /// Whether the name is that of a run's operations, such as `total_requests` or `# Samples`.
+    pub(super) fn is_operation_count(&self) -> bool {
+        let noun = self.without(&[NUMBER_OF, "total count http"]);
+        let is_operation =
+            list_contains(OPERATIONS, &noun) || list_contains("request samples", &noun);
+        is_operation && self.unit().is_none()
     }
 
     /// Whether a word suggests a setting.

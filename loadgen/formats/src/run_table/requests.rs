@@ -147,7 +147,7 @@ pub(super) fn read(
         None => find_doubtful_label(&columns),
     };
 
-    let starts = Starts::find(&mut columns, &survey, choices);
+    let starts = Starts::find(&mut columns, sources, &survey, choices)?;
     let mut grouping = Grouping::new(columns, starts)?;
     for (source, file) in zip(sources, &survey.files) {
         grouping.choose_decimal_marks(source, &file.evidence);

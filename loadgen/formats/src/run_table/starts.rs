@@ -6,25 +6,19 @@ use super::MAX_CONFIGURATIONS;
 use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::error::Refusal;
-use super::files::{Line, Row};
+use super::files::{Line, Row, Source};
 use super::jmeter;
 use super::key_hasher::KeyHasher;
 use super::names::{Meaning, Unit};
 use super::span::Span;
+use super::stamps::{self, Stamp};
 use super::survey::Survey;
 use super::timeline::{Request, Timeline};
-use crate::csv_reader::normal_name;
 use crate::csv_reader::number::real;
 use crate::workload::trace::start_times::StartTimes;
 
 /// Names of trials that often count requests instead.
 const COUNTERS: &str = "iteration sample attempt try";
-
-/// The columns by which a log of k6 is recognized, besides its time.
-const K6_COLUMNS: [&str; 2] = ["metric_name", "metric_value"];
-
-/// k6 stamps a request when it ends (`lib/netext/httpext/tracer.go`).
-const K6_END: &str = "timestamp";
 
 /// The column with the time of each request, and what it has shown so far.
 pub(super) struct Starts {
@@ -45,6 +39,7 @@ pub(super) struct Times {
     pub(super) other_unit: Option<OtherUnit>,
     /// Whether the user has chosen the column of trials, or it has that name.
     pub(super) has_stated_trials: bool,
+    pub(super) stamp: Stamp,
 }
 
 /// The times in the unit of their header, if their size suggests another. A monotonic clock's
@@ -56,16 +51,6 @@ pub(super) struct OtherUnit {
     origin_ns: u64,
     /// `None` if the times are too far apart in this unit.
     pub(super) timeline: Option<Timeline>,
-}
-
-/// Whether a column of times has the end of each request.
-fn has_ends(time: &Column, columns: &[Column]) -> bool {
-    let has = |name: &&str| {
-        columns
-            .iter()
-            .any(|column| normal_name(&column.name) == *name)
-    };
-    normal_name(&time.name) == K6_END && K6_COLUMNS.iter().all(has)
 }
 
 /// Whether a column tells the trials of a file apart. It has this many requests for each value.
@@ -89,16 +74,19 @@ impl Starts {
     /// Each column holds only its distinct values, from the first pass.
     pub(super) fn find(
         columns: &mut [Column],
+        sources: &[Source<'_>],
         survey: &Survey,
         choices: &Choices,
-    ) -> Option<Starts> {
-        let position = columns
-            .iter()
-            .position(|column| column.meaning == Meaning::Time)?;
-        columns[position].has_ends = has_ends(&columns[position], columns);
+    ) -> Result<Option<Starts>, Refusal> {
+        let is_time = |column: &Column| column.meaning == Meaning::Time;
+        let Some(position) = columns.iter().position(is_time) else {
+            return Ok(None);
+        };
+        let stamp = stamps::find(position, columns, sources, survey, choices)?;
+        columns[position].has_ends = stamp == Stamp::End;
         let column = &columns[position];
         let file_count = survey.files.len();
-        Some(Starts {
+        Ok(Some(Starts {
             position,
             name: column.name.clone(),
             has_ends: column.has_ends,
@@ -116,8 +104,9 @@ impl Starts {
                 timeline: Timeline::new(file_count),
                 other_unit: OtherUnit::find(column, file_count),
                 has_stated_trials: columns.iter().any(states_trials),
+                stamp,
             }),
-        })
+        }))
     }
 
     /// Adds a request, whose longest latency is `latency_ms`.

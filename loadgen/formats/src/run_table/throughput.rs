@@ -3,11 +3,12 @@
 
 use std::iter::zip;
 
-use super::gaps::{Configuration, MIN_REQUESTS, ThreadSteps};
+use super::gaps::{Configuration, MIN_REQUESTS, OwnTime, ThreadSteps};
 use super::names::Unit;
 use super::span::{self, SECOND_NS, Span};
+use super::stamps::Stamp;
 use super::starts::{OtherUnit, Times};
-use super::timeline::{MINUTE_S, Pause, Timeline};
+use super::timeline::{FileTimes, MINUTE_S, Pause, Timeline};
 
 /// An error of one part in this many is tolerated: 5 %.
 const TOLERANCE_PARTS: u64 = 20;
@@ -19,6 +20,9 @@ pub struct Throughput {
     pub per_s: Result<f64, Obstacle>,
     /// Why the value may be wrong.
     pub uncertainties: Vec<Uncertainty>,
+    /// Whether the times were read as starts without evidence, and the value may be over 5 % off if
+    /// they are ends.
+    pub relies_on_assumed_starts: bool,
 }
 
 /// Why the times of some requests give no throughput.
@@ -81,6 +85,7 @@ struct Reading<'l> {
     /// One for each file.
     steps: Vec<ThreadSteps<'l>>,
     has_stated_trials: bool,
+    stamp: Stamp,
 }
 
 impl Throughput {
@@ -95,6 +100,7 @@ impl From<Obstacle> for Throughput {
         Throughput {
             per_s: Err(obstacle),
             uncertainties: Vec::new(),
+            relies_on_assumed_starts: false,
         }
     }
 }
@@ -104,7 +110,7 @@ impl<'l> Meter<'l> {
     pub(super) fn new(times: &'l Times, threads: Option<&'l [String]>) -> Self {
         let other_unit = times.other_unit.as_ref();
         let other_timeline = other_unit.and_then(|unit| unit.timeline.as_ref());
-        let reading = |timeline| Reading::new(timeline, threads, times.has_stated_trials);
+        let reading = |timeline| Reading::new(timeline, threads, times);
         Meter {
             main: reading(&times.timeline),
             other_unit,
@@ -129,13 +135,14 @@ impl<'l> Meter<'l> {
         if successes == 0 {
             // This value does not depend on the time.
             throughput.uncertainties.clear();
+            throughput.relies_on_assumed_starts = false;
         }
         throughput
     }
 }
 
 impl<'l> Reading<'l> {
-    fn new(timeline: &'l Timeline, threads: Option<&'l [String]>, has_stated_trials: bool) -> Self {
+    fn new(timeline: &'l Timeline, threads: Option<&'l [String]>, times: &Times) -> Self {
         let steps = timeline.files.iter().map(|file| {
             threads.map_or_else(ThreadSteps::default, |threads| {
                 ThreadSteps::new(file, threads)
@@ -144,7 +151,8 @@ impl<'l> Reading<'l> {
         Reading {
             timeline,
             steps: steps.collect(),
-            has_stated_trials,
+            has_stated_trials: times.has_stated_trials,
+            stamp: times.stamp,
         }
     }
 
@@ -153,6 +161,7 @@ impl<'l> Reading<'l> {
         let mut certain = Vec::new();
         let mut requests = 0;
         let mut rounding_uncertainty = None;
+        let mut stamp_matters = false;
         for (file, steps) in zip(&self.timeline.files, &self.steps) {
             let configuration = Configuration {
                 file,
@@ -170,6 +179,7 @@ impl<'l> Reading<'l> {
                 Ok(uncertainty) => rounding_uncertainty = rounding_uncertainty.or(uncertainty),
                 Err(obstacle) => return obstacle.into(),
             }
+            stamp_matters |= has_long_latency(file, rows, &time);
             requests += time.requests;
             counted.extend(time.counted);
             certain.extend(time.certain);
@@ -198,8 +208,21 @@ impl<'l> Reading<'l> {
         Throughput {
             per_s: Ok(value),
             uncertainties,
+            relies_on_assumed_starts: stamp_matters && self.stamp == Stamp::Unstated,
         }
     }
+}
+
+/// Whether the longest latency of some rows exceeds 5 % of their mean span. Reading ends as starts
+/// changes the length of each span by at most that latency.
+fn has_long_latency(file: &FileTimes, rows: &[usize], time: &OwnTime) -> bool {
+    // A few requests among others, such as a login, have a short span and their own warning.
+    if time.requests < MIN_REQUESTS && time.requests < file.requests.iter().sum() {
+        return false;
+    }
+    let mean_span_ns = span::total_ns(&time.counted) / time.counted.len() as u64;
+    let mut latencies = rows.iter().filter_map(|row| file.longest_ns.get(*row));
+    latencies.any(|longest_ns| *longest_ns > mean_span_ns / TOLERANCE_PARTS)
 }
 
 /// Checks that the spans of a file are long enough for times that are multiples of `step_s`.

@@ -49,6 +49,12 @@ pub struct PlotLayout {
     pub format: PlotFormat,
 }
 
+impl PlotLayout {
+    pub(crate) fn allows_metric_as_x(&self) -> bool {
+        !self.bars && !self.y.is_empty()
+    }
+}
+
 /// The formats of a plot. Each parses from its file extension.
 #[derive(Clone, Copy, Debug, Default, strum::EnumString)]
 #[strum(ascii_case_insensitive)]

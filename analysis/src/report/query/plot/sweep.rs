@@ -27,6 +27,9 @@ const CLIPPED_INTERVAL_NOTE: &str = "faint error bar: extends beyond the axis";
 
 const SHARED_VALUE_NOTE: &str = "throughput and error rate cover all outcomes";
 
+const UNUSED_LEGEND_WARNING: &str = "⚠ --legend is not used, because it names a line for each outcome, \
+    but throughput and error rate cover all outcomes. Give one name for each line of this plot.";
+
 enum XAxis<'a> {
     Setting(&'a Dimension),
     Metric(MetricInfo),
@@ -153,11 +156,17 @@ impl<'a> Plotter<'a> {
         }) = selection.dimension(&layout.x)
         {
             let Ok(mut metric) = axis_metrics(&mut selection, x_name) else {
+                let advice = selection
+                    .dataset
+                    .missing_metric_advice(&given, &selection.rows);
+                if advice.is_some() {
+                    return Err(selection.unknown_metric(&given));
+                }
                 valid.extend(selection.metric_names());
                 let kind = "setting or metric".to_owned();
                 return Err(QueryError::Unknown { kind, given, valid });
             };
-            if layout.bars || layout.y.is_empty() {
+            if !layout.allows_metric_as_x() {
                 return Err(QueryError::Conflict(
                     "a metric as --x needs --y, and cannot have --bars".to_owned(),
                 ));
@@ -193,8 +202,14 @@ impl<'a> Plotter<'a> {
         }
         require_single_part(&self.readable_parts(MAX_SERIES, width))?;
         let mut input = self.input(&arranged);
-        self.layout
-            .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
+        if self.legend_names_pooled_outcomes(input.series.len()) {
+            self.selection
+                .left_out
+                .push(UNUSED_LEGEND_WARNING.to_owned());
+        } else {
+            self.layout
+                .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
+        }
         self.layout
             .rename_y(input.quantities.iter_mut().map(|panel| &mut panel.axis))?;
         check_log_axes(&input, self.layout.log.unwrap_or_default())?;
@@ -386,6 +401,18 @@ impl<'a> Plotter<'a> {
             own.flatten().copied().collect()
         };
         lines.rows.iter().map(own_curves).collect()
+    }
+
+    /// Whether `--legend` fits the lines that the plot would have if its outcomes were not pooled.
+    fn legend_names_pooled_outcomes(&self, line_count: usize) -> bool {
+        let name_count = self.layout.legend.len();
+        if !self.selection.pools_outcomes || name_count <= line_count {
+            return false;
+        }
+        let mut by_outcome = self.selection.clone();
+        by_outcome.rows.append(&mut by_outcome.undrawn_rows);
+        by_outcome.pools_outcomes = false;
+        self.arrange(&by_outcome).lines.rows.len() == name_count
     }
 
     /// Whether a value that all outcomes share is drawn under the name of one of them.

@@ -1,0 +1,138 @@
+//! Whether the times of a log are the starts or the ends of its requests.
+
+use std::path::Path;
+
+use telegraft_analysis::report::query::Query;
+
+use super::outcomes::{messages, write_log};
+use super::throughput::{START_MS, report, throughputs};
+
+const ADVICE: &str = "rename the column to end_time";
+
+/// 200 requests per second queue at a server that serves 100. Returns their starts and ends in ms.
+fn queueing() -> impl Iterator<Item = [u64; 2]> {
+    (0..2000).map(|nth| [START_MS + 5 * nth, START_MS + 10 * (nth + 1)])
+}
+
+fn write_times(dir: &Path, name: &str, rows: impl Iterator<Item = [u64; 2]>) -> Query {
+    let mut log = format!("{name},latency_ms\n");
+    log.extend(rows.map(|[time, latency]| format!("{time},{latency}\n")));
+    write_log(dir, &log, &format!("time={name}"))
+}
+
+fn write_ends(dir: &Path, name: &str) -> Query {
+    write_times(dir, name, queueing().map(|[start, end]| [end, end - start]))
+}
+
+fn has_advice(query: &Query) -> bool {
+    let in_report = report(query).to_string().contains("rename the column");
+    assert_eq!(messages(query).contains(ADVICE), in_report);
+    in_report
+}
+
+#[test]
+fn a_column_named_as_the_end_is_read_as_the_end() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in [
+        "end",
+        "end_time",
+        "EndTime",
+        "end_unix_ms",
+        "finished_at",
+        "Completed (ms)",
+    ] {
+        let query = write_ends(dir.path(), name);
+        assert_eq!(throughputs(&query), "100.00", "{name}");
+        assert!(!has_advice(&query), "{name}");
+    }
+}
+
+#[test]
+fn a_neutral_name_with_long_latencies_gets_advice_but_no_mark() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in ["timestamp", "ts", "front_end_ts"] {
+        let query = write_ends(dir.path(), name);
+        // As starts, the times run from 0.01 to 20 s, and the last request takes 10.005 s.
+        assert_eq!(throughputs(&query), "66.68", "{name}");
+        assert!(has_advice(&query), "{name}");
+        assert!(!messages(&query).contains('⚠'), "{name}");
+    }
+}
+
+#[test]
+fn a_column_named_as_the_start_and_a_log_of_jmeter_get_no_advice() {
+    let dir = tempfile::tempdir().unwrap();
+    let starts = || queueing().map(|[start, end]| [start, end - start]);
+    for name in ["start", "request_start_ms", "sent_at"] {
+        let query = write_times(dir.path(), name, starts());
+        assert_eq!(throughputs(&query), "100.00", "{name}");
+        assert!(!has_advice(&query), "{name}");
+    }
+    let mut log = "timeStamp,elapsed,label,success\n".to_owned();
+    log.extend(starts().map(|[start, elapsed]| format!("{start},{elapsed},get,true\n")));
+    let query = write_log(dir.path(), &log, "");
+    assert_eq!(throughputs(&query), "100.00");
+    assert!(!has_advice(&query));
+}
+
+#[test]
+fn the_advice_needs_a_latency_above_a_twentieth_of_the_time() {
+    let dir = tempfile::tempdir().unwrap();
+    for (longest_ms, is_advised) in [(500, false), (501, true)] {
+        // The log lasts 10 s.
+        let latency = |nth: u64| if nth == 0 { longest_ms } else { 10 };
+        let rows = (0..1000).map(|nth| [START_MS + 10 * nth, latency(nth)]);
+        let query = write_times(dir.path(), "ts", rows);
+        assert_eq!(has_advice(&query), is_advised, "{longest_ms}");
+    }
+}
+
+#[test]
+fn a_single_request_among_others_gets_no_advice() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = format!("ts,op,latency_ms\n{START_MS},login,4\n");
+    log.extend((1..1000).map(|nth| format!("{},read,4\n", START_MS + 10 * nth)));
+    assert!(!has_advice(&write_log(dir.path(), &log, "time=ts")));
+}
+
+/// Writes a log of k6 with the given rows for each request of [`queueing`], and selects `metric`.
+fn write_k6(dir: &Path, metric: &str, rows: impl Fn(u64, u64) -> String) -> Query {
+    let mut log = "metric_name,timestamp,metric_value\n".to_owned();
+    log.extend(queueing().map(|[start, end]| rows(start, end)));
+    Query {
+        filters: vec![format!("metric_name={metric}").parse().unwrap()],
+        ..write_log(dir, &log, "latency=metric_value,unit=ms,time=timestamp")
+    }
+}
+
+#[test]
+fn k6_stamps_a_websocket_session_at_either_end() {
+    let dir = tempfile::tempdir().unwrap();
+    let metric = "ws_session_duration";
+    for (has_ends, has_session_rows) in [(false, true), (false, false), (true, true)] {
+        let query = write_k6(dir.path(), metric, |start, end| {
+            let time = if has_ends { end } else { start };
+            let duration = format!("{metric},{time},{}\n", end - start);
+            if has_session_rows {
+                format!("ws_sessions,{start},1\n{duration}")
+            } else {
+                duration
+            }
+        });
+        assert_eq!(throughputs(&query), "100.00", "{has_ends}");
+        assert_eq!(messages(&query).contains(ADVICE), !has_ends);
+    }
+}
+
+#[test]
+fn k6_stamps_a_websocket_handshake_at_its_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let query = write_k6(dir.path(), "ws_connecting", |start, end| {
+        format!(
+            "ws_sessions,{start},1\nws_connecting,{start},{}\n",
+            end - start
+        )
+    });
+    assert_eq!(throughputs(&query), "100.00");
+    assert!(!messages(&query).contains(ADVICE));
+}
