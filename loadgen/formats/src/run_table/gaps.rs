@@ -13,7 +13,8 @@
 
 use std::cmp::Reverse;
 
-use super::key_hasher::FastMap;
+use rustc_hash::FxHashMap;
+
 use super::span::{self, SECOND_NS, Span};
 use super::timeline::{FileTimes, Pause, extend};
 
@@ -141,7 +142,7 @@ impl Configuration<'_> {
     }
 
     fn trial_spans(&self) -> Vec<Span> {
-        let mut trials = FastMap::default();
+        let mut trials = FxHashMap::default();
         let in_rows = self
             .rows
             .iter()

@@ -10,7 +10,7 @@
 //! | `jmeter.rs` | the fixed meanings of JMeter's columns |
 //! | `stamps.rs`, `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput of a log, step by step |
 //! | `aggregates.rs` | the totals of a log's configurations |
-//! | `span.rs`, `key_hasher.rs` | spans of time, and a fast hash |
+//! | `span.rs` | spans of time |
 //! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
@@ -31,7 +31,6 @@ mod failures;
 mod files;
 mod gaps;
 mod jmeter;
-mod key_hasher;
 mod labels;
 mod latencies;
 mod long_form;

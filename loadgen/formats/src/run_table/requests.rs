@@ -6,6 +6,8 @@ use std::iter::zip;
 use std::mem::take;
 use std::sync::Arc;
 
+use rustc_hash::FxHashMap;
+
 use super::aggregates::{Aggregate, ReducedLog};
 use super::choices::Choices;
 use super::column::{Basis, Column};
@@ -13,7 +15,6 @@ use super::decimal::MarkEvidence;
 use super::error::{Refusal, TableError};
 use super::failures::{self, Failures, RowCounts};
 use super::files::{Line, Row, Source};
-use super::key_hasher::FastMap;
 use super::latencies::{Latencies, PERCENTILES, statistic};
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
@@ -113,7 +114,7 @@ struct Grouping {
     /// The decimal mark of each column in the current file.
     decimal_marks: Vec<DecimalMark>,
     groups: Vec<Group>,
-    group_by_key: FastMap<Vec<u8>, usize>,
+    group_by_key: FxHashMap<Vec<u8>, usize>,
     /// The labels of the current row. The buffer is reused.
     key: Vec<u8>,
     stored_latencies: usize,
@@ -220,7 +221,7 @@ impl Grouping {
             latency_positions,
             decimal_marks: Vec::new(),
             groups: Vec::new(),
-            group_by_key: FastMap::default(),
+            group_by_key: FxHashMap::default(),
             key: Vec::new(),
             stored_latencies: 0,
         })

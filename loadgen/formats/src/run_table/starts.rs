@@ -2,13 +2,14 @@
 
 use std::hash::Hasher;
 
+use rustc_hash::FxHasher;
+
 use super::MAX_CONFIGURATIONS;
 use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::files::{Line, Row, Source};
 use super::jmeter;
-use super::key_hasher::KeyHasher;
 use super::names::{Meaning, Unit};
 use super::span::Span;
 use super::stamps::{self, Stamp};
@@ -159,7 +160,7 @@ impl Starts {
         if self.trial_positions.is_empty() {
             return None;
         }
-        let mut hasher = KeyHasher::default();
+        let mut hasher = FxHasher::default();
         for &at in &self.trial_positions {
             hasher.write(row.cell(at).as_bytes());
         }

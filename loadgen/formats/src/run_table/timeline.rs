@@ -5,10 +5,11 @@ use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::mem::take;
 
+use rustc_hash::FxHashMap;
+
 use super::MAX_CONFIGURATIONS;
 use super::error::Refusal;
 use super::files::Line;
-use super::key_hasher::FastMap;
 use super::span::{self, SECOND_NS, Span};
 
 /// After a longer time without a request in flight, the log may continue with another run.
@@ -74,13 +75,13 @@ struct Minute {
 struct OpenFile {
     requests: Vec<usize>,
     longest_ns: Vec<u64>,
-    minutes: FastMap<u64, Minute>,
+    minutes: FxHashMap<u64, Minute>,
     /// By row and number.
-    slots: FastMap<(usize, u64), Span>,
+    slots: FxHashMap<(usize, u64), Span>,
     /// A slot lasts 2 to the power of this many seconds.
     slot_doublings: u32,
     /// By row and trial. `None` if there were too many, so that they explain no gap.
-    trials: Option<FastMap<(usize, u64), Span>>,
+    trials: Option<FxHashMap<(usize, u64), Span>>,
     step_s: u64,
 }
 
@@ -167,10 +168,10 @@ impl Default for OpenFile {
         OpenFile {
             requests: Vec::new(),
             longest_ns: Vec::new(),
-            minutes: FastMap::default(),
-            slots: FastMap::default(),
+            minutes: FxHashMap::default(),
+            slots: FxHashMap::default(),
             slot_doublings: 0,
-            trials: Some(FastMap::default()),
+            trials: Some(FxHashMap::default()),
             step_s: MINUTE_S,
         }
     }
@@ -210,7 +211,7 @@ impl OpenFile {
 }
 
 /// Extends the span of a key, so that it contains `span`.
-pub(super) fn extend<K: Eq + Hash>(spans: &mut FastMap<K, Span>, key: K, span: Span) {
+pub(super) fn extend<K: Eq + Hash>(spans: &mut FxHashMap<K, Span>, key: K, span: Span) {
     spans
         .entry(key)
         .and_modify(|earlier| *earlier = earlier.hull(span))
