@@ -500,6 +500,37 @@ async fn bursts_that_reached_their_precision_can_be_resumed() {
 }
 
 #[tokio::test]
+async fn the_summary_says_whether_the_duration_cut_a_replay_short() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let export = file(
+        dir.path(),
+        "export.csv",
+        "offset,user\n0,ada\n0.1,bob\n4,ada\n",
+    );
+    let replay = ["bench", "--replay", &export, "--speed", "4"];
+    for (name, duration, cut) in [
+        ("whole", &[][..], None),
+        (
+            "cut",
+            &["--duration", "500ms"],
+            Some("cut short after 0.500 of 1.00 s"),
+        ),
+    ] {
+        let out = path_in(dir.path(), name);
+        let arguments = [&replay[..], &ONE_RUN, duration, &["--out", &out]].concat();
+        run(&arguments).await.exits_by_schedule();
+        let summary = Results::open(&out).text("tables/summary.md");
+        assert!(summary.contains("export.csv at 4× speed"), "{summary}");
+        assert_eq!(
+            summary.contains(cut.unwrap_or("cut short")),
+            cut.is_some(),
+            "{summary}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn spread_times_are_reported_and_never_resume_bursts() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

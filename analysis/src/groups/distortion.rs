@@ -1,7 +1,8 @@
 //! Decides why the values of a configuration may be distorted.
 //!
 //! The decision is made once, on the whole result. A selection of configurations or trials inherits
-//! it, so all warnings, tables and plots agree.
+//! it, so all warnings, tables and plots agree. Only the steady state is a property of several
+//! trials together, so [`split_by_directory`] tests it again.
 
 use telegraft_formats::results::cause::overload;
 
@@ -11,7 +12,7 @@ use super::group::Group;
 use super::steady_state::ramps;
 use crate::input::data::Data;
 use crate::input::run::{MinorFlaw, Run};
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 
 /// A reason to mark the values of a configuration. ⚠ Its text is a value in the column `flags`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
@@ -54,6 +55,15 @@ pub(crate) enum Distortion {
 pub(super) struct DistortedRun {
     run: String,
     distortion: Distortion,
+}
+
+impl DistortedRun {
+    fn lacks_steady_state(&self) -> bool {
+        matches!(
+            self.distortion,
+            Distortion::Disturbance(DisturbanceKind::Unsteady | DisturbanceKind::Ramp)
+        )
+    }
 }
 
 impl Distortion {
@@ -115,14 +125,42 @@ impl<'a> Group<'a> {
 
 /// Sets the distortions of all groups of a result.
 pub(super) fn decide(groups: &mut [Group<'_>], data: &Data) {
-    let ramps = ramps(groups);
-    let has_ramp: Vec<bool> = groups
-        .iter()
-        .map(|group| ramps.iter().any(|ramp| ramp.group == group))
-        .collect();
+    let has_ramp = have_ramps(&groups.iter().collect::<Vec<_>>());
     for (group, has_ramp) in groups.iter_mut().zip(has_ramp) {
         group.distorted_runs = distorted_runs(group, has_ramp, data);
     }
+}
+
+/// Returns the parts of each group, one for each directory. A part lacks a steady state if the
+/// report of its directory alone says so. It inherits all other distortions.
+pub(crate) fn split_by_directory<'a>(groups: &[Group<'a>], data: &Data) -> Vec<Vec<Group<'a>>> {
+    let split = |group: &Group<'a>| {
+        let directories = grouped_by(group.runs.clone(), |run| run.source);
+        directories
+            .into_iter()
+            .map(|runs| group.part(runs))
+            .collect()
+    };
+    let mut parts: Vec<Vec<Group<'a>>> = groups.iter().map(split).collect();
+    for directory in grouped_by(parts.iter_mut().flatten(), |part| part.directory()) {
+        let has_ramp = have_ramps(&directory.iter().map(|part| &**part).collect::<Vec<_>>());
+        for (part, has_ramp) in directory.into_iter().zip(has_ramp) {
+            let mut own = distorted_runs(part, has_ramp, data);
+            own.retain(DistortedRun::lacks_steady_state);
+            part.distorted_runs.retain(|run| !run.lacks_steady_state());
+            part.distorted_runs.extend(own);
+        }
+    }
+    parts
+}
+
+/// Tests the groups together, and says for each whether all its trials changed in the same way.
+fn have_ramps(groups: &[&Group<'_>]) -> Vec<bool> {
+    let ramps = ramps(groups.iter().copied());
+    groups
+        .iter()
+        .map(|group| ramps.iter().any(|ramp| ramp.group == *group))
+        .collect()
 }
 
 fn distorted_runs(group: &Group<'_>, has_ramp: bool, data: &Data) -> Vec<DistortedRun> {

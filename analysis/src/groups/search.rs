@@ -5,13 +5,15 @@ use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::searches::{self, MAX_PROBES, Search, UNSTABLE_SPREAD};
 use telegraft_formats::suite::goals;
 
+use super::distortion::Distortion;
+use super::disturbance::DisturbanceKind;
 use crate::input::audit_row::is_violation;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{grouped_by, listed};
+use crate::lists::{distinct, grouped_by, listed, present};
 
 /// Why the true highest rate may be above the one that a search found.
-#[derive(Clone, Copy, Debug, strum::Display)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
 pub(crate) enum Cap {
     #[strum(to_string = "the search ran out of probes")]
     Probes,
@@ -21,6 +23,19 @@ pub(crate) enum Cap {
     Generator,
     #[strum(to_string = "above that, all connections were busy")]
     Connections,
+}
+
+/// What readers must know before they quote a highest rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
+pub(crate) enum SearchCaveat {
+    #[strum(to_string = "no rate was found")]
+    NoRate,
+    #[strum(to_string = "lower bound; {0}")]
+    LowerBound(Cap),
+    #[strum(to_string = "unstable")]
+    Unstable,
+    #[strum(to_string = "{0}")]
+    Distorted(Distortion),
 }
 
 /// The repeated searches of one configuration.
@@ -115,6 +130,35 @@ impl<'a> Capacity<'a> {
                 }
             }
         }
+    }
+
+    /// Returns all caveats of the highest rate.
+    pub(crate) fn caveats(&self) -> Vec<SearchCaveat> {
+        let mut caveats = present([
+            self.rate_per_s().is_none().then_some(SearchCaveat::NoRate),
+            self.cap().map(SearchCaveat::LowerBound),
+            self.is_unstable().then_some(SearchCaveat::Unstable),
+        ]);
+        caveats.extend(self.distortions().into_iter().map(SearchCaveat::Distorted));
+        caveats
+    }
+
+    /// Returns the outside disturbances of the probes that failed. Such a probe might have passed on
+    /// an idle machine. Other causes, such as an overload, are what a search looks for.
+    pub(crate) fn distortions(&self) -> Vec<Distortion> {
+        if self.rate_per_s().is_none() {
+            return Vec::new();
+        }
+        let failed_probes = self.searches.iter().flat_map(|search| {
+            let probes = search.probes.iter();
+            probes.filter(|probe| probe.rate_per_s > search.rate_per_s)
+        });
+        let runs = failed_probes.filter_map(|probe| self.run(probe));
+        let causes = runs.flat_map(Run::causes);
+        let outside_causes =
+            causes.filter(|cause| matches!(cause, Cause::OtherPrograms(_) | Cause::Host(_)));
+        let kinds = outside_causes.filter_map(DisturbanceKind::from_cause);
+        distinct(kinds.map(Distortion::Disturbance))
     }
 
     /// Describes the SLO. It is empty if `suite.toml` is missing.

@@ -34,9 +34,12 @@ pub(crate) struct Ramp<'c, 'a> {
 }
 
 /// Returns the changes that are large, and significant after Bonferroni's correction.
-pub(crate) fn ramps<'c, 'a>(groups: &'c [Group<'a>]) -> Vec<Ramp<'c, 'a>> {
+pub(crate) fn ramps<'c, 'a>(groups: impl IntoIterator<Item = &'c Group<'a>>) -> Vec<Ramp<'c, 'a>> {
     let mut ramps = Vec::new();
-    for group in groups.iter().filter(|group| is_tested_across_trials(group)) {
+    for group in groups
+        .into_iter()
+        .filter(|group| is_tested_across_trials(group))
+    {
         ramps.extend(quantities(group).filter_map(|quantity| Ramp::measure(group, quantity)));
     }
     let tests = ramps.len() as f64;

@@ -1,5 +1,6 @@
 //! Everything that was read of one result directory or several.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{
@@ -96,6 +97,9 @@ pub(crate) struct Recording {
     /// The workloads in which the file's equal times were spread.
     #[serde(default)]
     spread_in: Vec<String>,
+    /// The time that a whole replay takes, by workload.
+    #[serde(default)]
+    replay_s: BTreeMap<String, f64>,
 }
 
 impl Source {
@@ -103,6 +107,12 @@ impl Source {
     pub(crate) fn has_spread_times(&self, workload: &str) -> bool {
         let mut names = self.recordings.iter().flat_map(|file| &file.spread_in);
         names.any(|name| name == workload)
+    }
+
+    /// Returns the time that a workload's whole replay takes. Earlier versions did not record it.
+    pub(crate) fn replay_s(&self, workload: &str) -> Option<f64> {
+        let mut recordings = self.recordings.iter();
+        recordings.find_map(|recording| recording.replay_s.get(workload).copied())
     }
 
     /// Whether `file` is known to have been replayed without a set-up file.

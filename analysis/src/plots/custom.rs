@@ -10,6 +10,9 @@ use crate::lists::text_if;
 /// The minimum height of a panel in a plot of a given size, in pixels.
 const MIN_PANEL_HEIGHT: f64 = 60.0;
 
+/// The largest share of a given height that the notes may take, so that the data keep most of it.
+const MAX_NOTES_SHARE: f64 = 0.25;
+
 /// The choices of `telegraft plot`. The plots of a report have the default.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Custom {
@@ -70,6 +73,14 @@ impl Custom {
             legend: Legend::within(width, entries),
             width,
         }
+    }
+
+    /// Whether the notes would take too much of a given height.
+    pub(crate) fn is_crowded_by_notes(&self) -> bool {
+        let entries = self.notes.iter().map(|note| (Symbol::None, note.clone()));
+        let notes = Legend::within(self.width.unwrap_or(WIDTH), entries.collect());
+        self.height
+            .is_some_and(|height| notes.height > MAX_NOTES_SHARE * height)
     }
 
     /// Returns the height of each of `rows` panels, if the plot's height is given. Everything but

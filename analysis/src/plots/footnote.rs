@@ -1,4 +1,4 @@
-//! The dagger on values that may be distorted, and the footnote that gives its reasons.
+//! The dagger on values that may be distorted, and the footnotes below a report's plot.
 
 use super::canvas::Canvas;
 use super::drawing::Anchor;
@@ -18,14 +18,6 @@ pub(crate) fn marked_label(label: &str, is_marked: bool) -> String {
     text_if(is_marked && !label.is_empty(), format!("{DAGGER} ")) + label
 }
 
-/// Explains the dagger. Returns `None` without a reason.
-pub(crate) fn footnote(reasons: &[String]) -> Option<String> {
-    if reasons.is_empty() {
-        return None;
-    }
-    Some(format!("{DAGGER} {}", reasons.join("; ")))
-}
-
 impl Canvas {
     /// Draws a dagger at the upper left of a point, where no error bar, trial or label is. Its
     /// colour tells neighbouring series apart.
@@ -36,13 +28,16 @@ impl Canvas {
 }
 
 impl Plot {
-    /// Adds the [`footnote`] below the plot, if there are reasons.
-    pub(crate) fn with_footnote(mut self, reasons: &[String]) -> Plot {
-        let Some(text) = footnote(reasons) else {
+    /// Adds the notes below the plot. Each begins a line.
+    pub(crate) fn with_footnotes(mut self, notes: &[String]) -> Plot {
+        if notes.is_empty() {
             return self;
-        };
+        }
         let drawing = &mut self.drawing;
-        let lines = wrap(&text, drawing.width - 4.0, FontStyle::Normal);
+        let lines: Vec<String> = notes
+            .iter()
+            .flat_map(|note| wrap(note, drawing.width - 4.0, FontStyle::Normal))
+            .collect();
         let top = drawing.height + MARGIN;
         drawing.height = top + float(lines.len()) * LINE_HEIGHT + MARGIN;
         let canvas = Canvas::sized(drawing.width, drawing.height);

@@ -48,7 +48,7 @@ use std::fmt;
 pub(crate) use canvas::WIDTH;
 pub(crate) use custom::Custom;
 pub(crate) use drawing::{Drawing, PIXELS_PER_CM};
-pub(crate) use footnote::{footnote, marked_label};
+pub(crate) use footnote::marked_label;
 pub(crate) use legend::MAX_SERIES;
 pub(crate) use png::PNG_SCALE;
 pub(crate) use style::Colour;

@@ -2,6 +2,7 @@
 
 use super::canvas::line;
 use super::drawing::Anchor;
+use super::footnote::marked_label;
 use super::legend::{Legend, Symbol};
 use super::panel::{Frame, LabelPosition, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
@@ -21,6 +22,8 @@ pub(crate) struct Probes {
     pub(crate) measure: String,
     pub(crate) limit_ms: Option<f64>,
     pub(crate) highest_passing_per_s: Option<f64>,
+    /// Whether that rate may be distorted.
+    pub(crate) is_rate_marked: bool,
     pub(crate) points: Vec<Point>,
 }
 
@@ -90,7 +93,8 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
     }
     if let Some(rate) = input.highest_passing_per_s.and_then(finite) {
         let x = panel.pixel_x(rate);
-        let label = fit(&format!("highest rate: {}/s", all_digits(rate)), 220.0);
+        let label = format!("highest rate: {}/s", all_digits(rate));
+        let label = fit(&marked_label(&label, input.is_rate_marked), 220.0);
         canvas.path(&[(x, labels_top), (x, bottom)], line(reference, 1.6));
         if x < f64::midpoint(panel.frame.left, panel.frame.right) {
             canvas.text((x + 6.0, labels_top + 8.0), &label, Anchor::Start);

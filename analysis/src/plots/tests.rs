@@ -604,7 +604,7 @@ proptest! {
     ) {
         let point = |(offered_per_s, latency, meets)| search::Point { offered_per_s, latency, meets, is_marked: meets == Some(false) };
         let points = points.into_iter().map(point).collect();
-        check(&search::draw(&heading, &search::Probes { measure, limit_ms, highest_passing_per_s, points }));
+        check(&search::draw(&heading, &search::Probes { measure, limit_ms, highest_passing_per_s, is_rate_marked: limit_ms.is_some(), points }));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::query::TableLayout;
+use telegraft_analysis::report::query::{PlotLayout, TableLayout};
 use telegraft_analysis::stats::NOISE;
 use telegraft_analysis::{compare, report};
 
@@ -63,6 +63,37 @@ fn the_summary_of_a_replay_names_its_file_window_speed_and_rounded_rate() {
         !report.contains("98.83") && !report.contains("timestamps spread"),
         "{report}"
     );
+}
+
+#[test]
+fn a_replay_that_ends_before_its_recording_says_so_in_each_output() {
+    let root = tempfile::tempdir().unwrap();
+    let plot = PlotLayout {
+        x: "replicas".to_owned(),
+        ..PlotLayout::default()
+    };
+    // Each run has a warm-up of 1 s, and measures 0.4 s.
+    for (name, whole_s, is_cut) in [("cut", 300.0, true), ("whole", 1.4, false)] {
+        let length = format!(r#", "replay_s": {{"write-heavy": {whole_s}}}"#);
+        let path = replay(root.path(), name, &length);
+        for text in [
+            json(std::slice::from_ref(&path))["summary"]["notes"].to_string(),
+            table_text(&path, "throughput"),
+            table_text(&path, "p99"),
+            crate::query::texts(&query(&path), &plot).join(" "),
+        ] {
+            assert!(
+                text.contains("day.csv at 2× speed (mean 98.8 ops/s"),
+                "{text}"
+            );
+            assert_eq!(text.contains("cut short"), is_cut, "{text}");
+            assert_eq!(
+                text.contains("cut short after 1.40 of 300 s"),
+                is_cut,
+                "{text}"
+            );
+        }
+    }
 }
 
 #[test]

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use telegraft_analysis::report::query::{PlotLayout, TableFormat, TableLayout};
+use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
 use telegraft_analysis::report::{self, Draft};
 use telegraft_analysis::write_up::write_up;
-use telegraft_formats::results::LatencyUs;
+use telegraft_formats::results::{LatencyUs, RunRow};
 use telegraft_test_support::{ensure_column, set_cells};
 
-use super::{FLAWED_RUN, Flaw, plot_by_replicas, result, table};
+use super::{FLAWED_RUN, Flaw, csv_column, plot_by_replicas, result, table};
 use crate::fixtures::{Variant, steady_sweep};
 use crate::query::{filtered, query, texts};
 
@@ -19,12 +19,12 @@ fn draft(path: &Path) -> Draft {
 }
 
 /// Returns the summary of the commands in one line.
-fn printed(path: &Path) -> String {
+pub(super) fn printed(path: &Path) -> String {
     let text = anstream::adapter::strip_str(&draft(path).styled_summary("")).to_string();
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn written_table(path: &Path, file: &str) -> String {
+pub(super) fn written_table(path: &Path, file: &str) -> String {
     report::write(path).unwrap();
     fs::read_to_string(path.join("tables").join(file)).unwrap()
 }
@@ -97,25 +97,129 @@ fn a_workload_that_overloads_on_purpose_gets_no_mark_for_that() {
 }
 
 #[test]
-fn the_saturation_table_marks_late_runs_but_not_the_overload_that_it_measures() {
+fn programs_learn_of_an_intended_overload_as_of_any_other() {
     let dir = tempfile::tempdir().unwrap();
+    let [unintended, intended] = ["unintended", "intended"].map(|name| dir.path().join(name));
+    for path in [&unintended, &intended] {
+        rate_sweep(path, |_, _| {});
+    }
+    let suite = fs::read_to_string(intended.join("suite.toml")).unwrap();
+    fs::write(intended.join("suite.toml"), suite + "overload = true\n").unwrap();
+
+    let summary = written_table(&intended, "summary.csv");
+    assert_eq!(csv_column(&summary, "remark"), ["", "", "overloaded"]);
+    assert_eq!(csv_column(&summary, "marked"), ["", "", "remark"]);
+    let results = written_table(&intended, "results.csv");
+    assert_eq!(
+        csv_column(&results, "marked"),
+        ["", "", "p50_ms ops_per_s p99_ms"]
+    );
+    assert_eq!(summary, written_table(&unintended, "summary.csv"));
+    assert_eq!(results, written_table(&unintended, "results.csv"));
+    let layout = TableLayout {
+        metrics: vec!["throughput".to_owned()],
+        format: TableFormat::Csv,
+        ..TableLayout::default()
+    };
+    let csv = String::from_utf8(query(&intended).table(&layout).unwrap().bytes).unwrap();
+    assert_eq!(csv_column(&csv, "flags"), ["", "", "ops_per_s: overloaded"]);
+
+    for file in ["summary.md", "results.md", "summary.tex", "results.tex"] {
+        let text = written_table(&intended, file);
+        assert!(!text.contains('⚠') && !text.contains("dagger"), "{text}");
+    }
+}
+
+/// Writes three trials each of 1,000, 2,000 and 4,000 ops/s, of which the last is overloaded. `edit`
+/// gets each row with its rate.
+fn rate_sweep(path: &Path, edit: fn(&mut RunRow, u32)) {
     let variants = [1_000, 2_000, 4_000].map(|rate: u32| -> Variant {
         Box::new(move |row| {
             row.suite = "mine".to_owned();
             row.arrival = "open".into();
             row.target_rate_per_s = Some(f64::from(rate));
             row.ok = u64::from(rate.min(3_000) / 3);
-            if rate == 2_000 {
-                Flaw::ScheduleLag.change_row(row);
-            }
+            edit(row, rate);
         })
     });
-    steady_sweep(dir.path(), 3, &variants);
-    let runs = dir.path().join("runs.csv");
+    steady_sweep(path, 3, &variants);
+    let runs = path.join("runs.csv");
     ensure_column(&runs, "overloaded");
     set_cells(&runs, "overloaded", "1", |_, row| {
         row.iter().any(|cell| cell.starts_with("variant-2"))
     });
+}
+
+fn lag_at_2000(row: &mut RunRow, rate: u32) {
+    if rate == 2_000 {
+        Flaw::ScheduleLag.change_row(row);
+    }
+}
+
+#[test]
+fn a_dagger_gives_reasons_as_alternatives_unless_all_its_points_have_them() {
+    let dir = tempfile::tempdir().unwrap();
+    rate_sweep(dir.path(), |row, rate| {
+        if rate > 1_000 {
+            Flaw::ScheduleLag.change_row(row);
+        }
+    });
+    let layout = PlotLayout {
+        x: "rate".to_owned(),
+        ..PlotLayout::default()
+    };
+    let both = "overloaded; includes invalid runs (schedule lag)";
+    let words = |filter| texts(&filtered(dir.path(), filter), &layout).join(" ");
+    assert!(words("rate=1000,4000").contains(&format!("† {both}")));
+    let alternatives = "† at least one of: includes invalid runs (schedule lag); overloaded";
+    assert!(words("").contains(alternatives), "{}", words(""));
+    report::write(dir.path()).unwrap();
+    let in_report = fs::read_to_string(dir.path().join("plots/throughput-rate.svg")).unwrap();
+    assert!(in_report.contains(alternatives), "{in_report}");
+}
+
+#[test]
+fn a_dagger_on_a_ratio_does_not_blame_the_value_for_its_baseline() {
+    let dir = result("mine", Flaw::Stall, 7_000);
+    for (baseline, is_flawed) in [("replicas=5", true), ("replicas=1", false)] {
+        let relative = Query {
+            relative_to: Some(baseline.parse().unwrap()),
+            ..query(&dir.path().join("results"))
+        };
+        let words = texts(&relative, &plot_by_replicas(true)).join(" ");
+        assert!(words.contains("† may be distorted by a stall"), "{words}");
+        assert_eq!(words.contains("or its baseline"), is_flawed, "{words}");
+    }
+}
+
+#[test]
+fn the_terminal_marks_a_whole_row_at_its_start() {
+    let dir = result("default", Flaw::Stall, 7_000);
+    let styled = draft(&dir.path().join("results")).styled_summary("");
+    let text = anstream::adapter::strip_str(&styled).to_string();
+    let rows = text.lines().skip_while(|line| !line.contains("p99 ms"));
+    let rows: Vec<&str> = rows.skip(1).take(3).collect();
+    let marks: Vec<_> = rows.iter().map(|row| row.rfind('⚠')).collect();
+    assert_eq!(marks, [None, None, Some(0)], "{text}");
+    assert!(text.contains("Marked rows: ⚠ may be distorted by a stall."));
+}
+
+#[test]
+fn the_terminal_gives_the_reasons_of_different_rows_as_alternatives() {
+    let dir = result("default", Flaw::Overload, 7_000);
+    let path = dir.path().join("results");
+    set_cells(&path.join("runs.csv"), "machine_stolen", "0.3", |_, row| {
+        row.iter().any(|cell| cell.starts_with("variant-0"))
+    });
+    let note =
+        "Marked rows: ⚠ at least one of: may be distorted by CPU steal; overloaded in some trials.";
+    assert!(printed(&path).contains(note), "{}", printed(&path));
+}
+
+#[test]
+fn the_saturation_table_marks_late_runs_but_not_the_overload_that_it_measures() {
+    let dir = tempfile::tempdir().unwrap();
+    rate_sweep(dir.path(), lag_at_2000);
     let table = written_table(dir.path(), "saturation.md");
     assert!(table.contains("| ⚠ 2,000 | 4,000 | 2,"), "{table}");
     assert!(table.contains("⚠ Includes invalid runs (schedule lag)"));

@@ -3,7 +3,10 @@
 
 mod cases;
 mod comparisons;
+mod directories;
 mod documents;
+mod load;
+mod searches;
 mod user_tables;
 
 use std::collections::BTreeMap;
@@ -217,6 +220,17 @@ fn table(query: &Query) -> String {
         ..TableLayout::default()
     };
     String::from_utf8(query.table(&layout).unwrap().bytes).unwrap()
+}
+
+/// Returns the fields of a column.
+fn csv_column(csv: &str, key: &str) -> Vec<String> {
+    let mut reader = csv::Reader::from_reader(csv.as_bytes());
+    let mut headers = reader.headers().unwrap().iter();
+    let at = headers.position(|header| header == key).expect(csv);
+    let records = reader.records();
+    records
+        .map(|record| record.unwrap()[at].to_owned())
+        .collect()
 }
 
 fn plot_by_replicas(bars: bool) -> PlotLayout {

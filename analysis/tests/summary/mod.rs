@@ -67,7 +67,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
     let draft = sweep_draft(3, &variants);
     let parts = [
         "Consistent",
-        "a 1 ⚠ 27,500 (",
+        "⚠ a 1 27,500 (",
         "⚠ In 15 of 15 runs",
         "a ⚠ 27,500 ops/s ⚠ −50 % (−50 to −50) ⚠ −70 % (−70 to −70) b – ⚠ 27,500 ops/s ⚠ −20 % (",
         "Trials 3 trials of 0.4 s; ranges are 95 % confidence intervals",

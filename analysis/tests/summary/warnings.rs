@@ -91,7 +91,10 @@ fn a_distorted_row_is_marked_and_its_headline_has_the_ci() {
     );
     assert_order(
         &printed(&draft),
-        &["noisy 3 ⚠", "Marked rows: ⚠ may be distorted by CPU steal."],
+        &[
+            "⚠ noisy 3 2,750",
+            "Marked rows: ⚠ may be distorted by CPU steal.",
+        ],
     );
     let headline = [
         "p50 1.",

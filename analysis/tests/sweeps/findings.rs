@@ -428,7 +428,11 @@ fn a_row_warning_does_not_displace_the_ceiling_and_audit_columns() {
     let (_dir, draft) = reported(5, &[null, partly_valid]);
     assert_has(
         &draft.styled_summary(""),
-        &["ceiling  p50 ms  p99 ms  audit", "⚠ 2,750", "⚠ 3/5 valid"],
+        &[
+            "ceiling  p50 ms  p99 ms  audit",
+            "⚠ write-heavy",
+            "⚠ 3/5 valid",
+        ],
     );
 }
 

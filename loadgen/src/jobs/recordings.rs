@@ -1,7 +1,7 @@
 //! Guards the recordings of a job: `--record` must destroy nothing, and a resumed suite must replay
 //! the same files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -86,6 +86,9 @@ struct HashedFile {
     /// The workloads in which the file's times were spread. Each has its own columns and window.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     spread_in: BTreeSet<String>,
+    /// The time that a whole replay takes, by workload. Reports say if a run was shorter.
+    #[serde(default)]
+    replay_s: BTreeMap<String, f64>,
 }
 
 impl Replayed {
@@ -94,7 +97,8 @@ impl Replayed {
     ) -> Self {
         let mut files: Vec<HashedFile> = Vec::new();
         for (workload, replay) in runs {
-            let (Some(file), Some(replay)) = (replayed_file(workload), replay) else {
+            let (Arrival::Trace { file, speed, .. }, Some(replay)) = (&workload.arrival, replay)
+            else {
                 continue;
             };
             let file = file.display().to_string();
@@ -106,7 +110,12 @@ impl Replayed {
                     xxh3: format!("{:016x}", replay.trace.hash),
                     set_up_xxh3: replay.set_up_hash().map(|hash| format!("{hash:016x}")),
                     spread_in: BTreeSet::new(),
+                    replay_s: BTreeMap::new(),
                 });
+            }
+            if let Some(length) = replay.length(*speed) {
+                let name = workload.name.clone();
+                files[index].replay_s.insert(name, length.as_secs_f64());
             }
             if replay.is_spread() {
                 files[index].spread_in.insert(workload.name.clone());

@@ -3,16 +3,19 @@
 //! A marked cell carries its reasons, and a table derives its notes from its cells. So a note is
 //! there exactly if its mark is. Programs get the plain values.
 
-use super::{Cell, Figure, Table, Text};
+use super::{Cell, Figure, LoadNote, Table, Text};
 use crate::groups::distortion::Distortion;
 use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
-use crate::plots::Plot;
+use crate::plots::{Plot, marked_label};
 
 /// The most configurations that a note names.
 const MAX_NAMED: usize = 3;
 
 /// If all marks have the same reason, a longer list of names than this is left out.
 const MAX_NAMES_CHARS: usize = 80;
+
+/// The subject of a doubt on the divisor of a ratio.
+pub(crate) const BASELINE: &str = "the baseline";
 
 /// A distortion of one configuration.
 #[derive(Clone, Debug, PartialEq)]
@@ -61,6 +64,28 @@ fn highest_error_count(doubts: &[&Doubt]) -> Distortion {
 /// Names each reason once: `overloaded` and `may be distorted by a stall or CPU steal`.
 pub(crate) fn reasons(doubts: &[Doubt]) -> Vec<String> {
     by_phrase(doubts).iter().map(|same| phrase(same)).collect()
+}
+
+/// Joins `all` reasons for a sign that several values share. `by_value` has those of each value.
+/// If these differ, the reasons are alternatives, so that the text is true of each value.
+pub(crate) fn joined_reasons(all: &[String], by_value: &[Vec<String>]) -> String {
+    let has_all = |own: &Vec<String>| all.iter().all(|reason| own.contains(reason));
+    let are_alternatives = all.len() > 1 && !by_value.iter().all(has_all);
+    text_if(are_alternatives, "at least one of: ") + &all.join("; ")
+}
+
+/// Explains a plot's dagger. Returns `None` without doubts.
+pub(crate) fn footnote(doubts: &[Doubt]) -> Option<String> {
+    if doubts.is_empty() {
+        return None;
+    }
+    let by_subject = grouped_by(doubts.iter().cloned(), |doubt| doubt.subject.clone());
+    let by_value: Vec<Vec<String>> = by_subject.iter().map(|own| reasons(own)).collect();
+    let mut text = joined_reasons(&reasons(doubts), &by_value);
+    if doubts.iter().any(|doubt| doubt.subject == BASELINE) {
+        text += " (the value or its baseline)";
+    }
+    Some(marked_label(&text, true))
 }
 
 /// Gives each reason with its configurations: `May be distorted by a stall: chat, 5 replicas.`
@@ -123,7 +148,8 @@ impl Table {
 
     /// Returns the notes on the cells' doubts, and then the table's own.
     pub(crate) fn all_notes(&self) -> Vec<Text> {
-        [notes(&self.doubts()), self.notes.clone()].concat()
+        let load_notes = self.load_notes.iter().map(LoadNote::text).collect();
+        [notes(&self.doubts()), self.notes.clone(), load_notes].concat()
     }
 }
 
@@ -131,8 +157,21 @@ impl Figure {
     /// Like [`Figure::from_plot`], for a plot that marks the values with these doubts. Both the
     /// picture and the notes give the reasons, because either may be handed in.
     pub(crate) fn from_marked_plot(plot: Plot, what: &str, doubts: &[Doubt]) -> Figure {
-        let mut figure = Figure::from_plot(plot.with_footnote(&reasons(doubts)), what);
-        for note in notes(doubts) {
+        Figure::from_annotated_plot(plot, what, doubts, &[])
+    }
+
+    /// Like [`Figure::from_marked_plot`], with notes on the load.
+    pub(crate) fn from_annotated_plot(
+        plot: Plot,
+        what: &str,
+        doubts: &[Doubt],
+        load_notes: &[LoadNote],
+    ) -> Figure {
+        let phrases = load_notes.iter().map(LoadNote::phrase);
+        let footnotes: Vec<String> = footnote(doubts).into_iter().chain(phrases).collect();
+        let mut figure = Figure::from_plot(plot.with_footnotes(&footnotes), what);
+        let load_notes = load_notes.iter().map(LoadNote::text);
+        for note in notes(doubts).into_iter().chain(load_notes) {
             figure = figure.with_note(Text::plain(" ").then(note));
         }
         figure

@@ -5,6 +5,7 @@ mod brief;
 mod column_key;
 pub(crate) mod doubts;
 mod layout;
+mod load_note;
 mod rounding;
 mod table;
 pub(crate) mod text;
@@ -14,6 +15,7 @@ pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
 pub(crate) use doubts::Doubt;
 pub(crate) use layout::OPEN_PLOTS;
+pub(crate) use load_note::LoadNote;
 pub(crate) use rounding::Rounded;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,

@@ -6,6 +6,7 @@ use telegraft_formats::results::Percentile;
 
 use super::blanks::Role;
 use super::doubts::Doubt;
+use super::load_note::LoadNote;
 use super::text::Text;
 use crate::number::Number;
 
@@ -25,6 +26,11 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table. Outputs print [`Table::all_notes`].
     pub(crate) notes: Vec<Text>,
+    /// They follow the `notes`.
+    pub(crate) load_notes: Vec<LoadNote>,
+    /// The cells that CSV lists as marked, although readers see no mark. Each is the index of a row
+    /// and the key of a column.
+    pub(crate) csv_only_marks: Vec<(usize, String)>,
     /// Limitations of the measurements. A report lists them in its findings and warnings, and a
     /// paper beside its answers.
     pub(crate) caveats: Vec<String>,
@@ -363,6 +369,8 @@ impl Table {
             columns: columns.to_vec(),
             rows: Vec::new(),
             notes: Vec::new(),
+            load_notes: Vec::new(),
+            csv_only_marks: Vec::new(),
             caveats: Vec::new(),
             preferred_rows: Vec::new(),
             system_aliases: Vec::new(),

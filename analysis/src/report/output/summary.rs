@@ -6,7 +6,8 @@ use telegraft_formats::systems::System;
 use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{
-    Block, Cell, Column, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN, doubts,
+    Block, Cell, Column, Doubt, FEW_SAMPLES, LoadNote, MARK, Role, Span, Table, Text, UNKNOWN,
+    doubts,
 };
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
 use crate::report::sections::topics::Headline;
@@ -107,12 +108,27 @@ impl Summary {
     fn row_notes(&self) -> String {
         let mut reasons = distinct(self.rows.iter().flat_map(|row| row.remarks.clone()));
         reasons.extend(doubts::reasons(&self.doubts()));
+        let joined = doubts::joined_reasons(&reasons, &self.reasons_by_mark());
         let remarks = text_if(
             !reasons.is_empty(),
-            note(&format!("Marked rows: {MARK} {}.", reasons.join("; "))),
+            note(&format!("Marked rows: {MARK} {joined}.")),
         );
         let is_sparse = self.rows.iter().any(|row| !row.sparse.is_empty());
         remarks + &text_if(is_sparse, note(FEW_SAMPLES))
+    }
+
+    /// Returns the reasons of each marked row and of each marked ceiling.
+    fn reasons_by_mark(&self) -> Vec<Vec<String>> {
+        let has_ceiling = table(&self.rows).position("ceiling").is_some();
+        let mut by_mark = Vec::new();
+        for row in &self.rows {
+            by_mark.push([row.remarks.clone(), doubts::reasons(&row.doubts)].concat());
+            if has_ceiling {
+                by_mark.push(doubts::reasons(&row.ceiling_doubts));
+            }
+        }
+        by_mark.retain(|reasons| !reasons.is_empty());
+        by_mark
     }
 
     fn styled_verdict(&self) -> String {
@@ -206,7 +222,8 @@ fn titled_table(table: &Table, explained: &mut Vec<Doubt>) -> Option<String> {
     let table = table.for_terminal()?;
     let mut new_doubts = table.doubts();
     new_doubts.retain(|new| explained.iter().all(|old| old.distortion != new.distortion));
-    let notes = [doubts::notes(&new_doubts), table.notes.clone()].concat();
+    let load_notes = table.load_notes.iter().map(LoadNote::text).collect();
+    let notes = [doubts::notes(&new_doubts), table.notes.clone(), load_notes].concat();
     let notes: Vec<String> = notes.iter().map(Text::terminal).collect();
     explained.extend(new_doubts);
     Some(format!(
@@ -299,6 +316,12 @@ fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
             workloads.cells[at + 1].clear();
         }
     }
+    // The mark concerns all values of a row, so it begins the line.
+    for (cell, row) in workloads.cells.iter_mut().zip(rows) {
+        if row.remark().is_marked() {
+            *cell = format!("{MARK} {cell}");
+        }
+    }
     let mut columns = vec![workloads];
     let shows_systems = rows
         .iter()
@@ -380,7 +403,7 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
 /// Formats the throughput, for example `18,800 (16,700–21,000)`. An open loop gets no interval.
 fn rate(row: &Row) -> String {
     let [rate, interval] = estimate(row.ops_per_s);
-    let rate = rate.marked_if(row.remark().is_marked()).shown();
+    let rate = rate.shown();
     match interval {
         Cell::Interval(low, high) if !row.open_loop => format!("{rate} ({low}–{high})"),
         _ => rate,

@@ -7,6 +7,7 @@ use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
+use crate::report::wording::load_notes;
 
 /// The tables for the terminal.
 const SHOWN: &[TableId] = &[
@@ -68,6 +69,7 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     if let Some(note) = disturbed::noise_note(context) {
         findings.push(Text::plain(note));
     }
+    findings.extend(load_notes::on_latency(&context.all()).map(|note| note.text()));
     findings.extend(consistency::findings(context));
     let sections = document
         .sections

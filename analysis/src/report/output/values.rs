@@ -347,6 +347,7 @@ mod tests {
             doubts: Vec::new(),
             ceiling_doubts: Vec::new(),
             remarks: Vec::new(),
+            is_intended_overload: false,
         }
     }
 

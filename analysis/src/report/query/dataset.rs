@@ -10,7 +10,7 @@ use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::lists::grouped_by;
-use crate::report::document::{Doubt, Text};
+use crate::report::document::{Doubt, LoadNote, Text};
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -48,6 +48,22 @@ pub(crate) trait Dataset {
     /// Says why all values of a row may be distorted. A [`Reading`] has that in its flags.
     fn distortions(&self, _row: Row) -> Vec<Distortion> {
         Vec::new()
+    }
+
+    /// Returns what readers must know about the load to interpret these metrics. The output already
+    /// has the values of the `shown` dimensions.
+    fn load_notes(
+        &self,
+        _rows: &[Row],
+        _metrics: &[MetricInfo],
+        _shown: &[&Dimension],
+    ) -> Vec<LoadNote> {
+        Vec::new()
+    }
+
+    /// Whether a value comes from an overload that its workload asks for. Only programs are told.
+    fn is_intended_overload(&self, _row: Row, _metric: &MetricInfo) -> bool {
+        false
     }
 
     /// Whether a ratio shows the effect of the `changed` dimension alone. The rows agree in all
@@ -284,6 +300,8 @@ pub(crate) struct Annotations {
     pub(crate) has_violation: bool,
     /// Why values may be distorted. The `notes` do not say that.
     pub(crate) doubts: Vec<Doubt>,
+    /// What a plot says about its load. The `notes` do not say that either.
+    pub(crate) load_notes: Vec<LoadNote>,
     /// The indexes of the lines that a plot marks as a whole.
     pub(crate) marked_lines: Vec<usize>,
     /// The conditions that a plot without caption and notes must name in its subtitle.

@@ -8,8 +8,9 @@ use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
 use crate::lists::{distinct, grouped_by, join_non_empty, up_to};
+use crate::report::document::doubts::BASELINE;
 use crate::report::document::text::one_line;
-use crate::report::document::{Doubt, Text};
+use crate::report::document::{Doubt, LoadNote, Text};
 use crate::report::wording::election_timeouts;
 use crate::report::wording::phrases::capitalized;
 
@@ -143,6 +144,12 @@ impl Selection<'_> {
         annotations
     }
 
+    /// Returns the notes on the load behind the values and their references.
+    pub(super) fn load_notes(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Vec<LoadNote> {
+        self.dataset
+            .load_notes(&self.rows_with_references(), metrics, shown)
+    }
+
     /// Returns the flags of the values that a row has. Without metrics, as in a plot over time,
     /// returns its distortions.
     pub(super) fn flags(&self, row: Row, metrics: &[MetricInfo]) -> Vec<Flag> {
@@ -202,7 +209,7 @@ pub(super) fn doubts(row: Row, flags: &[Flag], shown: &[&Dimension]) -> Vec<Doub
         Some(Doubt {
             distortion: flag.distortion()?,
             subject: match flag {
-                Flag::DistortedReference(_) => "the baseline".to_owned(),
+                Flag::DistortedReference(_) => BASELINE.to_owned(),
                 _ => one_line(&label(row, shown)),
             },
         })

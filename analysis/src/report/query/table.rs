@@ -6,6 +6,7 @@ use super::dataset::{
 };
 use super::notes;
 use super::selection::Selection;
+use crate::groups::distortion::Distortion;
 use crate::lists::{join_non_empty, listed};
 use crate::number::Number;
 use crate::report::document::text::one_line;
@@ -130,6 +131,7 @@ pub(super) fn build(
             own_title: Some(one_line(&title)),
             conditions: annotations.conditions,
             notes: annotations.notes,
+            load_notes: selection.load_notes(&metrics, &[&shown[..], &implied].concat()),
             rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },
@@ -288,6 +290,7 @@ impl Builder<'_> {
         };
         self.add_readings(
             column.clone(),
+            metric,
             rows,
             |row| selection.read(row, metric),
             digits,
@@ -296,6 +299,7 @@ impl Builder<'_> {
             let column = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
             self.add_readings(
                 column,
+                metric,
                 rows,
                 |row| selection.ratio(row, metric),
                 Digits::Ratio,
@@ -306,6 +310,7 @@ impl Builder<'_> {
     fn add_readings(
         &mut self,
         column: Column,
+        metric: &MetricInfo,
         rows: &[Option<Row>],
         read: impl Fn(Row) -> Option<Reading>,
         digits: Digits,
@@ -313,8 +318,12 @@ impl Builder<'_> {
         let is_machine_readable = self.is_machine_readable();
         let mut values = Vec::new();
         let mut intervals = Vec::new();
-        for (row, line_flags) in rows.iter().zip(&mut self.flags) {
-            let Reading { estimate, flags } = row.and_then(&read).unwrap_or_default();
+        let dataset = self.selection.dataset;
+        for (at, (row, line_flags)) in rows.iter().zip(&mut self.flags).enumerate() {
+            let reading = row.and_then(&read).unwrap_or_default();
+            let is_intended_overload = !reading.is_lacking()
+                && row.is_some_and(|row| dataset.is_intended_overload(row, metric));
+            let Reading { estimate, flags } = reading;
             let [mut value, interval] = cells::estimate(estimate);
             if let Cell::Number(count) = &mut value
                 && digits == Digits::Count
@@ -324,6 +333,15 @@ impl Builder<'_> {
                 count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
             }
             line_flags.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
+            if is_intended_overload {
+                line_flags.push(format!("{}: {}", column.key, Distortion::Overload));
+                // A bound has its own sign, and never a mark.
+                let is_bound =
+                    flags.contains(&Flag::BeyondTimeout) || flags.contains(&Flag::LowerBound);
+                if !is_machine_readable && !is_bound {
+                    self.table.csv_only_marks.push((at, column.key.to_string()));
+                }
+            }
             values.push(match row {
                 Some(row) if !is_machine_readable => {
                     flagged_cell(value, &flags).with_doubts(notes::doubts(*row, &flags, self.shown))

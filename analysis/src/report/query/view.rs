@@ -130,8 +130,10 @@ impl<'a> View<'a> {
     fn figure(&self, layout: &PlotLayout, heading: Heading) -> Result<Figure, QueryError> {
         let (mut input, annotations) = Plotter::new(self.select()?, layout)?.build()?;
         input.heading = heading;
-        let mut figure = Figure::from_marked_plot(sweep::draw(&input), "", &annotations.doubts)
-            .with_note(annotations.trials);
+        let plot = sweep::draw(&input);
+        let mut figure =
+            Figure::from_annotated_plot(plot, "", &annotations.doubts, &annotations.load_notes)
+                .with_note(annotations.trials);
         figure.caption = annotations.caption.trim_start();
         figure.command = command::plot(&self.inputs, &self.query, layout);
         if input.has_ceiling() {

@@ -5,11 +5,12 @@ use super::sweep_figures;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::lists::even_chunks;
-use crate::plots::{self, MAX_LINES, marked_label};
+use crate::plots::{self, MAX_LINES, Plot, marked_label};
 use crate::report::document::{Block, Figure, Section, Text};
 use crate::report::wording::cells::{doubts, heading, ms};
 use crate::report::wording::colours;
 use crate::report::wording::context::{Context, by_workload};
+use crate::report::wording::load_notes;
 use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -72,9 +73,15 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
         }
         let caption = "Response times of all operations, pooled over trials.";
         let plot = plots::percentiles::draw(&input);
-        figures.push(Figure::from_marked_plot(plot, caption, &doubts(&drawn)));
+        figures.push(latency_figure(plot, caption, &drawn));
     }
     figures
+}
+
+/// Returns the figure of a plot that has latencies of the `drawn` groups.
+pub(super) fn latency_figure(plot: Plot, caption: &str, drawn: &[&Group<'_>]) -> Figure {
+    let cpu_limit = load_notes::on_latency(drawn);
+    Figure::from_annotated_plot(plot, caption, &doubts(drawn), cpu_limit.as_slice())
 }
 
 fn percentile_series(
@@ -116,6 +123,6 @@ fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     let mut drawn = groups.to_vec();
     drawn.retain(|group| stages::means(group).has_values());
     let plot = plots::stages::draw(&heading, &means);
-    let figure = Figure::from_marked_plot(plot, caption, &doubts(&drawn));
+    let figure = latency_figure(plot, caption, &drawn);
     Some(figure.with_note(Text::plain(note)))
 }

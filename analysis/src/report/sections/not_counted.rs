@@ -12,6 +12,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::context::Context;
+use crate::report::wording::load_notes;
 use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
@@ -34,6 +35,9 @@ const INVALID: &str = "invalid:";
 pub(super) fn table(context: &Context<'_>) -> Table {
     let runs = context.data.runs.iter();
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
+    let groups =
+        context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
+    table.load_notes = load_notes::on_table(context, TableId::NotCounted, &groups, &COLUMNS);
     for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {

@@ -10,6 +10,7 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
+use crate::report::wording::load_notes;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
 use crate::stats;
@@ -142,6 +143,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             table.notes.extend(notes.map(Text::warning));
         }
     }
+    table.load_notes.extend(load_notes::on_latency(&measured));
     table
         .notes
         .insert(0, Text::parse(NOTE).then(trials::in_caption(&measured)));

@@ -19,6 +19,7 @@ use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, run_name};
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
+use crate::report::wording::load_notes;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
@@ -133,7 +134,13 @@ fn timeline_figure(context: &Context<'_>, run: &Run, mut input: TimelinePlot) ->
     );
     let caption = "One run, from the start of the measurement window.";
     let plot = plots::timeline::draw(&input);
-    let mut figure = Figure::from_marked_plot(plot, caption, &context.doubts_of_run(run));
+    let alone = Group::new(vec![run]);
+    let mut notes = load_notes::on_throughput(context, &[&alone]);
+    if input.curves(Quantity::P99).max_points() > 0 {
+        notes.extend(load_notes::on_latency(&[&alone]));
+    }
+    let mut figure =
+        Figure::from_annotated_plot(plot, caption, &context.doubts_of_run(run), &notes);
     // Only a system with metrics reports its leader in each second.
     if run.config().promises().has(Promise::Metrics)
         && run.positions.is_empty()

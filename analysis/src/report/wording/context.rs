@@ -7,7 +7,7 @@ use super::cells::{invalid_reason_in_words, is_excluded};
 use super::conditions::Conditions;
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
-use super::{caveats, load, trials};
+use super::{caveats, load, load_notes, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
 use crate::groups::id;
@@ -143,6 +143,12 @@ impl<'a> Context<'a> {
         };
         named.retain(|setting| !is_implied(*setting) || self.load_varies(group, *setting));
         named
+    }
+
+    /// Whether a group's label has its offered rate.
+    pub(crate) fn has_rate_in_label(&self, group: &Group<'_>) -> bool {
+        group.labelled.contains(&Aspect::Of(Setting::Rate))
+            || self.named_in_label(group).contains(&Setting::Rate)
     }
 
     /// Returns the `settings` that have the same value in all groups of this workload. A sentence
@@ -307,6 +313,7 @@ impl<'a> Context<'a> {
         Table {
             conditions: Conditions::from_runs(self.data, &runs).line(),
             notes,
+            load_notes: load_notes::on_table(self, id, groups, columns),
             system_aliases: groups
                 .iter()
                 .filter_map(|group| group.system_alias())

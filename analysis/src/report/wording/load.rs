@@ -13,6 +13,24 @@ use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::report::document::Rounded;
 
+/// A run that ends this much before its recording has replayed all of it, apart from rounding.
+const LENGTH_TOLERANCE_S: f64 = 0.01;
+
+/// For example `500 ops/s`; `None` for a closed loop, and for a replay, whose description has the
+/// rate.
+pub(crate) fn offered(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let row = group.config();
+    let per_s = row.target_rate_per_s?;
+    if row.arrival == ArrivalModel::Trace {
+        return None;
+    }
+    let workload = context.workload(group);
+    if workload.is_some_and(|workload| workload.arrival.has_varying_rate()) {
+        return Some(format!("a mean of {} ops/s", sig3(per_s)));
+    }
+    Some(format!("{} ops/s", Number::setting(per_s)))
+}
+
 /// Returns the rate of an open loop. A replay has only a mean, which is rounded like a measured
 /// rate.
 pub(crate) fn offered_rate(row: &RunLine) -> Option<Number> {
@@ -69,15 +87,28 @@ pub(crate) fn replay(context: &Context<'_>, group: &Group<'_>) -> Option<String>
         }
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         text += &format!(" of {}", printable(&name));
-        text += &text_if(*speed != 1.0, format!(" at {}× speed", all_digits(*speed)));
+        text += &format!(" at {}× speed", all_digits(*speed));
         lacks_set_up = context.source(group).lacks_set_up(file);
     }
     let mean = replay_rate(row).map(|rate| format!("mean {rate} ops/s"));
     let is_spread = context.source(group).has_spread_times(&row.workload);
     let spread = text_if(is_spread, "equal timestamps spread at random");
     let empty = text_if(lacks_set_up && has_reads(group), "rooms started empty");
-    let details = join_non_empty([mean.unwrap_or_default(), spread, empty], ", ");
+    let cut = cut_short(context, group).unwrap_or_default();
+    let details = join_non_empty([mean.unwrap_or_default(), cut, spread, empty], ", ");
     Some(text + &text_if(!details.is_empty(), format!(" ({details})")))
+}
+
+/// For example `cut short after 2.00 of 30.0 s`; `None` unless all runs are known to have ended
+/// before the recording.
+fn cut_short(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let whole_s = context.source(group).replay_s(&group.config().workload)?;
+    let rows = group.runs.iter().map(|run| run.config());
+    let longest_s = rows
+        .map(|row| row.warmup_s + row.duration_s)
+        .reduce(f64::max)?;
+    (longest_s < whole_s - LENGTH_TOLERANCE_S)
+        .then(|| format!("cut short after {} of {} s", sig3(longest_s), sig3(whole_s)))
 }
 
 /// Whether a group read rooms or inboxes, whose cost depends on the messages in them.

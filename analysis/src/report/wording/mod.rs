@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `context.rs`, `varied.rs` | the configurations, and which settings were varied |
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
-//! | `load.rs` | replays and polls |
+//! | `load.rs`, `load_notes.rs` | offered rates, replays and polls, and which values need a note on them |
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
@@ -27,6 +27,7 @@ pub(crate) mod election_timeouts;
 pub(crate) mod english;
 pub(crate) mod hosts;
 pub(crate) mod load;
+pub(crate) mod load_notes;
 pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
 pub(crate) mod site;

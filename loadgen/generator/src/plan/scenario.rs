@@ -53,6 +53,17 @@ impl Replay {
         self.is_spread
     }
 
+    /// Returns the time that the whole replay takes at this `speed`.
+    pub fn length(&self, speed: f64) -> Option<Duration> {
+        let span = self.span.div_f64(speed);
+        if self.is_spread {
+            // Spread times end before the span does, but may be less than a millisecond before.
+            return Some(span);
+        }
+        let last_due = Duration::from_nanos(self.trace.steps.last()?.due_ns).div_f64(speed);
+        Some(span.max(last_due + Duration::from_millis(1)))
+    }
+
     /// The hash of the recording's set-up file, if it has one.
     pub fn set_up_hash(&self) -> Option<u64> {
         self.set_up.as_ref().map(|set_up| set_up.hash)
@@ -215,14 +226,7 @@ impl Scenario {
         let Arrival::Trace { speed, .. } = &self.workload.arrival else {
             return None;
         };
-        let replay = self.replay.as_ref()?;
-        let span = replay.span.div_f64(*speed);
-        if replay.is_spread {
-            // Spread times end before the span does, but may be less than a millisecond before.
-            return Some(span);
-        }
-        let last_due = Duration::from_nanos(replay.trace.steps.last()?.due_ns).div_f64(*speed);
-        Some(span.max(last_due + Duration::from_millis(1)))
+        self.replay.as_ref()?.length(*speed)
     }
 
     /// Returns all operations that are due in a run of an open workload.

@@ -10,7 +10,8 @@
 //!   apostrophe before it.
 //! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
 //!   system's name, and `marked`, which lists the keys of the cells with ⚠. A mark for a distortion
-//!   counts only in the tables `results` and `aggregate`, where that column moves no other.
+//!   counts only in the tables `results` and `aggregate`, where that column moves no other. It
+//!   also lists the cells of an intended overload, which have no ⚠.
 
 use telegraft_formats::workload::spreadsheet::needs_apostrophe;
 
@@ -104,11 +105,13 @@ impl Table {
                 });
             }
         }
-        if self.rows.iter().flatten().any(|cell| self.lists_mark(cell)) {
-            let fields = self.rows.iter().map(|row| self.marked_keys(row));
+        let marked: Vec<String> = (0..self.rows.len())
+            .map(|at| self.marked_keys(at))
+            .collect();
+        if marked.iter().any(|keys| !keys.is_empty()) {
             extra.push(ExtraColumn {
                 key: "marked".to_owned(),
-                fields: fields.collect(),
+                fields: marked,
             });
         }
         extra
@@ -120,9 +123,14 @@ impl Table {
     }
 
     /// Returns the keys of the marked cells in a row.
-    fn marked_keys(&self, row: &[Cell]) -> String {
-        let cells = self.columns.iter().zip(row);
-        let marked = cells.filter(|(_, cell)| self.lists_mark(cell));
+    fn marked_keys(&self, at: usize) -> String {
+        let has_csv_only_mark = |column: &Column| {
+            let mut marks = self.csv_only_marks.iter();
+            marks.any(|(row, key)| *row == at && *key == column.key)
+        };
+        let cells = self.columns.iter().zip(&self.rows[at]);
+        let marked =
+            cells.filter(|(column, cell)| self.lists_mark(cell) || has_csv_only_mark(column));
         let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
         keys.join(" ")
     }

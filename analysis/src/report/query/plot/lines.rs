@@ -157,8 +157,9 @@ impl<'a> Lines<'a> {
         selection: &Selection<'_>,
         metrics: &[MetricInfo],
     ) -> Annotations {
-        let shown = [&self.series, &self.other_dimensions, self.along.as_slice()].concat();
+        let shown = self.named_dimensions();
         let mut annotations = selection.annotate(metrics, &shown);
+        annotations.load_notes = selection.load_notes(metrics, &shown);
         for (nth, line) in self.rows.iter().enumerate() {
             let flags = selection.flags(line[0], metrics);
             if flags.iter().any(|flag| flag.distortion().is_some()) {

@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::{PlotFormat, PlotLayout, Size};
 use crate::lists::join_non_empty;
 use crate::lists::text_if;
-use crate::plots::{Custom, Heading, PNG_SCALE, Plot, footnote};
-use crate::report::document::{Text, doubts};
+use crate::plots::{Custom, Heading, PNG_SCALE, Plot, marked_label};
+use crate::report::document::{LoadNote, Text, doubts};
 use crate::report::query::dataset::Annotations;
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
@@ -18,6 +18,8 @@ pub(super) struct Picture<'a> {
     layout: &'a PlotLayout,
     pub(super) custom: Custom,
     pub(super) messages: Vec<String>,
+    /// They follow the other notes, and are the first to go if there is no room.
+    load_notes: Vec<String>,
     /// Explains the marks in a plot that has no room for its notes.
     short_note: Option<String>,
 }
@@ -74,6 +76,7 @@ impl<'a> Picture<'a> {
         let mut messages = selection.warnings();
         let notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
         messages.extend(notes.iter().map(Text::terminal));
+        messages.extend(annotations.load_notes.iter().map(LoadNote::sentence));
         let scope = selection.scope(annotations.operation);
         let scope = join_non_empty([scope, annotations.essentials.join("; ")], "; ");
         let custom = Custom {
@@ -84,9 +87,7 @@ impl<'a> Picture<'a> {
             } else {
                 None
             },
-            notes: footnote(&doubts::reasons(&annotations.doubts))
-                .into_iter()
-                .collect(),
+            notes: doubts::footnote(&annotations.doubts).into_iter().collect(),
             marked_series: annotations.marked_lines,
             width: layout.size.map(|size| size.width),
             height: layout.size.map(|size| size.height),
@@ -99,7 +100,12 @@ impl<'a> Picture<'a> {
             layout,
             custom,
             messages,
-            short_note: footnote(&[SHORT_REASON.to_owned()]).filter(|_| is_marked),
+            load_notes: annotations
+                .load_notes
+                .iter()
+                .map(LoadNote::phrase)
+                .collect(),
+            short_note: is_marked.then(|| marked_label(SHORT_REASON, true)),
         }
     }
 
@@ -108,6 +114,8 @@ impl<'a> Picture<'a> {
         points: &[JsonPoint<'_>],
         draw: impl Fn(&Custom) -> Plot,
     ) -> Result<Output, QueryError> {
+        let other_notes = self.custom.notes.len();
+        self.custom.notes.append(&mut self.load_notes);
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
             let scope = std::mem::take(&mut self.custom.subtitle);
@@ -116,7 +124,14 @@ impl<'a> Picture<'a> {
             ));
             plot = draw(&self.custom);
         }
-        if self.excess_percent(&plot).is_some() && !self.custom.notes.is_empty() {
+        if self.lacks_room_for_notes(&plot) && self.custom.notes.len() > other_notes {
+            let notes = self.custom.notes.split_off(other_notes).join("; ");
+            self.messages.push(format!(
+                "--size leaves no room for the notes on the load. Put them into your caption: {notes}."
+            ));
+            plot = draw(&self.custom);
+        }
+        if self.lacks_room_for_notes(&plot) && !self.custom.notes.is_empty() {
             let notes = std::mem::take(&mut self.custom.notes).join("; ");
             self.messages.push(format!(
                 "--size leaves no room for the notes. Put them into your caption: {notes}."
@@ -152,6 +167,10 @@ impl<'a> Picture<'a> {
             },
             messages: self.messages,
         })
+    }
+
+    fn lacks_room_for_notes(&self, plot: &Plot) -> bool {
+        self.excess_percent(plot).is_some() || self.custom.is_crowded_by_notes()
     }
 
     /// Returns by how much a plot is higher than `--size` allows.

@@ -2,6 +2,8 @@
 
 use std::collections::HashSet;
 
+use telegraft_formats::settings::Setting;
+
 use super::entry::Entry;
 use super::{Results, set_up};
 use crate::groups::differences::trial_length_warning;
@@ -9,13 +11,13 @@ use crate::groups::group::Group;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
-use crate::report::document::Text;
-use crate::report::query::dataset::{Annotations, Row};
+use crate::report::document::{LoadNote, Text};
+use crate::report::query::dataset::{Annotations, Dimension, MetricInfo, Row};
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::{load, trials};
+use crate::report::wording::{load, load_notes, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -102,6 +104,33 @@ impl Results<'_> {
             has_violation: unverified_review.is_some_and(|review| review.consistent == Some(false)),
             ..Annotations::default()
         }
+    }
+
+    pub(super) fn load_notes_on(
+        &self,
+        rows: &[Row],
+        metrics: &[MetricInfo],
+        shown: &[&Dimension],
+    ) -> Vec<LoadNote> {
+        let entries = rows.iter().map(|row| &self.entries[*row]);
+        let groups: Vec<&Group<'_>> = entries
+            .filter(|entry| entry.search.is_none())
+            .map(|entry| &*entry.group)
+            .collect();
+        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
+        let has_throughput = run_metrics.clone().any(load_notes::is_throughput);
+        let has_rate = shown
+            .iter()
+            .any(|dimension| dimension.setting == Some(Setting::Rate));
+        let mut notes = if has_throughput && !has_rate {
+            load_notes::on_throughput(self.context, &groups)
+        } else {
+            load_notes::replays(self.context, &groups)
+        };
+        if run_metrics.any(load_notes::is_latency) {
+            notes.extend(load_notes::on_latency(&groups));
+        }
+        notes
     }
 
     /// Returns the warnings of a report that has only these rows. A search is meant to overload

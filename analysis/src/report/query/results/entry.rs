@@ -4,6 +4,7 @@ use std::ops::Deref;
 use std::rc::Rc;
 
 use super::{DIRECTORY, OP, ROLE, TRIAL};
+use crate::groups::distortion::split_by_directory;
 use crate::groups::group::Group;
 use crate::groups::metric::Replicas;
 use crate::groups::search::{Capacity, capacities};
@@ -77,11 +78,8 @@ impl Split {
 
     pub(super) fn entries<'a>(self, context: &'a Context<'a>) -> Vec<Entry<'a>> {
         let mut entries = Vec::new();
-        for group in context
-            .groups
-            .iter()
-            .flat_map(|group| self.subgroups(group))
-        {
+        let groups = self.groups(context).into_iter();
+        for group in groups.flat_map(|group| self.subgroups(group)) {
             for op in self.operations(&group) {
                 entries.extend(self.roles().iter().map(|&replicas| Entry {
                     group: group.clone(),
@@ -102,16 +100,27 @@ impl Split {
         entries
     }
 
-    fn subgroups<'a>(self, group: &'a Group<'a>) -> Vec<GroupRef<'a>> {
-        let by_directory = self.by_directory || self.by_trial;
-        let mut subgroups = grouped_by(group.runs.clone(), |run| {
-            let directory = if by_directory { Some(run.source) } else { None };
-            let trial = if self.by_trial {
-                Some(run.config().trial)
+    /// Returns the configurations, or their parts in each directory.
+    fn groups<'a>(self, context: &'a Context<'a>) -> Vec<GroupRef<'a>> {
+        // Single trials have the marks of their whole configuration.
+        if !self.by_directory || self.by_trial {
+            return context.groups.iter().map(GroupRef::Reported).collect();
+        }
+        let parts = split_by_directory(&context.groups, context.data);
+        let mut groups = Vec::new();
+        for (group, parts) in context.groups.iter().zip(parts) {
+            if parts.len() == 1 {
+                groups.push(GroupRef::Reported(group));
             } else {
-                None
-            };
-            (directory, trial)
+                groups.extend(parts.into_iter().map(GroupRef::from));
+            }
+        }
+        groups
+    }
+
+    fn subgroups(self, group: GroupRef<'_>) -> Vec<GroupRef<'_>> {
+        let mut subgroups = grouped_by(group.runs.clone(), |run| {
+            self.by_trial.then_some((run.source, run.config().trial))
         });
         if self.is_over_time {
             for runs in &mut subgroups {
@@ -121,7 +130,7 @@ impl Split {
             }
         }
         if subgroups[0].len() == group.runs.len() {
-            return vec![GroupRef::Reported(group)];
+            return vec![group];
         }
         subgroups
             .into_iter()

@@ -8,7 +8,7 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
-use crate::groups::search::Capacity;
+use crate::groups::search::{Capacity, SearchCaveat};
 use crate::input::data::Source;
 use crate::input::op::Op;
 use crate::input::run::PER_MILLE;
@@ -124,6 +124,11 @@ impl<'a> Entry<'a> {
         }
     }
 
+    /// Elections follow the load, so they do not depend on it.
+    pub(super) fn depends_on_load(&self, metric: Metric) -> bool {
+        metric != Metric::ElectionTime && self.op.as_str() != ELECTION
+    }
+
     fn audit_flag(&self) -> Option<Flag> {
         if Audit::from_group(&self.group) == Audit::Failed {
             Some(Flag::FailedAudit)
@@ -135,18 +140,19 @@ impl<'a> Entry<'a> {
     }
 
     fn read_search(&self, search: &Capacity<'_>) -> Reading {
+        let caveats = search.caveats().into_iter().map(|caveat| match caveat {
+            SearchCaveat::NoRate => Flag::NoRate,
+            SearchCaveat::LowerBound(_) => Flag::LowerBound,
+            SearchCaveat::Unstable => Flag::Unstable,
+            SearchCaveat::Distorted(distortion) => Flag::Distorted(distortion),
+        });
         Reading {
             estimate: search.rate_per_s().map(|value| Estimate {
                 value,
                 interval: None,
                 trials: search.searches.len(),
             }),
-            flags: present([
-                search.rate_per_s().is_none().then_some(Flag::NoRate),
-                self.audit_flag(),
-                search.cap().map(|_| Flag::LowerBound),
-                search.is_unstable().then_some(Flag::Unstable),
-            ]),
+            flags: caveats.chain(self.audit_flag()).collect(),
         }
     }
 
@@ -178,7 +184,7 @@ impl<'a> Entry<'a> {
             metric,
             Metric::Response(_) | Metric::Mean | Metric::ErrorRate
         ) && any_lifted_during_outage(&group);
-        let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
+        let depends_on_load = self.depends_on_load(metric);
         let finished = group.runs.iter().filter(|run| !run.was_interrupted());
         let lacks_runs = group.included_runs.len() < finished.count().max(1);
         let has_errors =

@@ -21,6 +21,7 @@ use crate::groups::pairing::difference;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
+use crate::report::document::LoadNote;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::election_timeouts;
@@ -97,7 +98,30 @@ impl Dataset for Results<'_> {
     }
 
     fn distortions(&self, row: Row) -> Vec<Distortion> {
-        self.entries[row].group.distortions()
+        let entry = &self.entries[row];
+        match &entry.search {
+            Some(search) => search.distortions(),
+            None => entry.group.distortions(),
+        }
+    }
+
+    fn load_notes(
+        &self,
+        rows: &[Row],
+        metrics: &[MetricInfo],
+        shown: &[&Dimension],
+    ) -> Vec<LoadNote> {
+        self.load_notes_on(rows, metrics, shown)
+    }
+
+    fn is_intended_overload(&self, row: Row, metric: &MetricInfo) -> bool {
+        let entry = &self.entries[row];
+        entry.search.is_none()
+            && entry.metric(metric).is_some_and(|metric| {
+                entry.depends_on_load(metric)
+                    && self.context.is_overload(&entry.group)
+                    && entry.runs_for(metric).is_overloaded()
+            })
     }
 
     fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {

@@ -7,10 +7,10 @@ use super::sweep::command_paths;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
-use crate::groups::search::{Capacity, capacities};
+use crate::groups::search::{Capacity, SearchCaveat, capacities};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::number::{Number, all_digits};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text, doubts};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
@@ -99,6 +99,15 @@ fn numeric_value(key: Key, capacity: &Capacity<'_>) -> f64 {
     }
 }
 
+/// Returns the doubts on a highest rate. `name` is that of its configuration.
+pub(super) fn rate_doubts(name: &str, capacity: &Capacity<'_>) -> Vec<Doubt> {
+    let doubt = |distortion| Doubt {
+        distortion,
+        subject: name.to_owned(),
+    };
+    capacity.distortions().into_iter().map(doubt).collect()
+}
+
 fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
     let met = |rate| format!("{} ops/s meet the SLO", all_digits(rate));
     let mut text = match (capacity.rate_per_s(), capacity.cap()) {
@@ -118,6 +127,9 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
             listed(capacity.rates_per_s().into_iter().map(all_digits), "and"),
             text_if(capacity.is_unstable(), ", so it is unstable")
         );
+    }
+    for reason in doubts::reasons(&rate_doubts(name, capacity)) {
+        text += &format!(" This result {reason}.");
     }
     match name {
         "" => capitalized(&text),
@@ -175,16 +187,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for (name, capacity) in &configurations {
         let rate = capacity.rate_per_s();
         let rates = capacity.rates_per_s();
-        let mut caveats = Vec::new();
-        if rate.is_none() {
-            caveats.push("no rate was found".to_owned());
-        }
-        if let Some(cap) = capacity.cap() {
-            caveats.push(format!("lower bound; {cap}"));
-        }
-        if capacity.is_unstable() {
-            caveats.push("unstable".to_owned());
-        }
+        let mut caveats = capacity.caveats();
+        // The cell of the rate carries these.
+        caveats.retain(|caveat| !matches!(caveat, SearchCaveat::Distorted(_)));
         let is_marked = !caveats.is_empty();
         named_caveats.extend(caveats.into_iter().map(|caveat| (name, caveat)));
         let rate = rate
@@ -196,12 +201,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         };
         table.row(vec![
             Cell::text(name).marked_if(is_marked),
-            rate,
+            rate.with_doubts(rate_doubts(name, capacity)),
             range,
             Cell::count(rates.len() as u64),
         ]);
     }
-    for same_caveat in grouped_by(named_caveats, |(_, caveat)| caveat.clone()) {
+    for same_caveat in grouped_by(named_caveats, |(_, caveat)| *caveat) {
         let (_, caveat) = &same_caveat[0];
         let names = listed(same_caveat.iter().map(|(name, _)| name), "and");
         table

@@ -7,7 +7,7 @@ use telegraft_formats::results::searches;
 use telegraft_formats::results::{LatencyUs, Percentile, ProbeRow};
 use telegraft_formats::workload::Slo;
 
-use super::capacity::Capacities;
+use super::capacity::{Capacities, rate_doubts};
 use crate::groups::group::pooled;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
@@ -19,6 +19,7 @@ use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text}
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
 use crate::report::wording::load::search_note;
+use crate::report::wording::load_notes;
 
 const CAPTION: &str = "\
 Each probe offers one rate; percentiles cover all operations. An invalid probe is inconclusive: it missed the SLO, but the \
@@ -134,10 +135,16 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
     } else {
         op.as_str()
     };
+    let highest_passing_per_s = capacity.rate_per_s().filter(|rate| *rate > 0.0);
+    let mut all_doubts = Vec::new();
+    if highest_passing_per_s.is_some() {
+        all_doubts = rate_doubts("the highest rate", capacity);
+    }
     let probes = search::Probes {
         measure: format!("{} of {operations}", percentile.name()),
         limit_ms: slo.as_ref().map(|slo| slo.limit.as_micros() as f64 / 1e3),
-        highest_passing_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
+        highest_passing_per_s,
+        is_rate_marked: !all_doubts.is_empty(),
         points: capacity.source.probes.iter().map(point).collect(),
     };
     let suffix = text_if(!name.is_empty(), format!(": {name}"));
@@ -149,13 +156,12 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
     let groups = context.select(|group| context.source(group).path == capacity.source.path);
     let polls = search_note(context, &groups).unwrap_or_default();
     let caption = join_non_empty([caption.to_owned(), polls], " ");
-    let all_doubts: Vec<Doubt> = capacity
-        .source
-        .probes
-        .iter()
-        .flat_map(|probe| doubts(context, capacity, probe))
-        .collect();
-    Figure::from_marked_plot(search::draw(&heading, &probes), &caption, &all_doubts)
+    for probe in &capacity.source.probes {
+        all_doubts.extend(doubts(context, capacity, probe));
+    }
+    let plot = search::draw(&heading, &probes);
+    let cpu_limit = load_notes::on_latency(&groups);
+    Figure::from_annotated_plot(plot, &caption, &all_doubts, cpu_limit.as_slice())
 }
 
 /// All probes, by rate.

@@ -16,6 +16,7 @@ use crate::lists::{even_chunks, join_non_empty, span};
 use crate::number::sig3;
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::sections::figures::latency_figure;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
@@ -332,7 +333,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         };
         let mut groups: Vec<_> = points.iter().map(|(group, _)| *group).collect();
         groups.retain(|group| group.ok_per_s(SEND).is_some());
-        all_series.push((series, cells::doubts(&groups)));
+        all_series.push((series, groups));
     }
     let mut caption =
         "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).".to_owned();
@@ -345,9 +346,9 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             numbered("floor", nth),
             "Sends with added network and disk latency",
         );
-        let (series, doubts): (Vec<_>, Vec<_>) = chunk.iter().cloned().unzip();
+        let (series, drawn): (Vec<_>, Vec<_>) = chunk.iter().cloned().unzip();
         let plot = plots::floor::draw(&heading, &series);
-        let figure = Figure::from_marked_plot(plot, &caption, &doubts.concat());
+        let figure = latency_figure(plot, &caption, &drawn.concat());
         figures.push(figure.with_note(trials::in_caption(&bases)));
     }
     figures

@@ -16,6 +16,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::load::offered_rate;
+use crate::report::wording::load_notes;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
@@ -372,5 +373,6 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
         parts.push(format!("too few samples for a {}", percentile.name()));
     }
     parts.extend(doubts::reasons(&cells::doubts(&[group])));
+    parts.extend(load_notes::on_latency(&[group]).map(|note| note.phrase()));
     Some(parts.join(", "))
 }

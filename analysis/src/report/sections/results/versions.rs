@@ -15,6 +15,7 @@ use crate::number::{Number, all_digits, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, doubts};
+use crate::report::sections::figures::latency_figure;
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
@@ -399,7 +400,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
         let caption = "Latencies are geometric means over trials.";
-        Figure::from_marked_plot(plot, caption, &cells::doubts(&pair.all_trials)).with_note(note)
+        latency_figure(plot, caption, &pair.all_trials).with_note(note)
     }
 
     /// Returns the results of the first load, with their names in `values.tex`.

@@ -1,7 +1,7 @@
 //! The labelled facts that explain the table of a summary.
 
 use strum::Display;
-use telegraft_formats::results::{ArrivalModel, LatencyUs, LogStorage, SettingValue};
+use telegraft_formats::results::{LatencyUs, LogStorage, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
@@ -19,14 +19,16 @@ use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
-use crate::report::wording::load::replay;
-use crate::report::wording::{phrases, trials, varied};
+use crate::report::wording::load::{offered, replay};
+use crate::report::wording::{load_notes, phrases, trials, varied};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display)]
 pub(crate) enum Label {
     Load,
+    #[strum(to_string = "CPU limit")]
+    CpuLimit,
     #[strum(to_string = "fsync")]
     Fsync,
     Trials,
@@ -64,6 +66,8 @@ impl Fact {
 
 const CEILING: &str = "throughput of Telegraft's HTTP server without consensus or a log";
 
+const CPU_LIMIT: &str = "latency may include the limiter's pauses";
+
 const DELIVERY: &str =
     "time from a send until a room member receives it; other latencies are per request";
 
@@ -91,8 +95,10 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
+    let cpu_limit = load_notes::on_latency(&groups).map(|_| CPU_LIMIT.to_owned());
     let all = [
         (Label::Load, load(context, &groups, &columns)),
+        (Label::CpuLimit, cpu_limit),
         (Label::Fsync, observed_fsync(&groups)),
         (Label::Trials, trials(&groups)),
         (Label::Clusters, reused),
@@ -133,13 +139,9 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
     if context.is_sweep() {
         // A sweep's table has no column for a setting that all rows share.
         let varying = Key::varying(groups);
-        let subject = [
-            Key::Workload,
-            Key::Of(Setting::Replicas),
-            Key::Of(Setting::Rate),
-        ];
+        let subject = [Key::Workload, Key::Of(Setting::Replicas)];
         let shared = subject.into_iter().filter(|key| {
-            !varying.contains(key) && groups.iter().all(|group| has_unnamed_value(*key, group))
+            !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
         });
         common.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
         if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
@@ -159,12 +161,6 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         (false, None) => Some(common.join(", ")),
         (false, Some(exceptions)) => Some(format!("{} ({exceptions})", common.join(", "))),
     }
-}
-
-/// Whether a group has a value for the key. A replay's own phrase names its rate already.
-fn has_unnamed_value(key: Key, group: &Group<'_>) -> bool {
-    let is_replay = group.config().arrival == ArrivalModel::Trace;
-    key.value(group).is_some() && !(is_replay && key == Key::Of(Setting::Rate))
 }
 
 /// Names the clients, message size and durability of the groups in which these have their defaults.
@@ -210,23 +206,20 @@ fn non_default_settings(
     groups: &[&Group<'_>],
     columns: &[Setting],
 ) -> Vec<SharedSettings> {
-    // The rate of an open loop is in its row.
+    // The rate of an open loop has a phrase of its own.
     let already_named = [columns, &[Setting::Rate]].concat();
-    let is_rate_named = context.is_sweep() || columns.contains(&Setting::Rate);
-    // Among closed loops, readers would mistake an offered rate for the maximum throughput.
+    // Readers would mistake the throughput of an open loop for the maximum.
     let has_closed = groups.iter().any(|group| !group.is_open());
     let mut by_group = Vec::new();
     for group in groups {
         let mut settings = phrases::settings(context, group, &already_named);
+        let rate = offered(context, group).filter(|_| !columns.contains(&Setting::Rate));
         if let Some(replay) = replay(context, group) {
             settings.insert(0, replay);
+        } else if let Some(rate) = rate {
+            settings.insert(0, format!("open loop, {rate} offered"));
         } else if has_closed && group.is_open() {
             settings.insert(0, "open loop".to_owned());
-        }
-        // A fault changes the throughput, so the row does not show the offered rate.
-        let rate = Key::Of(Setting::Rate);
-        if group.has_faults() && !is_rate_named && has_unnamed_value(rate, group) {
-            settings.insert(0, varied::phrase(rate, group));
         }
         by_group.push(settings);
     }

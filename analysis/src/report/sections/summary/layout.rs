@@ -3,9 +3,9 @@
 
 use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
-use super::facts::{Fact, facts};
+use super::facts::{Fact, Label, facts};
 use crate::lists::distinct;
-use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
+use crate::report::document::{Column, ColumnKind, Document, LoadNote, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
 };
@@ -134,12 +134,19 @@ impl Layout {
                 ));
             }
         }
+        // The facts describe the load, so the tables need not repeat that.
+        let facts = facts(context, &summary.rows);
+        let has_cpu_limit = facts.iter().any(|fact| fact.label == Label::CpuLimit);
+        let is_new = |note: &LoadNote| *note == LoadNote::CpuLimit && !has_cpu_limit;
+        for table in results.iter_mut().chain(&mut tables) {
+            table.load_notes.retain(is_new);
+        }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
             results,
             secondary_tables: tables,
             omitted_table_warnings,
-            facts: facts(context, &summary.rows),
+            facts,
             headlines,
         }
     }

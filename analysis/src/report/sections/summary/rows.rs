@@ -84,6 +84,9 @@ pub struct Row {
     /// The other reasons for a warning mark.
     #[serde(skip)]
     pub(crate) remarks: Vec<String>,
+    /// Whether the row was overloaded, as its workload asks for. That needs no warning mark.
+    #[serde(skip)]
+    pub(crate) is_intended_overload: bool,
 }
 
 /// What a run had measured when it was interrupted.
@@ -139,7 +142,8 @@ impl Row {
         }
     }
 
-    /// Returns the cell of the column `remark`: all reasons for a warning mark.
+    /// Returns the cell of the column `remark`: all reasons for a warning mark, and an intended
+    /// overload.
     pub(crate) fn remark(&self) -> Cell {
         let mut parts = self.remarks.clone();
         let mut disturbances = Vec::new();
@@ -155,7 +159,11 @@ impl Row {
         if !disturbances.is_empty() {
             parts.push("may be distorted".to_owned());
         }
-        let cell = Cell::text(parts.join(", ")).marked();
+        let is_marked = !parts.is_empty();
+        if self.is_intended_overload {
+            parts.insert(0, Distortion::Overload.to_string());
+        }
+        let cell = Cell::text(parts.join(", ")).marked_if(is_marked);
         cell.only_if(!parts.is_empty()).with_doubts(disturbances)
     }
 
@@ -319,6 +327,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             doubts: group.distortions().into_iter().map(Doubt::from).collect(),
             ceiling_doubts: cells::doubts(ceiling(group, &context.groups).as_slice()),
             remarks: remarks(group),
+            is_intended_overload: context.is_overload(group) && group.is_overloaded(),
         }
     };
     groups.iter().map(row).collect()
@@ -399,6 +408,9 @@ pub(super) fn table(rows: &[Row]) -> Table {
         }
         if row.open_loop {
             table.fixed_rate_rows.push(at);
+        }
+        if row.is_intended_overload {
+            table.csv_only_marks.push((at, "remark".to_owned()));
         }
         table.row(cells);
     }

@@ -16,10 +16,11 @@ use crate::lists::{listed, text_if};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::Figure;
+use crate::report::sections::figures::latency_figure;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_fsync;
 use crate::report::sections::sweep_figures;
-use crate::report::wording::cells::{doubts, heading};
+use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
@@ -498,6 +499,6 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
             drawn.extend([variant.without, variant.with]);
         }
     }
-    let figure = Figure::from_marked_plot(plot, &what, &doubts(&drawn));
+    let figure = latency_figure(plot, &what, &drawn);
     Some(figure.with_note(trials::in_caption(&groups)))
 }

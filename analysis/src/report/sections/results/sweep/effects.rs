@@ -17,13 +17,14 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{mean, sig3};
-use crate::report::document::{Table, TableId, Text, doubts};
+use crate::report::document::{LoadNote, Table, TableId, Text, doubts};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
 use crate::report::wording::election_timeouts;
 use crate::report::wording::load::rate_like;
+use crate::report::wording::load_notes;
 use crate::report::wording::varied::phrase;
 use crate::stats::NOISE;
 
@@ -36,6 +37,12 @@ struct Effect<'c> {
 }
 
 impl<'c> Effect<'c> {
+    /// Returns the note on a latency under a CPU limit, if the effect needs it.
+    fn load_note(&self) -> Option<LoadNote> {
+        load_notes::on_latency(&[self.baseline, self.changed])
+            .filter(|_| load_notes::is_latency(self.metric))
+    }
+
     /// Returns both sides, if their election timeouts affect the metric.
     fn sides_with_elections(&self) -> Vec<&'c Group<'c>> {
         if election_timeouts::affect(self.metric) {
@@ -212,6 +219,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut commands = Vec::new();
     let mut comparisons = Vec::new();
     let mut with_elections = Vec::new();
+    let mut notes = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
@@ -224,10 +232,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             commands.push(relative.table_command(&layout));
         }
         with_elections.extend(effects.iter().flat_map(Effect::sides_with_elections));
+        notes.extend(effects.iter().filter_map(Effect::load_note));
         comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
     }
     let mut table = effects::table(&comparisons);
     table.command = commands.join("\n");
+    table.load_notes = distinct(notes);
     table
         .notes
         .extend(election_timeouts::note(&with_elections).map(Text::plain));
@@ -272,6 +282,7 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
     }
     let mut sentences = vec![finding];
     sentences.extend(doubts::sentences(&row.doubts));
+    sentences.extend(effect.load_note().map(|note| note.sentence()));
     sentences.extend(election_timeouts::note(&effect.sides_with_elections()));
     Some(sentences.join(" "))
 }
