@@ -12,11 +12,10 @@ use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::load_notes;
 use crate::report::wording::phrases::mix;
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
-
-const CPU_LIMIT_NOTE: &str = "Latency under a CPU limit may include the limiter's pauses.";
 
 const COLUMNS: [Column; 5] = [
     Column::text("workload", "workload"),
@@ -59,10 +58,7 @@ pub(super) fn delivery_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group
 /// Returns the note that must follow sentences on the latencies of `groups`, if any of them had a
 /// CPU limit.
 pub(super) fn cpu_limit_note(groups: &[&Group<'_>]) -> Option<String> {
-    if groups.iter().all(|group| group.config().cpus().is_none()) {
-        return None;
-    }
-    Some(CPU_LIMIT_NOTE.to_owned())
+    load_notes::on_latency(groups).map(|note| note.sentence())
 }
 
 /// Returns the [`cpu_limit_note`] for the headline of two versions, if that compares latencies.

@@ -2,7 +2,6 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::latency::cpu_limit_note;
 use super::questions::{PaperSection, typeset};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
@@ -138,15 +137,9 @@ pub(super) fn show_only_results(
         .iter_mut()
         .find(|section| section.name == leading_section)
         .expect("every paper has these sections");
-    let mut findings: Vec<String> = context
+    let findings = context
         .swept()
-        .filter_map(|varied| sweep::effects::finding(context, varied.setting))
-        .collect();
-    if let Some(finding) = findings.last_mut()
-        && let Some(note) = cpu_limit_note(&groups)
-    {
-        *finding = format!("{finding} {note}");
-    }
+        .filter_map(|varied| sweep::effects::finding(context, varied.setting));
     section.answer = set_up(context)
         .into_iter()
         .chain(findings)

@@ -250,11 +250,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
     let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
     let load = conditions(context, group, &group.config().workload)?;
-    let times = format!("{} ({load}).", times.join(", "));
-    match pool_wait_caveat(context) {
-        Some(caveat) => Some(format!("{times} {caveat}")),
-        None => Some(times),
-    }
+    let mut sentences = vec![format!("{} ({load}).", times.join(", "))];
+    sentences.extend(pool_wait_caveat(context));
+    sentences.extend(load_notes::on_latency(&[group]).map(|note| note.sentence()));
+    Some(sentences.join(" "))
 }
 
 /// Returns [`answer`] if it says more than the main configuration's row in the summary.
@@ -373,6 +372,5 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
         parts.push(format!("too few samples for a {}", percentile.name()));
     }
     parts.extend(doubts::reasons(&cells::doubts(&[group])));
-    parts.extend(load_notes::on_latency(&[group]).map(|note| note.phrase()));
     Some(parts.join(", "))
 }
