@@ -75,7 +75,12 @@ Nothing was changed. To recover from replica {id}:
     }
     survivor.go_on_alone()?;
     output::print(&format!(
-        "Replica {id} is the only member now, and the other replicas are locked out. Start it as before, and add new replicas with `telegraft admin add`.\n"
+        "Replica {id} is the only member now, and the other replicas are locked out.
+1. ⚠ Keep the other replicas stopped, because they could serve as a separate cluster. `telegraft cluster` starts
+   all replicas, so first move the other node-<id> directories out of its data directory.
+2. Start replica {id} as before.
+3. Add new replicas with `telegraft admin add --target URL`, where URL is the address of replica {id}.
+"
     ))?;
     Ok(Exit::Done)
 }

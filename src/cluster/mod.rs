@@ -205,6 +205,12 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         // Release the process, or its exit status would fail the cluster's stop.
         cluster.kill(*id).await?;
     }
+    if !cluster.retired_at_start().is_empty() {
+        say!(
+            "{}",
+            addition_advice(cluster.retired_at_start(), &running, args)
+        );
+    }
     if let Some(page) = &page {
         say!("Page: {}", page.address());
     }
@@ -244,16 +250,33 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     supervised.map(|()| Exit::Done)
 }
 
-/// Says how to replace a replica that has not started. The default target of `admin` may be that replica.
+/// Says how to replace a replica that has not started.
 fn replacement_advice(id: u64, running: &[Replica], args: &Args) -> String {
-    let urls: Vec<&str> = running.iter().map(|replica| replica.url.as_str()).collect();
-    let mut command = format!("telegraft admin replace {id} --target {}", urls.join(","));
-    if let Some(directory) = &args.certs {
-        command += &format!(" --certs {}", output::shell_word(directory));
-    }
+    let command = admin_command(&format!("replace {id}"), running, args);
     format!(
         "⚠ The cluster runs without replica {id}, and has left its files as they are. To replace it, run in another terminal:\n  {command}"
     )
+}
+
+/// Names the `retired` replicas, and says how to add new ones.
+fn addition_advice(retired: &[u64], running: &[Replica], args: &Args) -> String {
+    let ids: Vec<String> = retired.iter().map(u64::to_string).collect();
+    let command = admin_command("add", running, args);
+    format!(
+        "These replicas are not members any more, and will not be started again: {}. Their files stay as they are. For each new \
+         replica, run in another terminal:\n  {command}",
+        ids.join(", ")
+    )
+}
+
+/// Returns an `admin` command for the `running` replicas. Its default target may be a replica that does not run.
+fn admin_command(action: &str, running: &[Replica], args: &Args) -> String {
+    let urls: Vec<&str> = running.iter().map(|replica| replica.url.as_str()).collect();
+    let mut command = format!("telegraft admin {action} --target {}", urls.join(","));
+    if let Some(directory) = &args.certs {
+        command += &format!(" --certs {}", output::shell_word(directory));
+    }
+    command
 }
 
 fn print_header(format: Format) -> io::Result<()> {

@@ -1,17 +1,18 @@
 //! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_cluster::local::LocalCluster;
+use telegraft_cluster::local::{Extras, LocalCluster, LocalError, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent};
 use crate::damage::{find, flip_a_bit};
-use crate::harness::{Slots, is_running, options, slot, until};
+use crate::harness::{BINARY, Slots, TIMEOUT, is_running, options, slot, until};
 use crate::launched::Launched;
-use crate::runs::{Ended, path_in, run};
+use crate::runs::{Ended, file, install, path_in, run};
 
 /// A cluster of three founders that has acknowledged some messages.
 struct Stored {
@@ -66,6 +67,50 @@ impl Stored {
         let (segment, offset) = find(&self.replica_dir(id), "first message", false);
         flip_a_bit(&segment, offset);
         segment
+    }
+
+    /// Moves a replica's directory out of the data directory, and returns its new path.
+    fn move_away(&self, id: u64) -> PathBuf {
+        let aside = self.dir.path().join(format!("old-{id}"));
+        fs::rename(self.replica_dir(id), &aside).expect("it exists");
+        aside
+    }
+
+    /// Lets replicas 1 and 2 lose their data and bootstrap again, as they do under an earlier version, and corrupts replica 3.
+    async fn bootstrap_majority_again(&self) {
+        self.empty(1);
+        self.empty(2);
+        self.corrupt(3);
+        // Without this record, replicas 1 and 2 bootstrap.
+        let record = self.replica_dir(3).join("peers.json");
+        let aside = self.dir.path().join("peers.json");
+        fs::rename(&record, &aside).expect("it exists");
+        self.refuses_to_start().await.says(&["have not met"]);
+        assert!(self.replica_dir(1).join("log").exists());
+        fs::rename(&aside, &record).expect("it exists");
+    }
+
+    /// Starts the cluster as the command does. Replica 3 first runs the shell command `delay`, as if its log were long.
+    async fn start_with_slow_replica(&self, delay: &str) -> Result<LocalCluster, LocalError> {
+        let text = format!("#!/bin/sh\n[ \"$3\" = 3 ] && {delay}\nexec '{BINARY}' \"$@\"\n");
+        let binary = self.dir.path().join("slow");
+        install(file(self.dir.path(), "slow.sh", &text), &binary);
+        let extras = Extras {
+            needs_only_majority: true,
+            ..Extras::default()
+        };
+        LocalCluster::start_with(
+            LocalOptions {
+                binary,
+                ..self.options()
+            },
+            extras,
+        )
+        .await
+    }
+
+    fn options(&self) -> LocalOptions {
+        options(Path::new(&self.data_dir()), 3)
     }
 
     /// Starts the cluster, and checks that exactly the replicas `ids` serve all messages.
@@ -151,7 +196,7 @@ async fn only_the_command_starts_without_a_corrupt_replica_and_its_log_stays() {
     let segment = stored.corrupt(3);
     let before = fs::read(&segment).expect("it exists");
 
-    let started = LocalCluster::start(options(stored.data_dir().as_ref(), 3)).await;
+    let started = LocalCluster::start(stored.options()).await;
     let error = started.expect_err("the library needs all replicas");
     assert!(
         error.to_string().contains("replica 3 has stopped"),
@@ -179,19 +224,58 @@ async fn two_emptied_replicas_and_a_corrupt_one_never_start() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority() {
+async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority_and_the_advice_restores() {
+    let mut stored = Stored::stopped().await;
+    let backup = stored.dir.path().join("backup");
+    let copied = Command::new("cp")
+        .arg("-a")
+        .args([&stored.replica_dir(3), &backup])
+        .status();
+    assert!(copied.expect("it is in coreutils").success());
+    stored.bootstrap_majority_again().await;
+    let refused = stored.refuses_to_start().await;
+    refused.says(&["have not met", "Move all node-<id> directories out"]);
+
+    for id in 1..=3 {
+        stored.move_away(id);
+    }
+    fs::rename(&backup, stored.replica_dir(3)).expect("it exists");
+    let restored = path_in(stored.dir.path(), "data/node-3");
+    let recover = ["recover", "--data-dir", &restored, "--yes"];
+    run(&recover).await.exits_with(0);
+    let launched = stored.serves_with(&[3]).await;
+    stored.wait_until_removed(1).await;
+    stored.wait_until_removed(2).await;
+    stop(launched).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn emptied_replicas_wait_for_a_replica_that_finds_its_corruption_late() {
+    let stored = Stored::stopped().await;
+    stored.bootstrap_majority_again().await;
+    let started = stored.start_with_slow_replica("sleep 8").await;
+    let error = started.expect_err("the majority is empty").to_string();
+    assert!(error.contains("have not met"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_majority_with_its_data_does_not_wait_for_a_slow_replica() {
+    let stored = Stored::stopped().await;
+    let starting = stored.start_with_slow_replica("exec sleep 600");
+    // The start's own time limit would end the wait later than this one.
+    let started = tokio::time::timeout(TIMEOUT, starting).await;
+    let cluster = started.expect("it does not wait").expect("it starts");
+    cluster.kill_all().await.expect("they are killed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unreadable_record_of_peers_lets_no_replica_bootstrap() {
     let stored = Stored::stopped().await;
     stored.empty(1);
     stored.empty(2);
-    stored.corrupt(3);
-    // Without this record, replicas 1 and 2 bootstrap, as they do under an earlier version.
-    let record = stored.replica_dir(3).join("peers.json");
-    let aside = stored.dir.path().join("peers.json");
-    fs::rename(&record, &aside).expect("it exists");
-    stored.refuses_to_start().await.says(&["have not met"]);
-    assert!(stored.replica_dir(1).join("log").exists());
-    fs::rename(&aside, &record).expect("it exists");
-    stored.refuses_to_start().await.says(&["have not met"]);
+    fs::write(stored.replica_dir(3).join("peers.json"), "{").expect("it is writable");
+    stored.refuses_to_start().await.says(&["No majority"]);
+    assert!(!stored.replica_dir(1).exists() && !stored.replica_dir(2).exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -203,13 +287,19 @@ async fn without_a_majority_the_advice_recovers_from_the_survivor() {
     let survivor = refused.stderr.lines().last().expect("an error").trim();
     assert!(survivor.ends_with("node-3"), "{refused:?}");
     let recover = ["recover", "--data-dir", survivor, "--yes"];
-    run(&recover).await.exits_with(0);
+    let recovered = run(&recover).await.exits_with(0);
+    for advice in ["move the other node-<id> directories", "admin add --target"] {
+        assert!(recovered.stdout.contains(advice), "{recovered:?}");
+    }
+    stored.move_away(2);
 
     let launched = stored.serves_with(&[3]).await;
-    let add = ["admin", "add", "--target", &launched.targets()];
-    run(&add).await.exits_with(0);
+    stored.follow_advice().await;
     stop(launched).await;
-    assert!(!stored.stderr().contains("admin replace"));
+    let stderr = stored.stderr();
+    assert!(stderr.contains("not be started again: 1, 2."), "{stderr}");
+    assert!(!stderr.contains("admin replace"), "{stderr}");
+    stop(stored.serves_with(&[3, 4]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,29 +5,44 @@
 //!
 //! 1. A replica that a peer has met does not get `--bootstrap`. So an emptied replica fails, and stays empty.
 //! 2. A majority of the voters must have met every replica that does not serve. This finds emptied replicas that another
-//!    launcher has bootstrapped: a replica with the old data refuses them, so they cannot have met it.
+//!    launcher has bootstrapped: a replica with the old data refuses them, so they cannot have met it. The start
+//!    waits for such a replica while it runs, because it may need a long time to find that its log is corrupt.
 
 use std::sync::Arc;
 
-use super::probe::Health;
+use super::probe::{Health, Progress};
 use super::{LocalCluster, LocalError, Member};
 use crate::env::FsDisk;
 use crate::http::NodeStatus;
 use crate::log::KnownPeers;
 use crate::raft::NodeId;
 
+/// The advice if no running replica has the data. ⚠ A replica that is left in place would start beside the restored one.
+const RESTORE_ADVICE: &str = "start a new cluster with another --data-dir, or restore a backup:
+  1. Move all node-<id> directories out of the data directory. Those that stay could serve as a separate cluster.
+  2. Put the backup in the place of its replica's directory, and run `telegraft recover --data-dir DIR --yes` for it.
+  3. Start the cluster again.";
+
 impl Member {
-    /// Whether this replica's data directory has a record of `peer`. An unreadable file has none.
-    fn has_met(&self, peer: NodeId) -> bool {
-        let known = KnownPeers::load(Arc::new(FsDisk), &self.replica.data_dir);
-        known.is_ok_and(|known| known.directories().contains_key(&peer))
+    /// Whether this replica's data directory has a record of `peer`; none if `peers.json` is unreadable.
+    fn has_met(&self, peer: NodeId) -> Option<bool> {
+        let known = KnownPeers::load(Arc::new(FsDisk), &self.replica.data_dir).ok()?;
+        Some(known.directories().contains_key(&peer))
     }
 }
 
 impl LocalCluster {
-    /// Whether a founder may create its data directory (rule 1).
+    /// The replicas that failed to start and were not members any more, as after `telegraft recover`. They are never
+    /// started again.
+    #[doc(hidden)]
+    pub fn retired_at_start(&self) -> &[NodeId] {
+        &self.retired_at_start
+    }
+
+    /// Whether a founder may create its data directory (rule 1). An unreadable record may name the founder, so it forbids that.
     pub(super) fn may_bootstrap(&self, id: NodeId) -> bool {
-        !self.extras.needs_only_majority || !self.members.iter().any(|member| member.has_met(id))
+        let has_never_met = |member: &Member| member.has_met(id) == Some(false);
+        !self.extras.needs_only_majority || self.members.iter().all(has_never_met)
     }
 
     /// Fails if replicas have ended, and the start cannot succeed without them.
@@ -49,10 +64,12 @@ impl LocalCluster {
             }
         }
         let remedy = if survivors.is_empty() {
-            "restore a backup, or start a new cluster with another --data-dir.".to_owned()
+            RESTORE_ADVICE.to_owned()
         } else {
             format!(
-                "run `telegraft recover --data-dir DIR` for each of these directories, and follow its advice:{survivors}"
+                "run `telegraft recover --data-dir DIR` for each directory below, and follow its advice. Before you start \
+                 the cluster again, move all node-<id> directories except the recovered one out of the data directory, \
+                 because they could serve as a separate cluster.{survivors}"
             )
         };
         Err(self.refusal(&format!(
@@ -61,35 +78,56 @@ impl LocalCluster {
         )))
     }
 
-    /// Decides whether the cluster of `leader` may serve without the replicas that have ended (rule 2). Forgets those that
-    /// are not members any more, as after `telegraft recover`.
+    /// Decides whether the cluster of `leader` may serve without the replicas that do not (rule 2). Returns false while that
+    /// depends on a replica that is still starting, unless the time `is_over`. Retires the replicas that have ended and are not
+    /// members any more.
     pub(super) async fn accept_absent(
         &mut self,
         leader: &NodeStatus,
         healths: &[(NodeId, Health)],
-    ) -> Result<(), LocalError> {
+        is_over: bool,
+    ) -> Result<bool, LocalError> {
+        let is_member = |id: NodeId| leader.members.iter().any(|member| member.id == id);
         let ended: Vec<NodeId> = self.exits().into_iter().map(|(id, _)| id).collect();
-        let not_ready = healths
-            .iter()
-            .filter(|(_, health)| matches!(health, Health::Not { .. }))
-            .map(|(id, _)| *id);
-        let not_serving: Vec<NodeId> = not_ready.chain(ended.iter().copied()).collect();
-        let has_met_all = |voter: &Member| {
-            let mut others = not_serving.iter().filter(|id| **id != voter.replica.id);
-            others.all(|id| voter.has_met(*id))
-        };
-        if !self.is_running_majority(leader, has_met_all) {
-            return Err(self.refusal(
-                "The running replicas have not met all others, so they may have lost their data, and would serve without \
-                 the earlier messages. Restore a backup, or start a new cluster with another --data-dir.",
-            ));
-        }
-        for id in ended {
-            if !leader.members.iter().any(|member| member.id == id) {
-                self.retire(self.index(id)?).await?;
+        let mut not_serving = ended.clone();
+        for (id, health) in healths {
+            let Health::Not { progress, .. } = health else {
+                continue;
+            };
+            // A new replica waits to become a member, and no voter has met it yet.
+            let is_joining = !is_member(*id) && *progress == Some(Progress::Applied(0));
+            if !is_joining {
+                not_serving.push(*id);
             }
         }
-        Ok(())
+        if !self.has_majority_met(leader, &not_serving) {
+            if !is_over && self.has_majority_met(leader, &ended) {
+                return Ok(false);
+            }
+            if !ended.is_empty() {
+                return Err(self.refusal(&format!(
+                    "The running replicas have not met all others, so they may have lost their data, and would serve \
+                     without the earlier messages. If so, {RESTORE_ADVICE}"
+                )));
+            }
+            crate::say!(
+                "⚠ A replica is not ready, and the others have not met it. If they have lost their data, the cluster serves \
+                 without the earlier messages. Check `telegraft admin status` before you write to it."
+            );
+        }
+        for id in ended.into_iter().filter(|id| !is_member(*id)) {
+            self.retire(self.index(id)?).await?;
+            self.retired_at_start.push(id);
+        }
+        Ok(true)
+    }
+
+    /// Whether most voters of `leader` run here, and have met all `others`.
+    fn has_majority_met(&self, leader: &NodeStatus, others: &[NodeId]) -> bool {
+        self.is_running_majority(leader, |voter| {
+            let mut others = others.iter().filter(|id| **id != voter.replica.id);
+            others.all(|id| voter.has_met(*id) == Some(true))
+        })
     }
 
     /// Whether most voters in `status` run here and meet the `condition`.

@@ -97,6 +97,7 @@ pub struct LocalCluster {
     known: KnownReplicas,
     /// The replicas on other machines, if this is a part of a cluster.
     elsewhere: Vec<Replica>,
+    retired_at_start: Vec<NodeId>,
 }
 
 /// A replica, whether or not it runs.
@@ -208,6 +209,7 @@ impl LocalCluster {
             fault_links,
             network,
             elsewhere: Vec::new(),
+            retired_at_start: Vec::new(),
         })
     }
 

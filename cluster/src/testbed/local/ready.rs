@@ -98,6 +98,7 @@ impl LocalCluster {
         loop {
             let healths = self.healths().await;
             self.check_ended().await?;
+            let is_over = limit.is_over(&healths);
             let leads = |health: &Health| matches!(health, Health::Leads(_));
             if healths.iter().any(|(_, health)| leads(health)) {
                 let since = *led_since.get_or_insert_with(Instant::now);
@@ -105,17 +106,19 @@ impl LocalCluster {
                     .iter()
                     .any(|(_, health)| matches!(health, Health::Not { .. }));
                 if all || since.elapsed() >= FOLLOWERS_TIMEOUT {
-                    if !self.extras.needs_only_majority || self.exits().is_empty() {
+                    if !self.extras.needs_only_majority || (all && self.exits().is_empty()) {
                         return Ok(());
                     }
-                    if let Some(leader) = self.leader_status().await {
-                        return self.accept_absent(&leader, &healths).await;
+                    if let Some(leader) = self.leader_status().await
+                        && self.accept_absent(&leader, &healths, is_over).await?
+                    {
+                        return Ok(());
                     }
                 }
             } else {
                 led_since = None;
             }
-            if limit.is_over(&healths) && led_since.is_none() {
+            if is_over && led_since.is_none() {
                 return Err(self.no_leader(timeout, &healths));
             }
             tokio::time::sleep(READY_POLL).await;
