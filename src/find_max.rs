@@ -240,7 +240,7 @@ fn merge_objects(first: &str, second: &str) -> String {
 fn exit_code(outcome: &SearchResult) -> Exit {
     match &outcome.found {
         _ if outcome.violated => Exit::Inconsistent,
-        _ if outcome.lost_host.is_some() => Exit::Failed,
+        _ if outcome.lost_host.is_some() || outcome.has_full_disk() => Exit::Failed,
         _ if outcome.interrupted => Exit::Interrupted,
         _ if outcome.not_audited > 0 => Exit::Failed,
         Some(found) if found.max_rate > 0.0 => Exit::Done,

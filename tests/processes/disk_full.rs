@@ -3,6 +3,7 @@
 
 use std::ffi::CString;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 use serde_json::json;
@@ -11,13 +12,13 @@ use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent, get, post};
 use crate::harness::{Cluster, TIMEOUT, slot, until};
-use crate::runs::{Results, Running, path_in, run, telegraft};
+use crate::runs::{Results, Running, due, file, path_in, run, telegraft};
 
 /// Room for a log's first segment (32 MiB) and a replica's other files, but not for a second
 /// segment.
 const SMALL_MIB: u64 = 40;
-/// Room for two more segments.
-const LARGE_MIB: u64 = 120;
+/// Room for several more segments.
+const LARGE_MIB: u64 = 200;
 /// The size of a message in bytes. The limit for a request body, including its JSON, is 64 KiB.
 const TEXT_BYTES: usize = 60_000;
 /// More messages than `SMALL_MIB` has room for.
@@ -238,4 +239,67 @@ async fn a_run_that_fills_the_disk_ends_the_suite_and_a_resume_with_more_space_r
     assert_eq!(resumed.runs().len(), 3);
     assert_eq!(resumed.row(first, "all"), results.row(first, "all"));
     assert_eq!(resumed.row(second, "all").audit.as_str(), "ok");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn a_full_disk_ends_find_max_and_the_finished_searches_stay() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // A probe needs two segments on each replica, so only that of a single replica fits.
+    let Some(_disk) = SmallDisk::mount_mib(&dir.path().join("disk"), 90) else {
+        return;
+    };
+    let out = path_in(dir.path(), "disk/out");
+    let find_max = "find-max send-only --replicas 1,2 --message-bytes 32KiB --start-rate 250 --max-rate 250 --repeats 1 \
+                    --slo-p99 10s --duration 5s --warmup 0s --format json --out";
+    let arguments: Vec<&str> = find_max.split(' ').chain([out.as_str()]).collect();
+    let running = Running::start(&mut telegraft(&arguments));
+    let ended = running.ended_within(4 * TIMEOUT).await.exits_with(1);
+    let ended = ended.says(&["the disk is full", "Remove the replicas' data"]);
+    assert!(!ended.stderr.contains("resume"), "{ended:?}");
+
+    let output: serde_json::Value = serde_json::from_str(&ended.stdout).expect("JSON");
+    let searches = &output["searches"];
+    assert!(searches[0]["max_rate_per_s"].is_number(), "{ended:?}");
+    assert!(searches[1]["max_rate_per_s"].is_null(), "{ended:?}");
+    assert!(Path::new(&out).join("report.md").exists());
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn a_disk_that_has_space_again_does_not_end_a_run_within_its_limit_on_errors() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let Some(disk) = SmallDisk::mount(&dir.path().join("disk")) else {
+        return;
+    };
+    let out = path_in(dir.path(), "disk/out");
+    let workload = format!(
+        "max_errors = 0.9\n{}",
+        include_str!("../../workloads/send-only.toml")
+    );
+    let workload = file(dir.path(), "tolerant.toml", &workload);
+    // The first segment is full after less than 6 s.
+    let options = "--replicas 1 --message-bytes 60000 --rate 100 --duration 24s --warmup 0s";
+    let mut arguments = vec!["bench", &workload, "--out", &out];
+    arguments.extend(options.split(' '));
+    let running = Running::start(&mut telegraft(&arguments));
+    until("the disk is full", async || {
+        let mut clusters = std::fs::read_dir(format!("{out}/data")).ok()?;
+        let log = clusters.next()?.ok()?.path().join("node-1.log");
+        let log = std::fs::read_to_string(log).ok()?;
+        log.contains("disk is full").then_some(())
+    })
+    .await;
+    // The outage outlasts an operation's time limit of 10 s, so that some operations fail.
+    tokio::time::sleep(Duration::from_secs(12)).await;
+    disk.make_room();
+
+    let ended = running.ended_within(2 * TIMEOUT).await.exits_by_schedule();
+    let results = Results::open(&out);
+    let row = results.only();
+    assert!(row.ok < due(row), "{row:?}");
+    assert!(!row.has_full_disk(), "{ended:?}");
+    assert_eq!(row.audit.as_str(), "ok");
 }

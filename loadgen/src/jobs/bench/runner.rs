@@ -353,13 +353,18 @@ impl Runner {
                 .notes
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
+        let has_full_disk = result.audited.facts.has_full_disk;
+        if has_full_disk {
+            let kept_data = match &shutdown.kept_data {
+                Some(Ok(moved)) => Some(moved.as_deref().unwrap_or(&data_dir)),
+                Some(Err(_)) | None => None,
+            };
+            let note = full_disk::note(id, &result.audited.audit, kept_data);
+            result.notes.push(note);
+        }
         match shutdown.kept_data {
-            // ⚠ The data of a violation is evidence, so nothing advises removing it.
-            Some(Ok(moved)) if result.audited.facts.has_full_disk && !is_violated => {
-                result
-                    .notes
-                    .push(full_disk::note(id, &moved.unwrap_or(data_dir)));
-            }
+            // The note on the full disk has named the directory.
+            Some(Ok(_)) if has_full_disk && !is_violated => {}
             Some(Ok(moved)) => result.notes.push(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use serde::Serialize;
-use telegraft_formats::results::{ProbeRow, ResultDir};
+use telegraft_formats::results::{ProbeRow, ResultDir, RunRow};
 use telegraft_formats::suite::{Suite, goals, inline_workloads};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
@@ -33,7 +33,7 @@ pub struct SearchResult {
     pub violated: bool,
     /// The number of probes that could not be audited. They count as misses: exit code 1.
     pub not_audited: usize,
-    /// Whether the search was interrupted: exit code 105.
+    /// Whether the search was interrupted: exit code 105, or 1 after a lost host or a full disk.
     pub interrupted: bool,
     /// Names the host whose loss has interrupted the search: exit code 1.
     pub lost_host: Option<String>,
@@ -56,16 +56,26 @@ impl SearchResult {
         format!("{}\n{result}\n{table}", self.title)
     }
 
+    /// Whether a probe has filled the disk, which has interrupted the search: exit code 1. The result
+    /// directory records that.
+    #[doc(hidden)]
+    pub fn has_full_disk(&self) -> bool {
+        self.interrupted && self.runs().iter().any(RunRow::has_full_disk)
+    }
+
+    /// Returns the rows of the probes' runs; none if the result directory cannot be read.
+    fn runs(&self) -> Vec<RunRow> {
+        match ResultDir::open(&self.directory).and_then(|results| results.read_runs()) {
+            Ok(run_table) => run_table.rows.into_iter().map(|(_, run)| run).collect(),
+            Err(_) => Vec::new(),
+        }
+    }
+
     /// Returns the table of the probes. Percentiles other than p50, p99 and p99.9 come from the
     /// result directory, and are left out if it cannot be read.
     fn table(&self) -> String {
         let workloads = inline_workloads(&self.directory.join("suite.toml").to_string_lossy());
-        let run_table = ResultDir::open(&self.directory).and_then(|results| results.read_runs());
-        let runs = match run_table {
-            Ok(run_table) => run_table.rows.into_iter().map(|(_, run)| run).collect(),
-            Err(_) => Vec::new(),
-        };
-        table_with(&self.probes, &workloads.unwrap_or_default(), &runs)
+        table_with(&self.probes, &workloads.unwrap_or_default(), &self.runs())
     }
 
     /// Returns the result and all probes as a JSON object in one line.

@@ -222,8 +222,8 @@ impl Prober {
         }
         // A full disk says nothing about the rate that the cluster sustains.
         if result.audited.facts.has_full_disk && !violated {
-            let reason = format!("the search has stopped:\n{}", result.notes.join("\n"));
-            return Err(JobError::in_run(&result.line.run_id)(reason).into());
+            self.log.notes.extend(result.notes);
+            return Err(EarlyEnd::Interrupted);
         }
         let probe = judge(rate, nth, &result);
         self.context

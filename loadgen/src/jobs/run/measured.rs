@@ -183,7 +183,7 @@ pub struct ClusterFacts {
     pub(crate) leader: Option<u64>,
     /// The elections after the load.
     pub(super) elections: Vec<ElectionRow>,
-    /// Whether a replica's disk was full, and operations or the audit did not succeed.
+    /// Whether a replica's full disk has made the run invalid.
     pub(crate) has_full_disk: bool,
 }
 
