@@ -64,12 +64,23 @@ fn a_share_is_marked_above_one_percent_and_a_count_without_a_total_always() {
         ("errors,requests", "0,4100 41,4100 42,4100", HIGH_RATE),
         ("errors,# Samples", "0,900 9,1000 12,1100", HIGH_RATE),
         ("errors,error %", "0,0 7,0.1 41,2", HIGH_RATE),
+        ("errors,requests", "0,6000 0.5,4100.5 99.5,4100", HIGH_RATE),
+        (
+            "errors,ops,requests",
+            "0,60,1000 9,60,1000 11,60,1000",
+            HIGH_RATE,
+        ),
+        ("errors,total", "0,6000 1,42000 500,42000", HIGH_RATE),
+        ("errors,success_rate", "0,100.0 1,100.0 500,98.5", HIGH_RATE),
         ("Failures/s", "0 20.5 80.5", HIGH_RATE),
         // These may be fractions or percentages, so no mark states a share.
         ("error_rate", "0 0.01 0.31", UNQUANTIFIED),
         ("error_rate", "0 0.5 31", UNQUANTIFIED),
         ("errors", "0 0 0.31", UNQUANTIFIED),
         ("errors", "0 0 41", COUNT),
+        ("request_timeouts", "0 0 41", COUNT),
+        ("errors,election_timeouts", "0,0 0,3 41,3", COUNT),
+        ("errors,error_pct", "0,0 0,0 41,", COUNT),
         ("errors,requests", "0,10 0,10 41,10", COUNT),
         ("failed_pct,dropped", "0,0 0.2,0 0.2,41", COUNT),
     ] {
@@ -86,6 +97,100 @@ fn a_share_is_marked_above_one_percent_and_a_count_without_a_total_always() {
         let shown = query(&path).table(&layout).unwrap().bytes;
         assert!(!String::from_utf8(shown).unwrap().contains('⚠'), "{header}");
     }
+}
+
+fn with_columns(path: &Path, columns: &str) -> Query {
+    Query {
+        choices: Some(columns.parse().unwrap()),
+        ..query(path)
+    }
+}
+
+fn warnings(query: &Query) -> String {
+    let saved = query.table(&TableLayout::default()).unwrap();
+    saved.messages.concat()
+}
+
+#[test]
+fn a_count_of_other_failures_only_gets_a_warning_unless_it_is_chosen() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    for name in ["election_timeouts", "node_failures"] {
+        write_runs(&path, name, "0 0 41");
+        assert_eq!(flags(&query(&path), "throughput"), ["", "", ""]);
+        assert!(warnings(&query(&path)).contains(&format!("{name:?} is 41")));
+        let chosen = with_columns(&path, &format!("errors={name}"));
+        assert_eq!(flags(&chosen, "throughput"), ["", "", COUNT]);
+    }
+}
+
+#[test]
+fn a_count_of_successes_is_compared_with_the_total() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    for (header, outcomes, reason) in [
+        ("ok,requests", "50,50 80,80 90,90", ""),
+        ("ok,total", "60,60 6000,6000 100,42000", HIGH_RATE),
+        ("ok,total", "60,60 600.5,600.5 500.5,600", HIGH_RATE),
+        ("ok", "50 80 6000", ""),
+        ("ok,requests", "1,50 1,80 0,90", HIGH_RATE),
+    ] {
+        write_runs(&path, header, outcomes);
+        let chosen = with_columns(&path, "successes=ok");
+        assert_eq!(flags(&chosen, "throughput"), ["", "", reason], "{outcomes}");
+        let messages = warnings(&chosen);
+        if reason.is_empty() {
+            assert!(!messages.contains("failed"), "{messages}");
+        } else {
+            assert!(messages.contains("failed in 1 of 3"), "{messages}");
+        }
+    }
+}
+
+#[test]
+fn errors_that_a_command_names_as_a_setting_keep_their_mark_and_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    write_runs(&path, "error_pct", "0.9 0.10 31");
+    let warning = r#""error_pct" is 31"#;
+    let layout = TableLayout {
+        rows: vec!["clients".to_owned(), "error_pct".to_owned()],
+        metrics: vec!["throughput".to_owned()],
+        ..TableLayout::default()
+    };
+    let saved = query(&path).table(&layout).unwrap();
+    assert!(saved.messages.concat().contains(warning));
+    let text = String::from_utf8(saved.bytes).unwrap();
+    assert!(text.contains("⚠ 7,180") && !text.contains("⚠ 2,"), "{text}");
+
+    let selected = filtered(&path, "error_pct=31");
+    assert_eq!(flags(&selected, "throughput"), [HIGH_RATE]);
+    assert!(warnings(&selected).contains(warning));
+
+    let series = PlotLayout {
+        x: "clients".to_owned(),
+        y: vec!["throughput".to_owned()],
+        series: vec!["error_pct".to_owned()],
+        ..PlotLayout::default()
+    };
+    assert!(svg(&query(&path), &series).contains(HIGH_RATE));
+
+    let injected = with_columns(&path, "label=error_pct");
+    assert_eq!(flags(&injected, "throughput"), ["", "", ""]);
+}
+
+#[test]
+fn the_effects_mark_errors_that_the_summary_tolerates() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [dir.path().join("mine.csv")];
+    fs::write(&paths[0], "clients,tps,error_pct\n1,100,0\n8,700,0.1\n").unwrap();
+    let out = dir.path().join("report");
+    let report = ForeignReport::of_tables(&paths, &Choices::default()).unwrap();
+    report.write(&out).unwrap();
+    let read = |name: &str| fs::read_to_string(out.join(name)).unwrap();
+    assert!(!read("tables/summary.md").contains('⚠'));
+    assert!(read("tables/effects.md").contains("8⚠"));
+    assert!(read("tables/effects.csv").contains("untested,change"));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
-use super::figures::{Measure, columns, has_failures, phrase, setting_name};
+use super::figures::{Measure, outcome_columns, phrase, setting_name};
 use super::tables;
 use crate::lists::text_if;
 use crate::report::document::text::one_line;
@@ -109,15 +109,16 @@ fn are_failed_requests(table: &RunTable, rows: &[usize]) -> bool {
         .is_some_and(|requests| requests.rows[rows[0]].all_failed())
 }
 
-/// Whether some operations of a configuration failed.
+/// Whether any operation of a configuration failed. Unlike the marks of values, this tolerates no
+/// error, because programs read it from the column `marked` of the effects.
 pub(super) fn has_errors(table: &RunTable, rows: &[usize]) -> bool {
     match &table.requests {
         Some(requests) => {
             let counts = requests.rows[rows[0]];
             counts.failed > 0 || counts.error_percent > Some(0.0)
         }
-        None => columns(table, Meaning::is_outcome)
+        None => outcome_columns(table)
             .iter()
-            .any(|column| has_failures(column, rows)),
+            .any(|column| table.has_failures(column, rows)),
     }
 }

@@ -2,15 +2,13 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Column, Meaning, RunErrors, RunTable};
+use telegraft_formats::run_table::{Column, RunErrors, RunTable};
+use telegraft_formats::suite::DEFAULT_MAX_ERRORS;
 
-use super::figures::{columns, has_failures, phrase, varied};
+use super::figures::{outcome_columns, phrase, varied};
 use crate::groups::distortion::Distortion;
 use crate::report::document::Doubt;
 use crate::report::document::text::one_line;
-
-/// A higher error rate is marked. By default, it makes one of Telegraft's own runs invalid.
-const MAX_ERROR_PERCENT: f64 = 1.0;
 
 /// A success rate of 0.99 gives slightly more than 1 % in floating point.
 const ROUNDING_PERCENT: f64 = 1e-9;
@@ -57,7 +55,7 @@ impl Outcome {
         Outcome {
             errors: table.run_errors(column),
             has_failures: configurations
-                .map(|rows| has_failures(column, rows))
+                .map(|rows| table.has_failures(column, rows))
                 .collect(),
         }
     }
@@ -66,25 +64,34 @@ impl Outcome {
         let mut all = self.errors.iter().flatten();
         all.all(|errors| matches!(errors, RunErrors::Percent(_) | RunErrors::GuessedPercent(_)))
     }
+
+    /// Whether this share seems to describe the same failures as a count. It may have rounded a
+    /// few of them to 0, but has none where the count has none.
+    fn covers(&self, count: &Outcome) -> bool {
+        (0..self.errors.len()).all(|at| {
+            if count.has_failures[at] {
+                self.errors[at].is_some()
+            } else {
+                !self.has_failures[at]
+            }
+        })
+    }
 }
 
-/// Leaves out a count if a share has failures in the same configurations, because both then
-/// usually describe the same failures.
+/// Leaves out each count that a share covers, because only the share tells whether it matters.
 fn deciding_outcomes(table: &RunTable) -> Vec<Outcome> {
-    let outcomes = columns(table, Meaning::is_outcome).into_iter();
+    let outcomes = outcome_columns(table).into_iter();
     let (shares, mut counts): (Vec<Outcome>, Vec<Outcome>) = outcomes
         .map(|column| Outcome::new(table, column))
         .partition(Outcome::has_shares);
-    counts.retain(|count| {
-        let mut all = shares.iter();
-        all.all(|share| share.has_failures != count.has_failures)
-    });
+    counts.retain(|count| !shares.iter().any(|share| share.covers(count)));
     [shares, counts].concat()
 }
 
 /// Returns the most informative reason that the columns of one configuration give.
 fn distortion(errors: &[RunErrors]) -> Option<Distortion> {
-    let is_high = |percent: f64| percent > MAX_ERROR_PERCENT + ROUNDING_PERCENT;
+    // The same limit makes one of Telegraft's own runs invalid.
+    let is_high = |percent: f64| percent > 100.0 * DEFAULT_MAX_ERRORS + ROUNDING_PERCENT;
     let mut highest_count = 0;
     let mut has_unquantified_errors = false;
     for of_column in errors {

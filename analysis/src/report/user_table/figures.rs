@@ -250,15 +250,8 @@ pub(super) fn outcome_cell(outcome: Option<f64>) -> Cell {
     }
 }
 
-/// Whether a column says that some operations of a configuration failed.
-pub(super) fn has_failures(column: &Column, rows: &[usize]) -> bool {
-    let trials = column.numbers_in(rows);
-    if column.meaning == Meaning::Errors {
-        return trials.iter().any(|number| *number > 0.0);
-    }
-    let is_percent = column.numbers.iter().any(|number| *number > Some(1.0));
-    let full_success = if is_percent { 100.0 } else { 1.0 };
-    trials
-        .iter()
-        .any(|success_rate| *success_rate < full_success)
+/// Returns the columns of errors and successes, including those that a command uses as settings.
+pub(super) fn outcome_columns(table: &RunTable) -> Vec<&Column> {
+    let all = table.columns.iter();
+    all.filter(|column| column.has_outcomes()).collect()
 }

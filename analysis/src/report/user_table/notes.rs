@@ -6,7 +6,7 @@ use telegraft_formats::run_table::{
 };
 
 use super::axes::Axis;
-use super::figures::{columns, has_failures, has_percentages, phrase, varied};
+use super::figures::{columns, has_percentages, outcome_columns, phrase, varied};
 use super::{request_notes, throughput_notes};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
@@ -181,13 +181,13 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
     let failed: Vec<_> = table
         .configurations
         .iter()
-        .filter(|rows| has_failures(column, rows))
+        .filter(|rows| table.has_failures(column, rows))
         .collect();
     // The worst run has the most errors, or the fewest successes.
-    let sign = if column.meaning == Meaning::Errors {
-        1.0
-    } else {
+    let sign = if column.meaning == Meaning::Successes {
         -1.0
+    } else {
+        1.0
     };
     let runs = failed.iter().flat_map(|rows| rows.iter());
     let runs = runs.filter_map(|at| Some((*at, sign * column.numbers[*at]?)));
@@ -204,13 +204,13 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
 
 fn failure_warnings(table: &RunTable) -> Vec<String> {
     // A second column usually counts the same failures in another way.
-    let mut outcomes = columns(table, Meaning::is_outcome);
+    let mut outcomes = outcome_columns(table);
     outcomes.sort_by_key(|column| &column.name);
     let failed = |column: &&Column| {
         table
             .configurations
             .iter()
-            .map(|rows| has_failures(column, rows))
+            .map(|rows| table.has_failures(column, rows))
             .collect::<Vec<bool>>()
     };
     grouped_by(outcomes, failed)
@@ -390,8 +390,7 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
         let name = &column.name;
         let is_plain =
             |at: usize| column.numbers[at] > Some(0.0) && !column.texts[at].ends_with('%');
-        if column.meaning.is_outcome() && has_percentages(column) && (0..table.runs()).any(is_plain)
-        {
+        if column.has_outcomes() && has_percentages(column) && (0..table.runs()).any(is_plain) {
             return Some(format!(
                 "{name:?} has percentages and plain numbers, which are taken as percentages."
             ));

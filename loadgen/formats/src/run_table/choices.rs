@@ -25,6 +25,8 @@ pub struct Choices {
     pub(super) names: Vec<(Meaning, String)>,
     /// The `names` that the user has not given.
     defaults: Vec<String>,
+    /// The columns of errors that are labels only because a command names them as settings.
+    pub(super) labelled_errors: Vec<String>,
     /// Whether the files are JMeter's logs.
     pub(super) is_for_jmeter: bool,
     /// The default unit of latencies.

@@ -74,6 +74,8 @@ pub struct Column {
     pub is_flag: bool,
     /// Whether its times are the ends of the requests.
     pub(super) has_ends: bool,
+    /// Whether it has errors, and is a label only because a command names it as a setting.
+    pub(super) is_labelled_errors: bool,
 }
 
 impl Column {
@@ -95,6 +97,7 @@ impl Column {
             is_partial: false,
             is_flag: false,
             has_ends: false,
+            is_labelled_errors: false,
         }
     }
 
@@ -207,6 +210,11 @@ impl Column {
     /// Whether the column is a setting other than the outcome of a request.
     pub fn splits_all_outcomes(&self) -> bool {
         self.meaning.is_setting() && self.basis != Basis::Outcome
+    }
+
+    /// Whether the column has errors or successes, also if a command uses it as a setting.
+    pub fn has_outcomes(&self) -> bool {
+        self.meaning.is_outcome() || self.is_labelled_errors
     }
 
     /// Whether two rows differ in this column.

@@ -85,6 +85,7 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
     let words = column.words();
     column.meaning = choices.meaning(&column.name).unwrap_or(Meaning::Ignore);
     column.unit = words.unit().or(column.unit).or(choices.unit);
+    column.is_labelled_errors = choices.labelled_errors.contains(&column.name);
     let mut present_cells = column
         .texts
         .iter()

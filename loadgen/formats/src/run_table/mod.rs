@@ -144,7 +144,10 @@ impl RunTable {
     ) -> Result<RunTable, Refusal> {
         labels::mark_dependent_path_labels(&mut columns);
         for column in &mut columns {
-            if column.meaning == Meaning::Label && spelling::has_number_like_names(column) {
+            if column.meaning == Meaning::Label
+                && !column.has_outcomes()
+                && spelling::has_number_like_names(column)
+            {
                 column.has_names = true;
                 column.numbers.fill(None);
             }

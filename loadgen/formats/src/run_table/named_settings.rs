@@ -28,6 +28,9 @@ pub(super) fn with_labels(choices: &Choices, columns: &[Column]) -> Option<Choic
     let mut labelled = choices.clone();
     for column in labels {
         labelled.add_default(Meaning::Label, &column.name);
+        if column.meaning == Meaning::Errors {
+            labelled.labelled_errors.push(column.name.clone());
+        }
     }
     Some(labelled)
 }
@@ -42,7 +45,7 @@ fn may_be_metric(column: &Column) -> bool {
     column.meaning.is_measurement() || column.is_other_metric() || column.words().is_metric_name()
 }
 
-/// Errors can be a label, because `failures` may count injected faults.
+/// Errors can be a label, because `failures` may count injected faults. They still mark their runs.
 fn can_be_label(column: &Column) -> bool {
     let has_weak_meaning = matches!(
         column.meaning,

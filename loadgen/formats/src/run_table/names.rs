@@ -226,6 +226,20 @@ impl Words {
         is_operation && self.unit().is_none()
     }
 
+    /// Whether a name of errors has no subject other than operations, as `node_failures` has.
+    pub(super) fn is_about_operations(&self) -> bool {
+        let neutral = "request count total sum http per";
+        let lists = [
+            ERROR_COUNTS,
+            FAILURE_WORDS,
+            OPERATIONS,
+            NUMBER_OF,
+            MEANS,
+            neutral,
+        ];
+        self.without(&lists).is_empty()
+    }
+
     /// Whether a word suggests a setting.
     pub(super) fn suggests_setting(&self) -> bool {
         self.has(TARGETS) || self.has(INJECTED) || self.has(SETTING_HINTS)

@@ -1,8 +1,9 @@
 //! Reads how many operations failed in a table of runs: a share, or a count with or without a total.
 
 use super::RunTable;
-use super::column::Column;
+use super::column::{Basis, Column};
 use super::names::{Meaning, RATIO_WORDS};
+use crate::csv_reader::normal_name;
 
 /// What a column of errors or successes says about the trials of one configuration.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,7 +20,7 @@ pub enum RunErrors {
 }
 
 impl RunTable {
-    /// Returns the errors of each configuration; `None` where the column has no number.
+    /// Returns the errors of each configuration; `None` where the column does not tell them.
     pub fn run_errors(&self, outcome: &Column) -> Vec<Option<RunErrors>> {
         let scale = self.scale(outcome);
         let configurations = self.configurations.iter();
@@ -28,34 +29,71 @@ impl RunTable {
             .collect()
     }
 
+    /// Whether a column has any error in these rows, or lacks any success.
+    pub fn has_failures(&self, outcome: &Column, rows: &[usize]) -> bool {
+        if outcome.meaning == Meaning::Successes {
+            let errors = self.scale(outcome).read(outcome, rows);
+            matches!(errors, Some(RunErrors::Percent(percent)) if percent > 0.0)
+        } else {
+            outcome.numbers_in(rows).iter().any(|number| *number > 0.0)
+        }
+    }
+
     fn scale(&self, outcome: &Column) -> Scale<'_> {
         let words = outcome.words();
         let states_percent = outcome.name.contains('%')
             || words.has("pct percent percentage")
             || outcome.texts.iter().any(|text| text.ends_with('%'));
-        let exceeds_one = outcome.numbers.iter().any(|number| *number > Some(1.0));
-        let full = if states_percent || exceeds_one {
+        let states_share = states_percent || words.has(RATIO_WORDS);
+        let exceeds = |limit: f64| outcome.numbers.iter().any(|number| *number > Some(limit));
+        let full = if states_percent || exceeds(1.0) {
             100.0
         } else {
             1.0
         };
+        let is_chosen = outcome.meaning == Meaning::Errors && outcome.basis == Basis::Chosen;
         if outcome.meaning == Meaning::Successes {
-            Scale::Successes { full }
+            // Counts that are averaged over trials have fractions.
+            let has_counts = outcome.is_whole() && exceeds(1.0) || exceeds(100.0);
+            if has_counts && !states_share {
+                self.total().map_or(Scale::Unusable, Scale::SuccessCount)
+            } else {
+                Scale::Successes { full }
+            }
         } else if states_percent {
             Scale::Percent
+        } else if !states_share && !is_chosen && !words.is_about_operations() {
+            Scale::Unusable
         } else if words.has_per_second("per") {
             let rate = self.only_column(|column| column.meaning == Meaning::Rate);
             rate.map_or(Scale::Other, Scale::PerSecond)
-        } else if words.has(RATIO_WORDS) {
+        } else if states_share {
             Scale::Rate { full }
-        } else if outcome.is_whole() && !words.has("per") {
-            Scale::Count(self.only_column(counts_operations))
-        } else {
+        } else if words.has("per") {
             Scale::Other
+        } else {
+            Scale::Count {
+                total: self.total(),
+                is_whole: outcome.is_whole(),
+            }
         }
     }
 
-    fn only_column(&self, is_wanted: fn(&Column) -> bool) -> Option<&Column> {
+    /// Returns the column that counts all operations of a run. The clearest name wins.
+    fn total(&self) -> Option<&Column> {
+        let names: [fn(&Column) -> bool; 3] = [
+            |column| normal_name(&column.name) == "requests",
+            |column| column.words().is_operation_count(),
+            |column| normal_name(&column.name) == "total",
+        ];
+        names.into_iter().find_map(|has_name| {
+            self.only_column(|column| {
+                (column.is_unknown() || column.meaning == Meaning::Label) && has_name(column)
+            })
+        })
+    }
+
+    fn only_column(&self, is_wanted: impl Fn(&Column) -> bool) -> Option<&Column> {
         let mut found = self.columns.iter().filter(|column| is_wanted(column));
         found.next().filter(|_| found.next().is_none())
     }
@@ -66,6 +104,8 @@ enum Scale<'t> {
     Successes {
         full: f64,
     },
+    /// Successful operations, with the column of all operations.
+    SuccessCount(&'t Column),
     Percent,
     /// An error rate without a unit.
     Rate {
@@ -74,8 +114,13 @@ enum Scale<'t> {
     /// Errors per second, with the throughput.
     PerSecond(&'t Column),
     /// Failed operations, with the column of all operations if the table has one.
-    Count(Option<&'t Column>),
+    Count {
+        total: Option<&'t Column>,
+        is_whole: bool,
+    },
     Other,
+    /// Successes without a total, or failures of something else, such as `election_timeouts`.
+    Unusable,
 }
 
 impl Scale<'_> {
@@ -86,32 +131,32 @@ impl Scale<'_> {
         let share = |total: &Column| percent_of(outcome, total, rows).map(RunErrors::Percent);
         Some(match *self {
             Scale::Successes { full } => RunErrors::Percent(100.0 * (full - mean) / full),
+            Scale::SuccessCount(total) => {
+                RunErrors::Percent(100.0 - percent_of(outcome, total, rows)?)
+            }
             Scale::Percent => RunErrors::Percent(mean),
             Scale::Rate { full } => RunErrors::GuessedPercent(100.0 * mean / full),
             Scale::PerSecond(rate) => share(rate).unwrap_or(RunErrors::Other(highest)),
-            Scale::Count(total) => total
-                .and_then(share)
-                .unwrap_or(RunErrors::Count(highest as u64)),
+            Scale::Count { total, is_whole } => match total.and_then(share) {
+                Some(share) => share,
+                None if is_whole => RunErrors::Count(highest as u64),
+                None => RunErrors::Other(highest),
+            },
             Scale::Other => RunErrors::Other(highest),
+            Scale::Unusable => return None,
         })
     }
 }
 
-fn counts_operations(column: &Column) -> bool {
-    (column.is_unknown() || column.meaning == Meaning::Label)
-        && column.words().is_operation_count()
-        && column.is_whole()
-}
-
-/// Returns `None` if a trial lacks its total, or has more errors than that.
-fn percent_of(errors: &Column, total: &Column, rows: &[usize]) -> Option<f64> {
-    let mut error_sum = 0.0;
+/// Returns `None` if a trial lacks its total, or if its `part` exceeds that.
+fn percent_of(part: &Column, total: &Column, rows: &[usize]) -> Option<f64> {
+    let mut part_sum = 0.0;
     let mut total_sum = 0.0;
     for &row in rows {
-        if let Some(failed) = errors.numbers[row] {
-            error_sum += failed;
-            total_sum += total.numbers[row].filter(|all| *all >= failed)?;
+        if let Some(count) = part.numbers[row] {
+            part_sum += count;
+            total_sum += total.numbers[row].filter(|all| *all >= count)?;
         }
     }
-    (total_sum > 0.0).then(|| 100.0 * error_sum / total_sum)
+    (total_sum > 0.0).then(|| 100.0 * (part_sum / total_sum))
 }
