@@ -52,7 +52,7 @@ fn the_lesson_names_only_the_delays_that_were_measured() {
     let disk = "With 5 ms fsync latency, median send latency is 7.00 ms, compared with 1.00 ms";
     let text = conclusions(3, &[without_delay(), slow_network(|_| {}), slow_disk()]);
     let lesson = "{A slower network or disk raises send latency.}";
-    assert_has(&text, &[lesson, network, disk, "above the lower bound"]);
+    assert_has(&text, &[lesson, network, disk]);
 
     let text = conclusions(3, &[without_delay(), slow_network(|_| {})]);
     assert_has(&text, &["{A slower network raises send latency.}", network]);
@@ -90,6 +90,22 @@ fn a_bandwidth_limit_or_a_users_sweep_gets_no_conclusion_on_delays() {
         let text = conclusions(3, &[one_client(1.0, edit), slow_network(edit)]);
         assert!(!text.contains("median send latency"), "{text}");
     }
+}
+
+#[test]
+fn runs_that_allow_no_conclusion_do_not_hide_those_that_do() {
+    let limit: fn(&mut RunRow) = |row| row.bandwidth_bytes_per_s = Some(1_000_000);
+    let crowd: fn(&mut RunRow) = |row| {
+        row.clients = 64;
+        row.connections = 64;
+    };
+    let variants = [limit, crowd].map(|edit| [one_client(1.0, edit), slow_network(edit)]);
+    let text = conclusions(3, variants.as_flattened());
+    assert_has(
+        &text,
+        &["A slower network raises send latency.", "64 clients"],
+    );
+    assert!(!text.contains("1 client"), "{text}");
 }
 
 #[test]
@@ -147,9 +163,10 @@ fn the_exam_concludes_on_network_disk_and_placement_and_shows_its_open_loops() {
         &[
             "A slower network or disk raises send latency.",
             "(send-only, 3 replicas, 1,000 ops/s)",
-            "with the leader in Tokyo",
+            "{Latency by placement:}",
+            "with the leader in Tokyo (1 trial, too few for a CI).",
             "with a minority of replicas distant or slow",
-            "only 1 trial, too few for a CI",
+            "for a local read (1 trial, too few for a CI).",
         ],
     );
     let table = generated("latency-table");

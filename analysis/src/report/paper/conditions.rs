@@ -15,7 +15,6 @@ use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::{floor, places};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
-use crate::report::wording::phrases::few_trials;
 
 /// The settings that add a delay, each with the resource that it slows down.
 const DELAYS: [(Setting, &str); 2] = [(Setting::Rtt, "network"), (Setting::SyncTime, "disk")];
@@ -61,8 +60,12 @@ impl<'c, 'a> DelayStep<'c, 'a> {
     }
 }
 
-/// Returns one step for each delay in a closed loop, and then in an open loop.
-fn delay_steps<'c, 'a>(context: &'c Context<'a>) -> Vec<DelayStep<'c, 'a>> {
+/// Returns one step for each delay in a closed loop, and then in an open loop. Only
+/// configurations that are `eligible` can end a step.
+fn delay_steps<'c, 'a>(
+    context: &'c Context<'a>,
+    eligible: impl Fn(&Group<'_>) -> bool,
+) -> Vec<DelayStep<'c, 'a>> {
     let mut steps = Vec::new();
     for is_open in [false, true] {
         for (setting, _) in DELAYS {
@@ -70,36 +73,35 @@ fn delay_steps<'c, 'a>(context: &'c Context<'a>) -> Vec<DelayStep<'c, 'a>> {
             curves.retain(|curve| curve[0].is_open() == is_open && !curve[0].has_elections());
             let candidates = curves
                 .into_iter()
-                .filter_map(|curve| DelayStep::from_curve(setting, curve));
+                .filter_map(|curve| DelayStep::from_curve(setting, curve))
+                .filter(|step| eligible(step.longest));
             steps.extend(candidates.min_by_key(DelayStep::rank));
         }
     }
     steps
 }
 
-/// Returns a sentence for each step, and the distance from the lower bound.
+/// Returns a sentence for each step.
 fn delay_sentences(context: &Context<'_>, steps: &[DelayStep<'_, '_>]) -> Vec<String> {
-    let effects = steps
+    steps
         .iter()
-        .filter_map(|step| floor::delay_effect(context, step.setting, step.shortest, step.longest));
-    // For a user's program, the report's answer is the effect of the RTT.
-    distinct(effects.chain(floor::answer(context)))
+        .filter_map(|step| floor::delay_effect(context, step.setting, step.shortest, step.longest))
+        .collect()
 }
 
 /// Returns the configurations that [`delay_sentences`] quote.
-fn quoted_groups<'c, 'a>(
-    context: &'c Context<'a>,
-    steps: &[DelayStep<'c, 'a>],
-) -> Vec<&'c Group<'a>> {
-    let ends = steps.iter().flat_map(|step| [step.shortest, step.longest]);
-    distinct(ends.chain(floor::groups_of_answer(context)))
+fn quoted_groups<'c, 'a>(steps: &[DelayStep<'c, 'a>]) -> Vec<&'c Group<'a>> {
+    distinct(steps.iter().flat_map(|step| [step.shortest, step.longest]))
 }
 
-/// Returns the findings on a slower network or disk, with the reasons to doubt them.
+/// Returns the findings on a slower network or disk, the distance from the lower bound, and the
+/// reasons to doubt them.
 pub(super) fn delay_findings(context: &Context<'_>) -> Vec<String> {
-    let steps = delay_steps(context);
-    let groups = quoted_groups(context, &steps);
-    let mut sentences = delay_sentences(context, &steps);
+    let steps = delay_steps(context, |_| true);
+    let groups = distinct([quoted_groups(&steps), floor::groups_of_answer(context)].concat());
+    // For a user's program, the report's answer is the effect of the RTT, which a step has too.
+    let effects = delay_sentences(context, &steps).into_iter();
+    let mut sentences = distinct(effects.chain(floor::answer(context)));
     sentences.extend(doubts::sentences(&cells::doubts(&groups)));
     sentences.extend(cpu_limit_note(&groups));
     sentences
@@ -108,11 +110,7 @@ pub(super) fn delay_findings(context: &Context<'_>) -> Vec<String> {
 /// Names the resources whose delay raises latency significantly under each load. If there is none,
 /// the first finding is the lesson.
 pub(super) fn delay_conclusion(context: &Context<'_>) -> Option<Conclusion> {
-    let mut steps = delay_steps(context);
-    steps.retain(|step| Claim::DelayCost.is_allowed(context, step.longest));
-    if steps.is_empty() {
-        return None;
-    }
+    let steps = delay_steps(context, |group| Claim::DelayCost.is_allowed(context, group));
     let mut resources = Vec::new();
     for (setting, resource) in DELAYS {
         let mut own_steps = steps
@@ -128,21 +126,20 @@ pub(super) fn delay_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         let resources = listed(resources, "or");
         sentences.insert(0, format!("A slower {resources} raises send latency."));
     }
-    latency_conclusion(context, &quoted_groups(context, &steps), sentences)
+    latency_conclusion(context, &quoted_groups(&steps), sentences)
 }
 
 /// Compares the positions of the leader, of a distant or slow minority, and of reading clients.
 pub(super) fn placement_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let mut groups = places::groups(context);
     groups.retain(|group| Claim::PlacementCost.is_allowed(context, group));
-    let mut conclusion =
-        latency_conclusion(context, &groups, places::comparisons(context, &groups))?;
-    let fewest_trials = groups.iter().map(|group| group.included_runs.len()).min();
-    if let Some(trials) = fewest_trials.and_then(few_trials) {
-        let caveat = format!("At least one configuration has only {trials}, too few for a CI.");
-        conclusion.caveats.push(caveat);
+    let mut sentences = places::comparisons(context, &groups);
+    if sentences.is_empty() {
+        return None;
     }
-    Some(conclusion)
+    // Most of these findings quote medians without a test, so the lesson claims no effect.
+    sentences.insert(0, "Latency by placement:".to_owned());
+    latency_conclusion(context, &groups, sentences)
 }
 
 /// Makes a conclusion from sentences on the latencies of `groups`. The first is the lesson.

@@ -158,6 +158,15 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
     listed(rows.iter().map(median), "and")
 }
 
+/// Returns a remark in parentheses if one of the rows has too few trials for a confidence interval.
+fn trials_clause(rows: &[&Row<'_, '_>]) -> String {
+    let fewest = rows.iter().map(|row| row.group.included_runs.len()).min();
+    match fewest.and_then(phrases::few_trials) {
+        Some(trials) => format!(" ({trials}, too few for a CI)"),
+        None => String::new(),
+    }
+}
+
 /// Describes the cost of a distant or slow minority. The compared rows have the same lower bound,
 /// so only their minorities differ.
 fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
@@ -204,8 +213,9 @@ fn leader_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
             format!("with the leader in {leader}")
         };
         format!(
-            "For a client {from}, median send latency is {}.",
-            medians(&set, site)
+            "For a client {from}, median send latency is {}{}.",
+            medians(&set, site),
+            trials_clause(&set)
         )
     };
     let sets = comparable_sets(rows, Kind::Send, &[Setting::LeaderSite], |_, _| true);
@@ -228,8 +238,9 @@ fn read_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
         };
         let latencies = medians(&set, |row| format!("for a {}", row.operation()));
         Some(format!(
-            "From a client in {} to {target}, median latency is {latencies}.",
-            site_name(first.places.clients()?)
+            "From a client in {} to {target}, median latency is {latencies}{}.",
+            site_name(first.places.clients()?),
+            trials_clause(&set)
         ))
     };
     let sets = comparable_sets(rows, Kind::Read, &[Setting::Consistency], |_, _| true);
