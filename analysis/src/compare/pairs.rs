@@ -70,6 +70,8 @@ pub(super) struct Pair {
     pub(super) delay_warning: Option<String>,
     /// Why a report would mark the configuration of each side.
     pub(super) doubts: [Vec<Doubt>; 2],
+    /// Whether the replicas of a side ran under a CPU limit.
+    pub(super) has_cpu_limit: bool,
 }
 
 /// What the sides of a pair measured.
@@ -221,6 +223,10 @@ impl Configuration {
         row.is_some_and(|row| is_null_system(row))
     }
 
+    fn has_cpu_limit(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| row.cpus().is_some())
+    }
+
     fn delay_mechanism(&self) -> Option<&str> {
         delay_mechanism(self.row.as_ref()?)
     }
@@ -264,6 +270,7 @@ impl Configuration {
             directories_differ: true,
             delay_warning: self.delay_warning(other),
             doubts: [self, other].map(Configuration::doubts),
+            has_cpu_limit: self.has_cpu_limit() || other.has_cpu_limit(),
         }
     }
 

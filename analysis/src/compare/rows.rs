@@ -439,6 +439,7 @@ mod tests {
         let pair = Pair {
             delay_warning: None,
             doubts: Default::default(),
+            has_cpu_limit: false,
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,

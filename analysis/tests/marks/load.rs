@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::report;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
 use telegraft_formats::results::RunRow;
@@ -96,6 +97,51 @@ fn the_throughput_of_an_open_loop_comes_with_its_offered_rate() {
 }
 
 #[test]
+fn the_offered_rate_beside_one_operation_is_said_to_cover_all() {
+    let dir = sizes("mine", 1_000.0, |row| open_loop(row, 2_500.0));
+    for (filter, is_said) in [("op=send", true), ("", false)] {
+        let selection = filtered(&dir.path().join("results"), filter);
+        for text in commands(&selection, "replicas", "throughput") {
+            assert_eq!(text.contains("operations together"), is_said, "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_notes_on_the_load_never_cost_a_plot_its_subtitle() {
+    let [plain, limited] = [(); 2].map(|()| sizes("mine", 95_000.0, |_| {}));
+    limit_cpus(&limited);
+    let mut outcomes = Vec::new();
+    for height in 35..60 {
+        let layout = PlotLayout {
+            x: "replicas".to_owned(),
+            y: vec!["p99".to_owned()],
+            size: Some(
+                format!("16x{}cm", f64::from(height) / 10.0)
+                    .parse()
+                    .unwrap(),
+            ),
+            ..PlotLayout::default()
+        };
+        let [without_note, with_note] = [&plain, &limited].map(|dir| {
+            let output = query(&dir.path().join("results")).plot(&layout).ok()?;
+            Some(
+                output
+                    .messages
+                    .concat()
+                    .contains("no room for the subtitle"),
+            )
+        });
+        assert_eq!(with_note, without_note, "{height} mm");
+        outcomes.push(with_note);
+    }
+    assert!(
+        outcomes.contains(&Some(true)) && outcomes.contains(&Some(false)),
+        "{outcomes:?}"
+    );
+}
+
+#[test]
 fn a_closed_loop_and_an_axis_of_rates_need_no_note() {
     let closed = sizes("mine", 1_000.0, |_| {});
     let rates = sizes("mine", 1_000.0, |row| {
@@ -150,10 +196,15 @@ fn only_latencies_under_a_cpu_limit_get_the_note_on_pauses() {
         };
         assert_eq!(has_note("p99"), [false; 4]);
         assert!(!report::write(&results).unwrap().markdown.contains(PAUSES));
+        let comparison =
+            || compare::by(std::slice::from_ref(&results), Setting::Replicas, 0.02).unwrap();
+        assert!(!comparison().terminal().contains(PAUSES));
 
         limit_cpus(&dir);
         assert_eq!(has_note("p99"), [true; 4]);
         assert_eq!(has_note("mean"), [true; 4]);
+        assert!(comparison().terminal().contains(PAUSES));
+        assert!(comparison().markdown().contains(PAUSES));
         assert_eq!(has_note("throughput"), [false; 4]);
         assert_eq!(
             printed(&results).matches(PAUSES).count(),

@@ -92,17 +92,19 @@ fn offered_rates(
     (!rates.is_empty()).then(|| LoadNote::OfferedRate(join_non_empty(rates, "; ")))
 }
 
-/// Returns each phrase once. One that does not hold for all groups names its workloads.
+/// Returns each phrase once. If there are several workloads, a phrase that does not hold for all
+/// groups names its own.
 fn phrases_with_workloads(
     groups: &[&Group<'_>],
     phrase: impl Fn(&Group<'_>) -> Option<String>,
 ) -> Vec<String> {
     let mut phrases = Vec::new();
+    let all_workloads = distinct(groups.iter().map(|group| &group.config().workload));
     for same_phrase in grouped_by(groups, |group| phrase(group)) {
         let Some(mut text) = phrase(same_phrase[0]) else {
             continue;
         };
-        if same_phrase.len() < groups.len() {
+        if all_workloads.len() > 1 && same_phrase.len() < groups.len() {
             let workloads = distinct(same_phrase.iter().map(|group| &group.config().workload));
             text += &format!(" in {}", listed(workloads, "and"));
         }

@@ -114,8 +114,6 @@ impl<'a> Picture<'a> {
         points: &[JsonPoint<'_>],
         draw: impl Fn(&Custom) -> Plot,
     ) -> Result<Output, QueryError> {
-        let other_notes = self.custom.notes.len();
-        self.custom.notes.append(&mut self.load_notes);
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
             let scope = std::mem::take(&mut self.custom.subtitle);
@@ -124,12 +122,18 @@ impl<'a> Picture<'a> {
             ));
             plot = draw(&self.custom);
         }
-        if self.lacks_room_for_notes(&plot) && self.custom.notes.len() > other_notes {
-            let notes = self.custom.notes.split_off(other_notes).join("; ");
-            self.messages.push(format!(
-                "--size leaves no room for the notes on the load. Put them into your caption: {notes}."
-            ));
-            plot = draw(&self.custom);
+        if !self.load_notes.is_empty() {
+            let other_notes = self.custom.notes.len();
+            self.custom.notes.append(&mut self.load_notes);
+            let with_load_notes = draw(&self.custom);
+            if self.lacks_room_for_notes(&with_load_notes) {
+                let notes = self.custom.notes.split_off(other_notes).join("; ");
+                self.messages.push(format!(
+                    "--size leaves no room for the notes on the load. Put them into your caption: {notes}."
+                ));
+            } else {
+                plot = with_load_notes;
+            }
         }
         if self.lacks_room_for_notes(&plot) && !self.custom.notes.is_empty() {
             let notes = std::mem::take(&mut self.custom.notes).join("; ");

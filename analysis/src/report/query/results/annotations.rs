@@ -113,10 +113,8 @@ impl Results<'_> {
         shown: &[&Dimension],
     ) -> Vec<LoadNote> {
         let entries = rows.iter().map(|row| &self.entries[*row]);
-        let groups: Vec<&Group<'_>> = entries
-            .filter(|entry| entry.search.is_none())
-            .map(|entry| &*entry.group)
-            .collect();
+        let entries: Vec<&Entry<'_>> = entries.filter(|entry| entry.search.is_none()).collect();
+        let groups: Vec<&Group<'_>> = entries.iter().map(|entry| &*entry.group).collect();
         let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
         let has_throughput = run_metrics.clone().any(load_notes::is_throughput);
         let has_rate = shown
@@ -127,6 +125,15 @@ impl Results<'_> {
         } else {
             load_notes::replays(self.context, &groups)
         };
+        // The throughput of one operation is below the offered rate even without an overload.
+        let shows_part_of_load = entries.iter().any(|entry| {
+            entry.group.is_open() && entry.op != ALL && entry.group.operations().len() > 1
+        });
+        for note in &mut notes {
+            if shows_part_of_load && let LoadNote::OfferedRate(rates) = note {
+                *rates += ", for all operations together";
+            }
+        }
         if run_metrics.any(load_notes::is_latency) {
             notes.extend(load_notes::on_latency(&groups));
         }

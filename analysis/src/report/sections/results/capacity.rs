@@ -129,7 +129,10 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
         );
     }
     for reason in doubts::reasons(&rate_doubts(name, capacity)) {
-        text += &format!(" This result {reason}.");
+        text += &match name {
+            "" => format!(" This result {reason}."),
+            name => format!(" The result for {name} {reason}."),
+        };
     }
     match name {
         "" => capitalized(&text),
