@@ -13,6 +13,7 @@ use tempfile::TempDir;
 
 use super::Outputs;
 use super::cases::{printed, written_table};
+use crate::committed;
 use crate::fixtures::{Variant, steady_sweep};
 use crate::query::{filtered, query, texts};
 
@@ -109,36 +110,19 @@ fn the_offered_rate_beside_one_operation_is_said_to_cover_all() {
 
 #[test]
 fn the_notes_on_the_load_never_cost_a_plot_its_subtitle() {
-    let [plain, limited] = [(); 2].map(|()| sizes("mine", 95_000.0, |_| {}));
-    limit_cpus(&limited);
-    let mut outcomes = Vec::new();
-    for height in 35..60 {
-        let layout = PlotLayout {
-            x: "replicas".to_owned(),
-            y: vec!["p99".to_owned()],
-            size: Some(
-                format!("16x{}cm", f64::from(height) / 10.0)
-                    .parse()
-                    .unwrap(),
-            ),
-            ..PlotLayout::default()
-        };
-        let [without_note, with_note] = [&plain, &limited].map(|dir| {
-            let output = query(&dir.path().join("results")).plot(&layout).ok()?;
-            Some(
-                output
-                    .messages
-                    .concat()
-                    .contains("no room for the subtitle"),
-            )
-        });
-        assert_eq!(with_note, without_note, "{height} mm");
-        outcomes.push(with_note);
-    }
+    let layout = PlotLayout {
+        x: "system".to_owned(),
+        y: vec!["throughput".to_owned()],
+        size: Some("8.5x5cm".parse().unwrap()),
+        ..PlotLayout::default()
+    };
+    let selection = filtered(&committed("peers"), "workload=failover,steady-sends");
+    let messages = selection.plot(&layout).unwrap().messages.concat();
     assert!(
-        outcomes.contains(&Some(true)) && outcomes.contains(&Some(false)),
-        "{outcomes:?}"
+        messages.contains("no room for the notes on the load"),
+        "{messages}"
     );
+    assert!(!messages.contains("no room for the subtitle"), "{messages}");
 }
 
 #[test]
