@@ -14,8 +14,8 @@ pub(super) type Link<'a> = dyn Fn(&str) -> Result<String, Problem> + 'a;
 /// What a marker asks for.
 pub(super) struct Content {
     pub(super) markdown: String,
-    /// The reasons for a mark that the report has, and `markdown` lacks.
-    pub(super) omitted_marks: Vec<String>,
+    /// Why the report marks the value, if `markdown` does not say so.
+    pub(super) mark_reasons: Vec<String>,
 }
 
 /// Returns the content of a marker.
@@ -36,7 +36,7 @@ pub(super) fn content(
     };
     Ok(Content {
         markdown,
-        omitted_marks: Vec::new(),
+        mark_reasons: Vec::new(),
     })
 }
 
@@ -157,7 +157,7 @@ fn value(document: &Document, key: &str) -> Result<Content, Problem> {
             Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
             cell => escape(&cell.shown()),
         },
-        omitted_marks: marks::reasons(table, cells, column_index),
+        mark_reasons: marks::reasons(table, cells, column_index),
     })
 }
 

@@ -127,11 +127,11 @@ pub fn write_up_with(
     let mut marked_values = Vec::new();
     let text = refresh(&source, |request| {
         let content = find_content(request)?;
-        if !content.omitted_marks.is_empty() {
+        if !content.mark_reasons.is_empty() {
             let from = request.from.map(|from| format!(" from {from}"));
             marked_values.push(MarkedValue {
                 key: one_line(&(request.name.to_owned() + &from.unwrap_or_default())),
-                reasons: content.omitted_marks,
+                reasons: content.mark_reasons,
             });
         }
         Ok(content.markdown)

@@ -1,10 +1,10 @@
-//! Finds the marks of a quoted value. The text gets the plain number, so its author is warned.
+//! Finds the reasons for the marks of a quoted value. A write-up has no notes, so its author is warned.
 
 use std::fmt;
 
 use crate::report::document::{Cell, ColumnKind, MARK, Table, doubts};
 
-/// A value that a write-up quotes without the mark that it has in the report.
+/// A quoted value that has a mark in the report.
 #[derive(Debug, PartialEq)]
 pub struct MarkedValue {
     /// `TABLE/ROW/COLUMN`, and the directory if the marker names one.
@@ -48,7 +48,10 @@ pub(super) fn reasons(table: &Table, row: &[Cell], column: usize) -> Vec<String>
         let others: Vec<String> = text.split(", ").filter(is_new).map(str::to_owned).collect();
         reasons.extend(others);
     }
-    if reasons.is_empty() && names.iter().any(Cell::is_marked) {
+    if matches!(row[column].without_doubts(), Cell::Sparse(_)) {
+        reasons.push("too few samples".to_owned());
+    }
+    if reasons.is_empty() && names.iter().chain([&row[column]]).any(Cell::is_marked) {
         reasons.push(format!("see the notes of the table `{}`", table.name));
     }
     reasons

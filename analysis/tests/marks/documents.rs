@@ -50,6 +50,28 @@ fn a_write_up_gets_the_plain_number_and_its_author_the_reason() {
 }
 
 #[test]
+fn a_quoted_percentile_from_too_few_samples_gets_a_warning() {
+    // Each configuration has under 100 reads.
+    let dir = tempfile::tempdir().unwrap();
+    let few: Variant = Box::new(|row| row.ok = 200);
+    steady_sweep(dir.path(), 3, &[few]);
+    let file = dir.path().join("text.md");
+    for (op, count) in [("read", 1), ("send", 0)] {
+        for table in ["latency", "latency-typical"] {
+            let key = format!("{table}/write-heavy/{op}/telegraft x3/p99_ms");
+            fs::write(
+                &file,
+                format!("a <!-- telegraft:value {key} --><!-- /telegraft -->"),
+            )
+            .unwrap();
+            let paths = [dir.path().to_owned()];
+            let (_, marked) = write_up_with(&paths, &[], dir.path(), &file, false).unwrap();
+            assert_eq!(marked.len(), count, "{key}: {marked:?}");
+        }
+    }
+}
+
+#[test]
 fn a_small_latex_table_with_a_mark_fits_a_column() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [1, 3, 5].map(|replicas| -> Variant {
