@@ -60,7 +60,8 @@ pub(super) fn note(run_id: &str, audit: &Verdict, kept_data: Option<&Path>) -> S
             directory.display()
         );
     }
-    note + "\n  This run needs more space. Free more before you measure it again, or use less load or a shorter --duration."
+    note + "\n  This run needs more space. Free more before you measure it again. Or start again with another --out, and less \
+            load or a shorter --duration."
 }
 
 #[cfg(test)]
