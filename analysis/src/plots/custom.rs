@@ -10,6 +10,10 @@ use crate::lists::text_if;
 /// The minimum height of a panel in a plot of a given size, in pixels.
 const MIN_PANEL_HEIGHT: f64 = 60.0;
 
+/// The same if the plot would otherwise lose its marks, or not fit at all. It has room for three
+/// labels on the vertical axis.
+const MIN_FLAT_PANEL_HEIGHT: f64 = 40.0;
+
 /// The largest share of a given height that the notes may take, so that the data keep most of it.
 const MAX_NOTES_SHARE: f64 = 0.25;
 
@@ -30,6 +34,8 @@ pub(crate) struct Custom {
     pub(crate) width: Option<f64>,
     /// The plot's height, in pixels. It is exceeded if the panels would have no room.
     pub(crate) height: Option<f64>,
+    /// Whether the panels may be flatter than usual, to keep that height.
+    pub(crate) allows_flat_panels: bool,
     /// The width and the height of the SVG, with their unit.
     pub(crate) svg_size: Option<[String; 2]>,
     /// Whether x and y are logarithmic. By default, the values decide.
@@ -86,7 +92,18 @@ impl Custom {
     /// Returns the height of each of `rows` panels, if the plot's height is given. Everything but
     /// the panels is `reserved` pixels high.
     pub(super) fn panel_height(&self, reserved: f64, rows: usize) -> Option<f64> {
-        Some(((self.height? - reserved) / float(rows)).max(MIN_PANEL_HEIGHT))
+        let min_height = if self.allows_flat_panels {
+            MIN_FLAT_PANEL_HEIGHT
+        } else {
+            MIN_PANEL_HEIGHT
+        };
+        Some(((self.height? - reserved) / float(rows)).max(min_height))
+    }
+
+    /// Whether a given height is so small that `rows` stacked panels should share one x axis.
+    pub(super) fn is_short_of_height(&self, reserved: f64, rows: usize) -> bool {
+        self.panel_height(reserved, rows)
+            .is_some_and(|height| height < 2.0 * MIN_PANEL_HEIGHT)
     }
 
     pub(super) fn finish(&self, canvas: Canvas) -> Drawing {

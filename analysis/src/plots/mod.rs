@@ -35,6 +35,7 @@ pub(crate) mod cumulative;
 pub(crate) mod faults;
 pub(crate) mod floor;
 pub(crate) mod lag;
+pub(crate) mod names;
 pub(crate) mod percentiles;
 pub(crate) mod replica_lanes;
 pub(crate) mod search;

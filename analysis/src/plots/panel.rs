@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH, line, tenths};
 use super::drawing::{Anchor, ShapeStyle, TENTHS};
 use super::scale::{Scale, Tick};
 use super::style::{Marker, Paint, Role, SeriesStyle};
-use super::text::{FONT_SIZE, FontStyle, fit, float, labelled, three_digits, width};
+use super::text::{FONT_SIZE, FontStyle, LINE_HEIGHT, fit, float, labelled, three_digits, width};
 
 /// The height of the name above a panel's vertical axis.
 pub(super) const Y_NAME_HEIGHT: f64 = 30.0;
@@ -13,6 +13,9 @@ pub(super) const Y_NAME_HEIGHT: f64 = 30.0;
 pub(super) const X_TICKS_HEIGHT: f64 = 24.0;
 /// The height of the tick labels and the name of the horizontal axis.
 pub(super) const X_AXIS_HEIGHT: f64 = 46.0;
+
+/// The height below a panel that shares the horizontal axis of the next one.
+pub(super) const SHARED_AXIS_HEIGHT: f64 = 4.0;
 
 /// If the curves of a panel have more points than this, only their markers get tooltips, which
 /// keeps the file small.
@@ -156,7 +159,7 @@ impl<'a> Panel<'a> {
             self.canvas.path(&[(x, top), (x, bottom)], grid_style(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
-            let half_width = width(label) / 2.0;
+            let half_width = label.lines().map(width).fold(0.0, f64::max) / 2.0;
             // Positions are rounded to tenths of a pixel, so keep a tenth as a margin.
             let min_x = half_width + 0.1;
             let x = x.clamp(min_x, (self.canvas.width - half_width - 2.0).max(min_x));
@@ -167,16 +170,20 @@ impl<'a> Panel<'a> {
         }
         self.canvas.path(&[(left, bottom), (right, bottom)], axis);
         if let Some(name) = name {
-            let at = (f64::midpoint(left, right), bottom + 36.0);
+            let y = bottom + 36.0 + self.x.wrapped_height();
+            let at = (f64::midpoint(left, right), y);
             self.canvas
                 .text(at, &fit(name, right - left), Anchor::Middle);
         }
     }
 
-    fn tick_label(&self, at: (f64, f64), tick: &Tick, anchor: Anchor) {
+    fn tick_label(&self, (x, y): (f64, f64), tick: &Tick, anchor: Anchor) {
         let label = tick.label.as_deref().unwrap_or_default();
-        self.canvas
-            .styled(at, label, anchor, Role::Axis, FontStyle::Normal);
+        for (index, text) in label.lines().enumerate() {
+            let at = (x, y + float(index) * LINE_HEIGHT);
+            self.canvas
+                .styled(at, text, anchor, Role::Axis, FontStyle::Normal);
+        }
     }
 
     /// Draws a line for each segment. Single points become dots.

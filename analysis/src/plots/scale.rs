@@ -1,9 +1,7 @@
 //! Scales convert values to positions on an axis, and choose its ticks.
 
-use super::text::{decimal, finite, fit, fit_distinct, float};
-
-/// The maximum width of a name on an axis, in pixels.
-pub(super) const MAX_NAME_WIDTH: f64 = 200.0;
+use super::names::{MAX_NAME_WIDTH, NameLines};
+use super::text::{LINE_HEIGHT, decimal, finite, fit, float};
 
 /// The margin at each end of a setting's axis, as a fraction of the range of its values.
 const MARGIN: f64 = 0.08;
@@ -29,7 +27,7 @@ enum Spacing {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Tick {
     pub(super) at: f64,
-    /// `None` for a finer line without a label.
+    /// `None` for a finer line without a label. A name may have several lines.
     pub(super) label: Option<String>,
 }
 
@@ -179,12 +177,10 @@ impl Scale {
     }
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
-    pub(super) fn named(labels: &[String]) -> Scale {
-        let names = fit_distinct(labels, MAX_NAME_WIDTH).into_iter().enumerate();
-        let ticks = names
-            .map(|(at, name)| Tick::labelled(float(at), name))
-            .collect();
-        let high = float(labels.len().max(1)) - 0.5;
+    pub(super) fn named(names: &[NameLines]) -> Scale {
+        let tick = |(at, lines): (usize, &NameLines)| Tick::labelled(float(at), lines.join("\n"));
+        let ticks = names.iter().enumerate().map(tick).collect();
+        let high = float(names.len().max(1)) - 0.5;
         Scale::new(Spacing::Linear, -0.5, high, ticks)
     }
 
@@ -335,6 +331,20 @@ impl Scale {
         } else {
             0.0
         }
+    }
+
+    /// Empties the labels, for a panel that shares the axis of the one below. The grid stays.
+    pub(super) fn remove_labels(&mut self) {
+        for label in self.ticks.iter_mut().filter_map(|tick| tick.label.as_mut()) {
+            label.clear();
+        }
+    }
+
+    /// Returns the height that the labels need beyond their first line.
+    pub(super) fn wrapped_height(&self) -> f64 {
+        let labels = self.ticks.iter().filter_map(|tick| tick.label.as_deref());
+        let line_breaks = labels.map(|label| label.lines().skip(1).count()).max();
+        float(line_breaks.unwrap_or(0)) * LINE_HEIGHT
     }
 
     pub(super) fn is_log(&self) -> bool {

@@ -1,33 +1,23 @@
 //! Plots measurements by the value of a setting, with confidence intervals, in one panel or
 //! several.
 
-use std::collections::BTreeSet;
+mod layout;
 
-use super::canvas::{WIDTH, line};
-use super::custom::{Custom, axis_name};
+use super::canvas::line;
+use super::custom::Custom;
 use super::drawing::Anchor;
 use super::legend::Symbol;
-use super::panel::{Frame, LabelPosition, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
-use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
+use super::names::{self, MAX_NAME_WIDTH};
+use super::panel::{Frame, LabelPosition, Panel};
+use super::scale::{Scale, grows_geometrically};
 use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{
-    FontStyle, LINE_HEIGHT, finite, fit, float, labelled, list, width, with_interval, wrap,
+    FontStyle, LINE_HEIGHT, finite, fit, float, labelled, list, width, with_interval,
 };
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
 use crate::number::Number;
-
-/// The height of the panels if they form one row, in pixels.
-const HEIGHT: f64 = 270.0;
-
-/// The height of the panels if they form several rows.
-const SMALL_HEIGHT: f64 = 150.0;
-
-/// The minimum width of a panel that has another one beside it.
-const HALF_WIDTH: f64 = 210.0;
-
-/// The minimum width of a panel that stands alone.
-const FULL_WIDTH: f64 = 480.0;
+use layout::Layout;
 
 /// The maximum width of the slot that the series share at one value of a numeric axis, in pixels.
 /// It is small, because a shifted point would suggest another value.
@@ -215,11 +205,11 @@ impl Sweep {
         if is_to_scale { &self.x_values } else { &[] }
     }
 
-    fn x_scale(&self, quantity: &Quantity, custom: &Custom) -> Scale {
+    fn x_scale(&self, quantity: &Quantity, axis_width: f64, custom: &Custom) -> Scale {
         let values = self.positions();
         if values.is_empty() {
             let (_, labels) = self.x_axis(quantity);
-            return Scale::named(labels);
+            return Scale::named(&names::wrapped(labels, axis_width));
         }
         let is_log = custom.log_x();
         if self.measured_x.is_none() {
@@ -285,46 +275,6 @@ impl Sweep {
             None => (self.axis.as_str(), self.x_labels.as_slice()),
         }
     }
-
-    /// Returns the number of panels side by side: one for each horizontal axis. With a single axis,
-    /// it is two if its labels fit.
-    fn columns(&self) -> usize {
-        let panel_axes = self
-            .quantities
-            .iter()
-            .filter_map(|quantity| quantity.x_axis.as_ref());
-        let panel_axes: BTreeSet<_> = panel_axes.collect();
-        if !panel_axes.is_empty() {
-            return panel_axes.len();
-        }
-        if self.quantities.len() > 1 && fit_side_by_side(&self.x_labels, HALF_WIDTH) {
-            2
-        } else {
-            1
-        }
-    }
-}
-
-fn fit_side_by_side(labels: &[String], axis_width: f64) -> bool {
-    axis_width_for(labels) <= axis_width
-}
-
-fn axis_width_for(labels: &[String]) -> f64 {
-    let steps = labels
-        .windows(2)
-        .map(|pair| (width(&pair.concat()) / 2.0).min(MAX_NAME_WIDTH) + 6.0);
-    steps.fold(0.0, f64::max) * float(labels.len())
-}
-
-/// Returns the width of a plot whose horizontal axis has room for these names.
-pub(crate) fn width_for(names: &[String]) -> f64 {
-    (axis_width_for(names) + WIDTH - FULL_WIDTH).ceil()
-}
-
-/// Whether the horizontal axis can show each of these names whole.
-pub(crate) fn has_room_for(names: &[String]) -> bool {
-    let is_whole = |name: &String| width(name) <= MAX_NAME_WIDTH;
-    names.iter().all(is_whole) && fit_side_by_side(names, FULL_WIDTH)
 }
 
 /// Draws the plot.
@@ -340,41 +290,12 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
     };
     let styles = series_styles(input.series.iter().map(|&(_, colour)| colour));
     let header = custom.header(legend_entries(input, &styles, custom));
-    let plot_width = header.width;
-    let panels_top = header.height();
-    let columns = if plot_width < WIDTH {
-        1
-    } else {
-        input.columns()
-    };
-    let column_width = plot_width / float(columns);
-    let title = |quantity: &Quantity| wrap(&quantity.title, column_width - 24.0, FontStyle::Bold);
-    let title_lines = quantities
-        .iter()
-        .map(|quantity| title(quantity).len())
-        .max();
-    let header_height = float(title_lines.unwrap_or(0)) * LINE_HEIGHT + Y_NAME_HEIGHT + 4.0;
-    let rows = quantities.len().div_ceil(columns);
-    let reserved = panels_top + float(rows) * (header_height + X_AXIS_HEIGHT);
-    let default_height = if rows > 1 { SMALL_HEIGHT } else { HEIGHT };
-    let panel_height = custom
-        .panel_height(reserved, rows)
-        .unwrap_or(default_height);
-    let row_height = header_height + panel_height + X_AXIS_HEIGHT;
-    let canvas = header.canvas(panels_top + float(rows) * row_height);
-    for (index, quantity) in quantities.iter().enumerate() {
-        let left = float(index % columns) * column_width;
-        let top = panels_top + float(index / columns) * row_height;
-        canvas.lines((left + 2.0, top + 15.0), &title(quantity), FontStyle::Bold);
-        let y = input.y_scale(&quantity.axis, custom);
-        let frame = Frame::column(
-            &[&y],
-            top + header_height,
-            top + header_height + panel_height,
-            left,
-            left + column_width,
-        );
-        let panel = Panel::new(&canvas, frame, input.x_scale(quantity, custom), y);
+    let Layout { cells, height } = Layout::new(input, quantities, custom, &header);
+    let canvas = header.canvas(height);
+    for (cell, quantity) in cells.into_iter().zip(quantities) {
+        canvas.lines(cell.title_at, &cell.title, FontStyle::Bold);
+        let panel = Panel::new(&canvas, cell.frame, cell.x, cell.y);
+        panel.axes(cell.x_name.as_deref(), &cell.y_name);
         draw_quantity(&panel, input, quantity, &styles);
     }
     let drawing = custom.finish(canvas);
@@ -474,11 +395,7 @@ pub(crate) fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
 
 fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[SeriesStyle]) {
     let (name, x_labels) = input.x_axis(quantity);
-    let Frame {
-        edge, left, right, ..
-    } = panel.frame;
-    let y_name = axis_name(&quantity.axis, &panel.y, right + 22.0 - edge);
-    panel.axes(Some(&axis_name(name, &panel.x, right - left)), &y_name);
+    let Frame { left, right, .. } = panel.frame;
     let series = quantity.points.iter().zip(styles).zip(&input.series);
     let series: Vec<_> = series
         .filter(|((points, _), _)| !points.is_empty())
@@ -495,10 +412,21 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
             gaps.fold(MAX_NUMERIC_SLOT, f64::min)
         }
     };
+    // Each group of bars is centred on its tick, even if it lacks some series. A line keeps one
+    // offset, so that it does not bend.
+    let series_at = |x_index: usize| -> Vec<usize> {
+        let has_slot = |index: &usize| {
+            let ((points, _), _) = series[*index];
+            !input.bars || points.iter().any(|point| point.x_index == x_index)
+        };
+        (0..series.len()).filter(has_slot).collect()
+    };
+    let groups: Vec<Vec<usize>> = (0..x_labels.len()).map(series_at).collect();
+    let largest_group = float(groups.iter().map(Vec::len).max().unwrap_or(1));
     let series_width = if input.bars {
-        (0.8 * slot_width / float(series.len())).min(60.0)
+        (0.8 * slot_width / largest_group).min(60.0)
     } else {
-        (0.25 * slot_width / float(series.len())).min(15.0)
+        (0.25 * slot_width / largest_group).min(15.0)
     };
     for (index, ((points, style), (label, _))) in series.iter().enumerate() {
         let tooltip = |point: &Point| {
@@ -508,12 +436,16 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
                 &format!("{name} {}, {value}", x_labels[point.x_index]),
             )
         };
+        let x_offset = |group: &Vec<usize>| {
+            let earlier = group.iter().filter(|other| **other < index).count();
+            (float(earlier) - (float(group.len()) - 1.0) / 2.0) * series_width
+        };
         let layout = SeriesLayout {
             panel,
             x_values: input.positions(),
             labels: input.measured_x.as_deref().unwrap_or_default(),
             tooltip: &tooltip,
-            x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
+            x_offsets: groups.iter().map(x_offset).collect(),
             bar_width: if input.bars {
                 Some(0.85 * series_width)
             } else {
@@ -586,8 +518,8 @@ struct SeriesLayout<'a> {
     /// See [`Sweep::measured_x`].
     labels: &'a [String],
     tooltip: &'a dyn Fn(&Point) -> String,
-    /// The distance from the setting's value, in pixels.
-    x_offset: f64,
+    /// The distance from each of the setting's values, in pixels.
+    x_offsets: Vec<f64>,
     /// The width of the bars; `None` for a line.
     bar_width: Option<f64>,
     style: SeriesStyle,
@@ -597,7 +529,7 @@ impl SeriesLayout<'_> {
     fn at(&self, point: &Point, value: f64) -> (f64, f64) {
         let number = self.x_values.get(point.x_index).copied();
         let (x, y) = self.panel.at(number.unwrap_or(float(point.x_index)), value);
-        (x + self.x_offset, y)
+        (x + self.x_offsets[point.x_index], y)
     }
 
     fn draw(&self, mut points: Vec<&Point>) {

@@ -4,7 +4,7 @@ use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Segments, segments};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{finite, fit, float, three_digits, width};
+use super::text::{FontStyle, LINE_HEIGHT, finite, float, three_digits, width, wrap};
 use super::{Mark, MarkKind};
 use crate::lists::text_if;
 use crate::number::all_digits;
@@ -15,7 +15,7 @@ const MAX_POINTS: f64 = 280.0;
 /// The maximum number of marks. Runs have far fewer.
 const MAX_MARKS: usize = 60;
 
-const ROW_HEIGHT: f64 = 19.0;
+const ROW_HEIGHT: f64 = LINE_HEIGHT;
 const MAX_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
@@ -130,10 +130,10 @@ pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
 
 /// The label of a mark, with its position.
 struct PlacedLabel {
-    /// The row above the panel, from 0.
+    /// The row of the first line above the panel, from 0.
     row: f64,
     left: f64,
-    text: String,
+    lines: Vec<String>,
 }
 
 /// Marks with labels in rows above the first panel.
@@ -147,7 +147,7 @@ pub(super) struct Marks<'a> {
 
 impl<'a> Marks<'a> {
     /// Places the labels of all marks within the plotted time. Each label gets the first row with
-    /// enough room.
+    /// enough room. It is wrapped if neither side of its mark has room for it.
     pub(super) fn new(
         marks: &'a [Mark],
         time_to_x: impl Fn(f64) -> f64,
@@ -162,31 +162,31 @@ impl<'a> Marks<'a> {
         let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
         let mut labels = Vec::new();
         for mark in &shown {
-            let label = fit(&mark.label, (plot_width / 2.0 - 16.0).min(220.0));
-            // The label is to the right of the symbol, or to its left near the right edge.
+            // The label is to the right of the symbol, or else to its left.
             let x = time_to_x(mark.at_s);
-            let label_width = width(&label) + 12.0;
+            let lines = wrap(&mark.label, x.max(plot_width - x) - 14.0, FontStyle::Normal);
+            let label_width = lines.iter().map(|line| width(line)).fold(0.0, f64::max) + 12.0;
             let left = if x + label_width > plot_width - 2.0 {
                 x - label_width - 2.0
             } else {
                 x + 10.0
             };
+            let row_count = lines.len().max(1);
             let free_row = row_ends
-                .iter()
-                .position(|end| left.min(x - 8.0) >= *end + 6.0);
+                .windows(row_count)
+                .position(|ends| ends.iter().all(|end| left.min(x - 8.0) >= *end + 6.0));
             let Some(row) = free_row else {
                 labels.push(None);
                 continue;
             };
-            row_ends[row] = (left + label_width).max(x + 8.0);
+            row_ends[row..row + row_count].fill((left + label_width).max(x + 8.0));
             labels.push(Some(PlacedLabel {
                 row: float(row),
                 left,
-                text: label,
+                lines,
             }));
         }
-        let rows = labels.iter().flatten().map(|label| label.row + 1.0);
-        let rows = rows.fold(0.0, f64::max);
+        let rows = float(row_ends.iter().filter(|end| end.is_finite()).count());
         Marks {
             marks: shown,
             labels,
@@ -221,7 +221,7 @@ impl<'a> Marks<'a> {
         }
         // Labels are drawn last, so that no line crosses them.
         for (mark, label) in self.marks.iter().zip(&self.labels) {
-            let Some(PlacedLabel { row, left, text }) = label else {
+            let Some(PlacedLabel { row, left, lines }) = label else {
                 continue;
             };
             let shape = match mark.kind {
@@ -232,10 +232,13 @@ impl<'a> Marks<'a> {
             let y = labels_top + row * ROW_HEIGHT + 8.0;
             canvas.marker((x, y), shape, Role::Ink.into(), 4.6);
             // The width of a label is only an estimate, so one on the left ends at its symbol.
-            if *left < x {
-                canvas.text((x - 10.0, y), text, Anchor::End);
+            let (text_x, anchor) = if *left < x {
+                (x - 10.0, Anchor::End)
             } else {
-                canvas.text((*left, y), text, Anchor::Start);
+                (*left, Anchor::Start)
+            };
+            for (index, text) in lines.iter().enumerate() {
+                canvas.text((text_x, y + float(index) * ROW_HEIGHT), text, anchor);
             }
         }
     }

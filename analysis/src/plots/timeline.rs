@@ -3,7 +3,8 @@
 use super::custom::{Custom, axis_name};
 use super::legend::{MAX_SERIES, Symbol, series_entries};
 use super::panel::{
-    Frame, Panel, Segments, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, segments, values,
+    Frame, Panel, SHARED_AXIS_HEIGHT, Segments, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT,
+    segments, values,
 };
 use super::scale::Scale;
 pub(crate) use super::stack::SECONDS;
@@ -254,13 +255,21 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let marks = Marks::new(&input.marks, time_to_x, x.high(), header.width);
     let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
     let panel_count = scales.len();
-    let reserved = labels_top + marks.height + float(panel_count - 1) * PANEL_GAP + X_AXIS_HEIGHT;
+    let reserved_with =
+        |gap: f64| labels_top + marks.height + float(panel_count - 1) * gap + X_AXIS_HEIGHT;
+    let shares_axis = custom.is_short_of_height(reserved_with(PANEL_GAP), panel_count);
+    let gap = if shares_axis {
+        SHARED_AXIS_HEIGHT + Y_NAME_HEIGHT
+    } else {
+        PANEL_GAP
+    };
+    let reserved = reserved_with(gap);
     let height = custom.panel_height(reserved, panel_count).unwrap_or(HEIGHT);
     let canvas = header.canvas(reserved + float(panel_count) * height);
 
     let mut panels = Vec::new();
     for (index, y) in scales.into_iter().enumerate() {
-        let top = labels_top + marks.height + float(index) * (height + PANEL_GAP);
+        let top = labels_top + marks.height + float(index) * (height + gap);
         let frame = Frame {
             top,
             bottom: top + height,
@@ -273,7 +282,10 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         } else {
             None
         };
-        let panel = Panel::new(&canvas, frame, x.clone(), y);
+        let mut panel = Panel::new(&canvas, frame, x.clone(), y);
+        if shares_axis && x_name.is_none() {
+            panel.x.remove_labels();
+        }
         panel.axes_below(if index == 0 { labels_top } else { top }, x_name, &y_name);
         panels.push(panel);
     }

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::{axes, filtered, query, svg, table, texts};
 use crate::data;
 
-fn user_file(text: &str) -> (TempDir, PathBuf) {
+pub(super) fn user_file(text: &str) -> (TempDir, PathBuf) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
     fs::write(&path, text).unwrap();
@@ -57,12 +57,12 @@ fn counts_keep_all_digits() {
 
 #[test]
 fn shortened_bar_labels_stay_distinct() {
-    let rows = ["put", "get", "scan"].map(|name| format!("http://localhost:8080/api/{name},9\n"));
+    let rows = ["put", "get", "scan"].map(|name| format!("ChatServiceMessageHandler.{name},9\n"));
     let (_dir, path) = user_file(&format!("url,p99_ms\n{}", rows.concat()));
     let mut names = texts(&query(&path), &axes("url", "p99"));
     names.retain(|text| text.contains('…'));
     names.sort();
-    assert_eq!(names, ["…/get", "…/put", "…/scan"]);
+    assert_eq!(names, ["….get", "….put", "….scan"]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! `telegraft table` and `telegraft plot` show the report's values, and never merge configurations.
 
 mod labels;
+mod layout;
 mod metrics;
 mod single_runs;
 mod terminal;

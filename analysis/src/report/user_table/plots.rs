@@ -9,8 +9,8 @@ use super::figures::{Measure, phrase, setting_name, varied};
 use super::{error_marks, tables};
 use crate::lists::{distinct, even_chunks, join_non_empty};
 use crate::plots::bars::{self, MAX_BARS};
-use crate::plots::marked_label;
-use crate::plots::sweep::{self, DrawnEstimate};
+use crate::plots::sweep::DrawnEstimate;
+use crate::plots::{marked_label, names};
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, View};
@@ -48,7 +48,7 @@ pub(super) fn plots(
             &mut plots.along_settings
         };
         let fits =
-            is_numeric(axis.setting) || sweep::has_room_for(&distinct(axis.setting.texts.clone()));
+            is_numeric(axis.setting) || names::has_room_for(&distinct(axis.setting.texts.clone()));
         if fits && let Ok(sweeps) = sweeps(view, axis, measures) {
             figures.extend(sweeps);
         } else {

@@ -91,6 +91,7 @@ impl<'a> Picture<'a> {
             marked_series: annotations.marked_lines,
             width: layout.size.map(|size| size.width),
             height: layout.size.map(|size| size.height),
+            allows_flat_panels: false,
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
@@ -142,10 +143,14 @@ impl<'a> Picture<'a> {
             ));
             self.custom.notes.extend(self.short_note.take());
             plot = draw(&self.custom);
-            if self.excess_percent(&plot).is_some() {
-                self.custom.notes.clear();
-                plot = draw(&self.custom);
-            }
+        }
+        if self.excess_percent(&plot).is_some() {
+            self.custom.allows_flat_panels = true;
+            plot = draw(&self.custom);
+        }
+        if self.excess_percent(&plot).is_some() {
+            self.custom.notes.clear();
+            plot = draw(&self.custom);
         }
         if let Some(percent) = self.excess_percent(&plot) {
             return Err(QueryError::Conflict(format!(

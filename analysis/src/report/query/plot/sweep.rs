@@ -8,7 +8,9 @@ use super::picture::{JsonPoint, Picture, with_unit};
 use crate::lists::{distinct, join_non_empty, text_if};
 use crate::number::sig3;
 use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
-use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH, marked_label};
+use crate::plots::{
+    Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH, marked_label, names,
+};
 use crate::report::document::Doubt;
 use crate::report::query::dataset::{
     Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, label,
@@ -63,8 +65,11 @@ pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Outp
     if sweep::has_clipped_interval(&input, &picture.custom) {
         picture.custom.notes.push(CLIPPED_INTERVAL_NOTE.to_owned());
     }
-    let needed = sweep::width_for(&input.x_labels);
-    if input.bars && layout.size.is_none() && needed > WIDTH {
+    if input.bars
+        && layout.size.is_none()
+        && let needed = names::wrapped_width_for(&input.x_labels)
+        && needed > WIDTH
+    {
         picture.custom.width = Some(needed);
         picture.messages.push(format!(
             "The plot is about {} cm wide, so that the names on the x axis fit.",
@@ -126,15 +131,6 @@ impl Arrangement<'_> {
         }
         labels
     }
-
-    /// Returns the width at which each group of bars has its name.
-    fn min_width(&self) -> f64 {
-        if self.has_bars() {
-            sweep::width_for(&self.position_names())
-        } else {
-            0.0
-        }
-    }
 }
 
 impl<'a> Plotter<'a> {
@@ -194,10 +190,10 @@ impl<'a> Plotter<'a> {
         self.drop_side_experiments();
         let arranged = self.arrange(&self.selection);
         let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.width);
-        if self.layout.size.is_some() && arranged.min_width() > width {
+        if self.layout.size.is_some() && self.min_width(&arranged) > width {
             return Err(QueryError::Conflict(format!(
                 "the names on the x axis need a width of {} cm: widen --size, or leave it out",
-                whole_cm(arranged.min_width())
+                whole_cm(self.min_width(&arranged))
             )));
         }
         require_single_part(&self.readable_parts(MAX_SERIES, width))?;
@@ -250,12 +246,24 @@ impl<'a> Plotter<'a> {
                 (max_lines + single_points.count()).min(MAX_SERIES)
             };
             match arranged.lines.cut(max_series) {
-                None if arranged.min_width() > width => {
+                None if self.min_width(&arranged) > width => {
                     Cut::in_halves(arranged.lines.along?, &selection.rows)
                 }
                 cut => cut,
             }
         })
+    }
+
+    /// Returns the width at which each group of bars has its name. A command must draw all bars in
+    /// one plot, whereas a report can spread them over several.
+    fn min_width(&self, arranged: &Arrangement<'_>) -> f64 {
+        if !arranged.has_bars() {
+            0.0
+        } else if self.selection.is_for_report {
+            names::width_for(&arranged.position_names())
+        } else {
+            names::wrapped_width_for(&arranged.position_names())
+        }
     }
 
     fn arrange(&self, selection: &Selection<'a>) -> Arrangement<'a> {
