@@ -48,6 +48,8 @@ pub(crate) enum Distortion {
     RoundedTimes,
     #[strum(to_string = "unclear unit of time")]
     UnclearTimeUnit,
+    #[strum(to_string = "times may be starts or ends")]
+    StartsOrEnds,
 }
 
 /// A distortion, and the name of a run that causes it.

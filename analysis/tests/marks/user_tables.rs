@@ -73,6 +73,20 @@ fn a_share_is_marked_above_one_percent_and_a_count_without_a_total_always() {
         ("errors,total", "0,6000 1,42000 500,42000", HIGH_RATE),
         ("errors,success_rate", "0,100.0 1,100.0 500,98.5", HIGH_RATE),
         ("Failures/s", "0 20.5 80.5", HIGH_RATE),
+        (
+            "http_req_failed,http_reqs",
+            "0,900 0.01,900 0.32,900",
+            HIGH_RATE,
+        ),
+        ("http_req_failed", "0 0.01 0.32", HIGH_RATE),
+        // These are counts, or their means over several runs.
+        ("http_req_failed,http_reqs", "0,900 1,900 1,90", HIGH_RATE),
+        (
+            "http_req_failed,http_reqs",
+            "0,900 0.5,900 9.5,900",
+            HIGH_RATE,
+        ),
+        ("errors,requests", "0,900 0.5,900 0.5,20", HIGH_RATE),
         // These may be fractions or percentages, so no mark states a share.
         ("error_rate", "0 0.01 0.31", UNQUANTIFIED),
         ("error_rate", "0 0.5 31", UNQUANTIFIED),
@@ -121,6 +135,42 @@ fn a_count_of_other_failures_only_gets_a_warning_unless_it_is_chosen() {
         assert!(warnings(&query(&path)).contains(&format!("{name:?} is 41")));
         let chosen = with_columns(&path, &format!("errors={name}"));
         assert_eq!(flags(&chosen, "throughput"), ["", "", COUNT]);
+    }
+}
+
+#[test]
+fn error_bars_only_get_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [dir.path().join("mine.csv")];
+    let path = &paths[0];
+    for name in ["error", "Err"] {
+        write_runs(path, name, "145.02 34 23.35");
+        assert_eq!(flags(&query(path), "throughput"), ["", "", ""]);
+        let warning = warnings(&query(path));
+        assert!(
+            warning.contains(&format!("{name:?} is 145.02")),
+            "{warning}"
+        );
+        assert!(warning.contains("may hold error bars"), "{warning}");
+        let chosen = with_columns(path, &format!("errors={name}"));
+        assert_eq!(flags(&chosen, "throughput"), [UNQUANTIFIED; 3]);
+    }
+    let out = dir.path().join("report");
+    let report = ForeignReport::of_tables(&paths, &Choices::default()).unwrap();
+    report.write(&out).unwrap();
+    let effects = fs::read_to_string(out.join("tables/effects.md")).unwrap();
+    assert!(!effects.contains('⚠'), "{effects}");
+
+    for (header, outcomes, reason) in [
+        ("error", "0 34.11 23.35", UNQUANTIFIED),
+        ("error", "3 7 41", COUNT),
+        ("error", "1.5% 2.5% 3.5%", HIGH_RATE),
+        ("errors", "145.02 34.11 23.35", UNQUANTIFIED),
+        ("error_rate", "0.11 0.21 0.31", UNQUANTIFIED),
+    ] {
+        write_runs(path, header, outcomes);
+        let found = flags(&query(path), "throughput");
+        assert_eq!(found[2], reason, "{header}: {outcomes}");
     }
 }
 

@@ -3,6 +3,7 @@
 mod drawn_outcomes;
 mod gaps;
 mod jmeter;
+mod k6;
 mod named_settings;
 mod outcomes;
 mod sample_names;
@@ -15,6 +16,7 @@ use std::fs;
 
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::ForeignReport;
+use telegraft_analysis::report::query::Query;
 use telegraft_formats::run_table::Choices;
 
 use crate::query::{query, table};
@@ -77,5 +79,26 @@ fn a_table_has_the_p50_under_the_key_of_its_column_too() {
     fs::write(&path, "median,50%\n118.5ms,120ms\n").unwrap();
     for metric in ["", "50%", "50%-p50", "p50_50%_ms"] {
         assert_eq!(table(&query(&path), "", "", metric)[0]["p50_50%_ms"], 120);
+    }
+}
+
+#[test]
+fn a_percentile_column_is_a_setting_only_if_the_user_says_so() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("stats.csv");
+    for name in ["66%", "99.99%", "100 %"] {
+        let rows = "/,417.3,2\n/items,433.9,2\n/cart,212.1,30\n/pay,98.7,30\n";
+        fs::write(&path, format!("Name,Requests/s,{name}\n{rows}")).unwrap();
+        let labels = |columns: &str| {
+            let chosen = Query {
+                choices: Some(columns.parse().unwrap()),
+                ..query(&path)
+            };
+            let rows = table(&chosen, "", "", "throughput");
+            let keys = rows[0].as_object().unwrap().keys();
+            keys.filter(|key| key.starts_with("label_")).count()
+        };
+        assert_eq!(labels(""), 1, "{name}");
+        assert_eq!(labels(&format!("label={name},label=Name")), 2, "{name}");
     }
 }

@@ -1,5 +1,6 @@
 //! Whether the times of a log are the starts or the ends of its requests.
 
+use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report::query::Query;
@@ -109,18 +110,92 @@ fn write_k6(dir: &Path, metric: &str, rows: impl Fn(u64, u64) -> String) -> Quer
 fn k6_stamps_a_websocket_session_at_either_end() {
     let dir = tempfile::tempdir().unwrap();
     let metric = "ws_session_duration";
-    for (has_ends, has_session_rows) in [(false, true), (false, false), (true, true)] {
+    for has_ends in [false, true] {
         let query = write_k6(dir.path(), metric, |start, end| {
             let time = if has_ends { end } else { start };
-            let duration = format!("{metric},{time},{}\n", end - start);
-            if has_session_rows {
-                format!("ws_sessions,{start},1\n{duration}")
-            } else {
-                duration
-            }
+            format!("ws_sessions,{start},1\n{metric},{time},{}\n", end - start)
         });
         assert_eq!(throughputs(&query), "100.00", "{has_ends}");
         assert_eq!(messages(&query).contains(ADVICE), !has_ends);
+    }
+}
+
+#[test]
+fn k6_sessions_without_their_handshakes_are_marked_until_the_column_is_renamed() {
+    let dir = tempfile::tempdir().unwrap();
+    let metric = "ws_session_duration";
+    let query = write_k6(dir.path(), metric, |start, end| {
+        format!("{metric},{end},{}\n", end - start)
+    });
+    assert_eq!(throughputs(&query), "66.68!");
+    assert!(messages(&query).contains("to end_time if it uses k6/websockets"));
+
+    let log = fs::read_to_string(&query.paths[0]).unwrap();
+    let log = log.replacen("timestamp", "end_time", 1);
+    let renamed = write_log(
+        dir.path(),
+        &log,
+        "latency=metric_value,unit=ms,time=end_time",
+    );
+    assert_eq!(throughputs(&renamed), "100.00");
+}
+
+/// Returns the start and end in ms of each session that begins within 40 s. Each of 40 users opens
+/// its next session after a pause. `length_ms` gives a session's length from its start.
+fn sessions(pause_ms: u64, length_ms: fn(u64) -> u64) -> Vec<[u64; 2]> {
+    let mut all = Vec::new();
+    for user in 0..40 {
+        let mut start = 100 * user;
+        while start < 40_000 {
+            let end = start + length_ms(start) + user * 7 % 10 * 100;
+            all.push([start, end]);
+            start = end + pause_ms;
+        }
+    }
+    all
+}
+
+#[test]
+fn k6_sessions_that_are_open_at_the_stop_do_not_hide_the_module() {
+    let dir = tempfile::tempdir().unwrap();
+    let lengths: [fn(u64) -> u64; 3] = [|start| 1000 + start / 3, |start| 50 + start / 2, |_| 5000];
+    for length_ms in lengths {
+        for pause_ms in [0, 700] {
+            let all = sessions(pause_ms, length_ms);
+            let ends: Vec<u64> = all
+                .iter()
+                .map(|[_, end]| *end)
+                .filter(|end| *end <= 40_000)
+                .collect();
+            let truth = 1000.0 * ends.len() as f64 / *ends.iter().max().unwrap() as f64;
+            for (has_ends, unit_ms) in [(true, 1000), (false, 1000), (true, 1), (false, 1)] {
+                let stamp = |ms: u64| (START_MS + ms) / unit_ms;
+                let mut log = "metric_name,timestamp,metric_value\n".to_owned();
+                for &[start, end] in &all {
+                    log += &format!("ws_sessions,{0},1\nws_connecting,{0},3\n", stamp(start));
+                    if end <= 40_000 {
+                        let time = stamp(if has_ends { end } else { start });
+                        log += &format!("ws_session_duration,{time},{}\n", end - start);
+                    }
+                }
+                let query = Query {
+                    filters: vec!["metric_name=ws_session_duration".parse().unwrap()],
+                    ..write_log(
+                        dir.path(),
+                        &log,
+                        "latency=metric_value,unit=ms,time=timestamp",
+                    )
+                };
+                // A marked value does not parse.
+                let shown: f64 = throughputs(&query).parse().unwrap();
+                let case = format!("pause {pause_ms}, unit {unit_ms}, ends {has_ends}");
+                assert!(
+                    (shown / truth - 1.0).abs() < 0.05,
+                    "{case}: {shown} for {truth}"
+                );
+                assert_eq!(messages(&query).contains(ADVICE), !has_ends, "{case}");
+            }
+        }
     }
 }
 

@@ -119,6 +119,6 @@ pub(super) fn has_errors(table: &RunTable, rows: &[usize]) -> bool {
         }
         None => outcome_columns(table)
             .iter()
-            .any(|column| table.has_failures(column, rows)),
+            .any(|column| table.has_failures(column, rows) && !column.may_have_error_bars()),
     }
 }

@@ -179,7 +179,7 @@ pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
         .all(|row| row.error_percent == Some(0.0))
     {
         Some(Text::plain(format!(
-            "No request failed, according to {}.",
+            "None of the logged requests failed, according to {}. Some tools do not log a request that got no response.",
             names(&outcomes)
         )))
     } else {

@@ -40,6 +40,7 @@ pub(super) fn distortions(throughput: &Throughput) -> impl Iterator<Item = Disto
             Uncertainty::Gaps { .. } => Distortion::IncludesGaps,
             Uncertainty::FewRequests => Distortion::FewRequests,
             Uncertainty::Rounded { .. } => Distortion::RoundedTimes,
+            Uncertainty::StartsOrEnds => Distortion::StartsOrEnds,
             Uncertainty::OtherUnit { .. } => Distortion::UnclearTimeUnit,
         })
 }
@@ -186,6 +187,12 @@ fn uncertainty_warning(table: &RunTable, same_kind: &[Uncertain<'_>]) -> Text {
         )),
         Uncertainty::Rounded { step_s } => Text::warning(format!(
             "The throughput{of_settings} is imprecise, because its runs are short and all times are multiples of {step_s} s.{others} Save the times with milliseconds."
+        )),
+        Uncertainty::StartsOrEnds => Text::warning(format!(
+            "The throughput{of_settings} may be wrong, because the log does not show whether its times are the starts or the ends of the sessions.{others}"
+        ))
+        .then(Text::parse(
+            " Rename the column to `start_time` if the script uses k6/ws, or to `end_time` if it uses k6/websockets, both in the file and after `time=` in `--columns`.",
         )),
         Uncertainty::OtherUnit {
             guessed,

@@ -200,7 +200,7 @@ fn read_verdicts(
         let column = &columns[position];
         let mut outcomes = Vec::new();
         for (outcome, line) in deciding
-            .read(column, &has_latency)
+            .read(columns, &has_latency)
             .into_iter()
             .zip(&column.lines)
         {

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use super::cells::{UNNAMED, is_number};
 use super::column::{Basis, Column, groups, groups_by};
 use super::error::Refusal;
-use super::names::{Meaning, is_missing};
+use super::names::{Meaning, is_missing, is_percentage};
 use super::spelling;
 
 /// The most settings that vary. The report compares along each.
@@ -299,7 +299,10 @@ fn may_be_setting(column: &Column) -> bool {
     let has_words =
         column.texts.iter().any(is_word) && !(words.has("id") && has_serial_ids(column));
     let is_unassigned = column.is_unknown() && column.basis == Basis::ByName && !column.is_pivoted;
-    is_unassigned && has_setting_values(column, has_words) && !words.is_incidental(has_words)
+    is_unassigned
+        && !is_percentage(&column.name)
+        && has_setting_values(column, has_words)
+        && !words.is_incidental(has_words)
 }
 
 /// Returns the columns that may be settings, the most likely first.

@@ -7,7 +7,7 @@
 //! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
-//! | `jmeter.rs` | the fixed meanings of JMeter's columns |
+//! | `jmeter.rs`, `k6.rs` | the fixed meanings of the columns of JMeter and k6 |
 //! | `stamps.rs`, `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput of a log, step by step |
 //! | `aggregates.rs` | the totals of a log's configurations |
 //! | `span.rs` | spans of time |
@@ -31,6 +31,7 @@ mod failures;
 mod files;
 mod gaps;
 mod jmeter;
+mod k6;
 mod labels;
 mod latencies;
 mod long_form;

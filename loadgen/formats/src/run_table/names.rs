@@ -5,6 +5,7 @@
 use strum::{Display, EnumString, VariantNames};
 
 use crate::csv_reader::is_formula_error;
+use crate::csv_reader::number::real;
 use crate::places::unit::symbol;
 
 /// What a column holds. The variants are in the order of a report's columns.
@@ -421,6 +422,12 @@ impl Words {
             _ => None,
         }
     }
+}
+
+/// Whether the whole name is a number and `%`, as Locust names its percentiles.
+pub(super) fn is_percentage(name: &str) -> bool {
+    let number = name.trim().strip_suffix('%');
+    number.is_some_and(|number| real(&number.replace(',', "."), Some('.')).is_ok())
 }
 
 /// Returns `error` for `is_error` or `hasError`, and `None` for a name without such a verb.

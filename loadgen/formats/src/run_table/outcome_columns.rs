@@ -7,6 +7,7 @@
 //!    overrule HTTP statuses below 500, because a client may expect a 404. They do not overrule a
 //!    server error, because many scripts write a success whenever a response arrives.
 //! 3. Under another name, a word such as `timeout` may be a scenario, and needs more evidence.
+//! 4. k6's status of a gRPC call or a WebSocket handshake is an outcome, also as a label.
 
 use super::choices::Choices;
 use super::column::Column;
@@ -15,13 +16,15 @@ use super::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_done, is_status_code, means_no_error,
 };
 use super::survey::ValueCounts;
-use super::{MAX_TRIALS, jmeter, long_form};
+use super::{MAX_TRIALS, jmeter, k6, long_form};
 
 /// A column with the outcome of each request.
 pub(super) struct OutcomeColumn {
     pub(super) position: usize,
     pub(super) notation: Notation,
     is_chosen: bool,
+    /// The position of k6's metric names, if the meaning of a status depends on them.
+    k6_metric: Option<usize>,
     pub(super) role: Role,
 }
 
@@ -43,7 +46,7 @@ pub(super) fn find(
     choices: &Choices,
 ) -> Vec<OutcomeColumn> {
     let mut found: Vec<OutcomeColumn> = (0..columns.len())
-        .filter_map(|position| candidate(position, &columns[position], &tallies[position], choices))
+        .filter_map(|position| candidate(position, columns, &tallies[position], choices))
         .collect();
     let has_chosen = found.iter().any(|outcome| outcome.is_chosen);
     let has_named = found
@@ -107,10 +110,11 @@ pub(super) fn find(
 
 fn candidate(
     position: usize,
-    column: &Column,
+    columns: &[Column],
     tally: &ValueCounts,
     choices: &Choices,
 ) -> Option<OutcomeColumn> {
+    let column = &columns[position];
     let chosen_meaning = choices.explicit_meaning(&column.name);
     let notation = match chosen_meaning {
         Some(Meaning::Errors) => Notation::Errors,
@@ -118,14 +122,19 @@ fn candidate(
         None | Some(Meaning::Label) if !column.is_from_path => notation_by_name(&column.name),
         _ => return None,
     };
+    let is_chosen = chosen_meaning.is_some_and(Meaning::is_outcome);
+    let k6_metric = k6::Layout::find(columns)
+        .filter(|layout| !is_chosen && layout.has_protocol_statuses(columns, position))
+        .map(|layout| layout.metric);
     let outcome = OutcomeColumn {
         position,
         notation,
-        is_chosen: chosen_meaning.is_some_and(Meaning::is_outcome),
+        is_chosen,
+        k6_metric,
         role: Role::Decides,
     };
     let is_candidate = match notation {
-        _ if outcome.is_chosen => true,
+        _ if is_chosen || k6_metric.is_some() => true,
         Notation::Successes if choices.leaves_out(Meaning::Successes) => false,
         _ if chosen_meaning == Some(Meaning::Label) => outcome.is_unmistakable(column, tally),
         Notation::Errors => choices.is_free(Meaning::Errors),
@@ -174,7 +183,8 @@ impl OutcomeColumn {
 
     /// Reads each cell. The column's other cells may explain one that says nothing by itself.
     /// `has_latency` says for each row whether one of its requests has a latency.
-    pub(super) fn read(&self, column: &Column, has_latency: &[bool]) -> Vec<Outcome> {
+    pub(super) fn read(&self, columns: &[Column], has_latency: &[bool]) -> Vec<Outcome> {
+        let column = &columns[self.position];
         let is_http = self.notation != Notation::Words && has_http_statuses(column);
         let notation = if is_http {
             Notation::Status
@@ -203,13 +213,15 @@ impl OutcomeColumn {
             _ if has_failure && !has_success && unknown_cells == [text] => Outcome::Succeeded,
             _ => Outcome::Unknown,
         };
-        column
-            .texts
-            .iter()
-            .map(|text| match notation.read(text) {
+        let read_cell = |(row, text): (usize, &String)| {
+            let by_protocol = self
+                .k6_metric
+                .and_then(|metric| k6::protocol_outcome(&columns[metric].texts[row], text));
+            match by_protocol.unwrap_or_else(|| notation.read(text)) {
                 Outcome::Unknown => explain(text),
                 known => known,
-            })
-            .collect()
+            }
+        };
+        column.texts.iter().enumerate().map(read_cell).collect()
     }
 }

@@ -5,7 +5,7 @@ use std::iter::zip;
 use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
 use super::column::{Basis, Column};
-use super::names::{Meaning, RATIO_WORDS, is_missing};
+use super::names::{Meaning, RATIO_WORDS, is_missing, is_percentage};
 use super::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, is_no_error_code, is_status_code, means_no_error,
 };
@@ -72,7 +72,9 @@ pub(super) fn find(
             }
             if column.basis != Basis::ByName || !column.varies() {
                 continue;
-            } else if may_be_outcome(column) || is_setting(column, tally) {
+            } else if !is_percentage(&column.name)
+                && (may_be_outcome(column) || is_setting(column, tally))
+            {
                 column.meaning = Meaning::Label;
                 column.basis = Basis::Guessed;
             } else {

@@ -28,7 +28,7 @@ use super::{
 use crate::csv_reader::number::DecimalMark;
 
 /// The most latencies. All stay in memory.
-const MAX_LATENCIES: usize = 50_000_000;
+pub(super) const MAX_LATENCIES: usize = 50_000_000;
 
 /// Ends each label in the key of a configuration. UTF-8 never has this byte.
 const END_OF_LABEL: u8 = 0xff;

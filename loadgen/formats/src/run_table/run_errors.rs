@@ -19,6 +19,37 @@ pub enum RunErrors {
     Other(f64),
 }
 
+impl Column {
+    /// Whether a column of errors may hold error bars instead. Only its name suggests failures: no
+    /// value is 0, and some are no counts.
+    pub fn may_have_error_bars(&self) -> bool {
+        let mut numbers = self.numbers.iter().flatten();
+        matches!(normal_name(&self.name).as_str(), "error" | "err")
+            && !self.is_chosen_outcome()
+            && !self.has_percent_cells()
+            && !self.has_text()
+            && !self.is_whole()
+            && numbers.all(|number| *number > 0.0)
+    }
+
+    /// Whether the column is k6's fraction of failed requests. A script may save their count under
+    /// the same name.
+    fn is_k6_fraction(&self) -> bool {
+        let mut numbers = self.numbers.iter().flatten();
+        normal_name(&self.name) == "http_req_failed"
+            && !self.is_whole()
+            && numbers.all(|number| (0.0..=1.0).contains(number))
+    }
+
+    fn is_chosen_outcome(&self) -> bool {
+        self.meaning.is_outcome() && self.basis == Basis::Chosen
+    }
+
+    fn has_percent_cells(&self) -> bool {
+        self.texts.iter().any(|text| text.ends_with('%'))
+    }
+}
+
 impl RunTable {
     /// Returns the errors of each configuration; `None` where the column does not tell them.
     pub fn run_errors(&self, outcome: &Column) -> Vec<Option<RunErrors>> {
@@ -43,7 +74,7 @@ impl RunTable {
         let words = outcome.words();
         let states_percent = outcome.name.contains('%')
             || words.has("pct percent percentage")
-            || outcome.texts.iter().any(|text| text.ends_with('%'));
+            || outcome.has_percent_cells();
         let states_share = states_percent || words.has(RATIO_WORDS);
         let exceeds = |limit: f64| outcome.numbers.iter().any(|number| *number > Some(limit));
         let full = if states_percent || exceeds(1.0) {
@@ -51,7 +82,8 @@ impl RunTable {
         } else {
             1.0
         };
-        let is_chosen = outcome.meaning == Meaning::Errors && outcome.basis == Basis::Chosen;
+        let has_other_subject =
+            !states_share && !outcome.is_chosen_outcome() && !words.is_about_operations();
         if outcome.meaning == Meaning::Successes {
             // Counts that are averaged over trials have fractions.
             let has_counts = outcome.is_whole() && exceeds(1.0) || exceeds(100.0);
@@ -62,7 +94,9 @@ impl RunTable {
             }
         } else if states_percent {
             Scale::Percent
-        } else if !states_share && !is_chosen && !words.is_about_operations() {
+        } else if outcome.is_k6_fraction() {
+            Scale::Fraction
+        } else if has_other_subject || outcome.may_have_error_bars() {
             Scale::Unusable
         } else if words.has_per_second("per") {
             let rate = self.only_column(|column| column.meaning == Meaning::Rate);
@@ -107,6 +141,8 @@ enum Scale<'t> {
     /// Successful operations, with the column of all operations.
     SuccessCount(&'t Column),
     Percent,
+    /// An error rate from 0 to 1.
+    Fraction,
     /// An error rate without a unit.
     Rate {
         full: f64,
@@ -119,7 +155,8 @@ enum Scale<'t> {
         is_whole: bool,
     },
     Other,
-    /// Successes without a total, or failures of something else, such as `election_timeouts`.
+    /// Successes without a total, error bars, or failures of something else, such as
+    /// `election_timeouts`.
     Unusable,
 }
 
@@ -135,6 +172,7 @@ impl Scale<'_> {
                 RunErrors::Percent(100.0 - percent_of(outcome, total, rows)?)
             }
             Scale::Percent => RunErrors::Percent(mean),
+            Scale::Fraction => RunErrors::Percent(100.0 * mean),
             Scale::Rate { full } => RunErrors::GuessedPercent(100.0 * mean / full),
             Scale::PerSecond(rate) => share(rate).unwrap_or(RunErrors::Other(highest)),
             Scale::Count { total, is_whole } => match total.and_then(share) {

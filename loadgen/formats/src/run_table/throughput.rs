@@ -60,6 +60,8 @@ pub enum Uncertainty {
         /// The step of the times.
         step_s: u64,
     },
+    /// k6 may have stamped each WebSocket session at its start or at its end, and some are long.
+    StartsOrEnds,
     /// The header of the times names another unit than their size suggests.
     OtherUnit {
         /// The unit in which the times were read.
@@ -205,6 +207,9 @@ impl<'l> Reading<'l> {
             uncertainties.push(Uncertainty::FewRequests);
         }
         uncertainties.extend(rounding_uncertainty);
+        if stamp_matters && self.stamp == Stamp::Ambiguous {
+            uncertainties.push(Uncertainty::StartsOrEnds);
+        }
         Throughput {
             per_s: Ok(value),
             uncertainties,

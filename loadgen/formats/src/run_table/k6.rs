@@ -1,0 +1,64 @@
+//! The fixed meanings of the columns in a log of k6.
+
+use super::column::Column;
+use super::outcome_cells::Outcome;
+use crate::csv_reader::normal_name;
+
+const TIME: &str = "timestamp";
+const METRIC: &str = "metric_name";
+const VALUE: &str = "metric_value";
+const STATUS: &str = "status";
+
+const GRPC_PREFIX: &str = "grpc_";
+const WEBSOCKET_PREFIX: &str = "ws_";
+
+/// The positions of the columns of a log of k6.
+pub(super) struct Layout {
+    pub(super) metric: usize,
+    pub(super) value: usize,
+    pub(super) time: Option<usize>,
+    status: Option<usize>,
+}
+
+impl Layout {
+    /// Returns `None` unless the columns are those of k6.
+    pub(super) fn find(columns: &[Column]) -> Option<Layout> {
+        let position = |name: &str| {
+            let mut all = columns.iter();
+            all.position(|column| normal_name(&column.name) == name)
+        };
+        Some(Layout {
+            metric: position(METRIC)?,
+            value: position(VALUE)?,
+            time: position(TIME),
+            status: position(STATUS),
+        })
+    }
+
+    /// Whether the column at `position` has the statuses of gRPC calls or WebSocket handshakes. A
+    /// column without any status says nothing about them.
+    pub(super) fn has_protocol_statuses(&self, columns: &[Column], position: usize) -> bool {
+        let has_protocol = |metric: &String| {
+            metric.starts_with(GRPC_PREFIX) || metric.starts_with(WEBSOCKET_PREFIX)
+        };
+        self.status == Some(position)
+            && columns[self.metric].texts.iter().any(has_protocol)
+            && columns[position].texts.iter().any(|text| !text.is_empty())
+    }
+}
+
+/// Reads a status that is no HTTP status. k6 leaves `error` empty in these rows, also on failure.
+pub(super) fn protocol_outcome(metric: &str, status: &str) -> Option<Outcome> {
+    if metric.starts_with(GRPC_PREFIX) {
+        // pandas writes 14.0 beside an empty cell.
+        match status.trim_end_matches(".0").parse::<u32>().ok()? {
+            0 => Some(Outcome::Succeeded),
+            _ => Some(Outcome::Failed),
+        }
+    } else if metric.starts_with(WEBSOCKET_PREFIX) && status.is_empty() {
+        // The handshake got no response.
+        Some(Outcome::Failed)
+    } else {
+        None
+    }
+}
