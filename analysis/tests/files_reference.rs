@@ -137,11 +137,15 @@ fn the_page_has_the_columns_of_the_csv_files() {
     check_columns::<ProbeRow>(&[search]);
 
     let page = read("docs/upgrade.md");
-    for column in [
-        RunRow::optional_columns()[0],
-        IntervalRow::optional_columns()[0],
+    for (file, column) in [
+        ("runs.csv", RunRow::optional_columns()[0]),
+        ("intervals.csv", IntervalRow::optional_columns()[0]),
     ] {
-        assert!(page.contains(&format!("may lack `{column}` and the columns below it")));
+        let start = format!("| [`{file}`]");
+        let row = page.lines().find(|line| line.starts_with(&start));
+        // The row names the first optional column before any other.
+        let first_named = row.and_then(|row| row[start.len()..].split('`').nth(1));
+        assert_eq!(first_named, Some(column), "{file}");
     }
 }
 

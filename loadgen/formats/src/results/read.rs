@@ -183,7 +183,7 @@ mod tests {
             error.starts_with("runs.csv: it is larger than 256 MiB"),
             "{error}"
         );
-        let limit = format!("{} MiB", MAX_RUNS_BYTES >> 20);
+        let limit = format!("\n| `{}` | {} MiB", RunRow::FILE, MAX_RUNS_BYTES >> 20);
         assert!(include_str!("../../../../docs/limits.md").contains(&limit));
     }
 }

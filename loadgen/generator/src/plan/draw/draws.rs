@@ -44,13 +44,13 @@ impl Draws {
 
     /// Returns a number in [0, 1), uniformly distributed, with 53 random bits.
     pub fn unit(&mut self) -> f64 {
-        (self.u64() >> 11) as f64 * UNIT_SPACING
+        unit_from_bits(self.u64())
     }
 
     /// Returns a number in (0, 1], uniformly distributed, with 53 random bits. Its logarithm is
     /// finite.
     pub fn open_unit(&mut self) -> f64 {
-        ((self.u64() >> 11) + 1) as f64 * UNIT_SPACING
+        open_unit_from_bits(self.u64())
     }
 
     /// Returns one of 0, 1, … `n` − 1, each with exactly the same probability (Lemire, "Fast random
@@ -128,6 +128,14 @@ impl Draws {
     }
 }
 
+fn unit_from_bits(bits: u64) -> f64 {
+    (bits >> 11) as f64 * UNIT_SPACING
+}
+
+fn open_unit_from_bits(bits: u64) -> f64 {
+    ((bits >> 11) + 1) as f64 * UNIT_SPACING
+}
+
 /// The finalizer of SplitMix64 (Stafford's variant 13 of the one in MurmurHash3). It is a
 /// bijection. Each bit of the input changes about half of the bits of the output.
 fn mix(mut bits: u64) -> u64 {
@@ -189,9 +197,10 @@ mod tests {
 
     #[test]
     fn uniform_draws_stay_within_their_bounds() {
-        // The largest results of `unit` and `open_unit`.
-        assert_eq!((u64::MAX >> 11) as f64 * UNIT_SPACING, 1.0 - UNIT_SPACING);
-        assert_eq!(((u64::MAX >> 11) + 1) as f64 * UNIT_SPACING, 1.0);
+        assert_eq!(unit_from_bits(0), 0.0);
+        assert_eq!(unit_from_bits(u64::MAX), 1.0_f64.next_down());
+        assert_eq!(open_unit_from_bits(0), f64::EPSILON / 2.0);
+        assert_eq!(open_unit_from_bits(u64::MAX), 1.0);
         let mut draws = Draws::new(1, 2, 3);
         for _ in 0..100_000 {
             assert!((0.0..1.0).contains(&draws.unit()));
