@@ -48,10 +48,17 @@ pub struct Exported {
 
 impl fmt::Display for Exported {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let counted = |count: u64, singular: &str, plural: &str| {
+            format!("{count} {}", if count == 1 { singular } else { plural })
+        };
         write!(
             f,
-            "{} appends and {} reads are exported; omitted: {} local reads, {} partial pages, {} inboxes",
-            self.appends, self.reads, self.local_reads, self.pages, self.inboxes
+            "{} and {} are exported; omitted: {}, {}, {}",
+            counted(self.appends, "append", "appends"),
+            counted(self.reads, "read", "reads"),
+            counted(self.local_reads, "local read", "local reads"),
+            counted(self.pages, "partial page", "partial pages"),
+            counted(self.inboxes, "inbox", "inboxes")
         )
     }
 }

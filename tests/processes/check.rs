@@ -252,5 +252,5 @@ fn a_history_is_exported_for_transaction_checkers() {
             txn(3, "ok", serde_json::json!([["r", 1, ["a"]]])),
         ]
     );
-    assert!(String::from_utf8_lossy(&output.stderr).contains("1 appends and 1 reads are exported"),);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("1 append and 1 read are exported"));
 }
