@@ -6,7 +6,7 @@
 //! Every item in the API docs keeps its path and its signature, and so does every type that such an
 //! item exposes. Other hidden items may change.
 //!
-//! Each module uses only those above it in this table.
+//! Each module uses only those above it in this table, apart from re-exports of `released`.
 //!
 //! | module | subject |
 //! |---|---|

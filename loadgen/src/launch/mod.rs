@@ -4,6 +4,7 @@
 mod keep;
 pub(crate) mod local;
 pub(crate) mod machine;
+pub(crate) mod output;
 pub(crate) mod pauses;
 mod spec;
 

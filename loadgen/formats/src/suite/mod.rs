@@ -53,7 +53,6 @@ pub use job_options::{JobOptions, percentiles_of};
 pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};
 pub use outline::outline;
 pub use precision::{MOST_ROUNDS, precision_of};
-pub use read::DEFAULT_MAX_ERRORS;
 pub use read::faults::parse_fault;
 pub use run_settings::{RunSettings, interleave};
 pub use short::Short;
@@ -71,6 +70,7 @@ pub use crate::released::{
 };
 use crate::settings::Setting;
 use crate::systems::System;
+pub use crate::workload::DEFAULT_MAX_ERRORS;
 use crate::workload::trace::Columns;
 use crate::workload::{Fault, Targets, Transport, Workload};
 

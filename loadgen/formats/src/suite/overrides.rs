@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
+use super::DEFAULT_MAX_ERRORS;
+use super::read::DEFAULT_TRACE_BYTES;
 use super::read::faults::check_compatible;
-use super::read::{DEFAULT_MAX_ERRORS, DEFAULT_TRACE_BYTES};
 use super::{Overrides, Suite, SuiteError, descriptions};
 use crate::settings::{self, Setting, Value};
 use crate::workload::bounds::{

@@ -9,13 +9,16 @@ use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
 use telegraft_cluster::http::Consistency;
 
 use super::UnknownName;
-use crate::suite::DEFAULT_MAX_ERRORS;
 use crate::workload::Kind;
 use crate::workload::bounds::NEEDED_CONNECTIONS;
 use crate::workload::trace::Selection;
 
 /// The `connections` of an open loop or a trace that takes as many as it needs.
 pub const AS_NEEDED: usize = 0;
+
+/// The default of `max_errors` for a workload without faults.
+#[doc(hidden)]
+pub const DEFAULT_MAX_ERRORS: f64 = 0.01;
 
 /// A workload.
 ///

@@ -28,10 +28,10 @@ use telegraft_cluster::local::{
 };
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::SystemFile;
-use telegraft_formats::workload::printable;
 use telegraft_generator::driver::{FileProgram, START_LIMIT};
 
 use super::status_time::StatusTime;
+use crate::launch::output::quoted;
 use crate::launch::{Launcher as _, local};
 
 /// The check is retried, because a busy machine can depose a leader, which then need not respond to
@@ -164,17 +164,6 @@ fn output_hint(output: &str) -> &'static str {
     } else {
         ""
     }
-}
-
-/// Quotes the end of a replica's log, in whole lines.
-pub(crate) fn quoted(output: &str) -> String {
-    if output.is_empty() {
-        return "It has printed nothing.\n".to_owned();
-    }
-    let lines = output
-        .lines()
-        .map(|line| format!("  | {}\n", printable(line)));
-    format!("The end of its output:\n{}", lines.collect::<String>())
 }
 
 /// Starts a program without waiting for it. The check waits by itself, so that it can say what is

@@ -11,9 +11,9 @@ use telegraft_generator::driver::START_LIMIT;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{Instant, sleep};
 
-use crate::check::interface::quoted;
 use crate::hosts::protocol::{Request, Step};
 use crate::hosts::{HostIndex, Hosts};
+use crate::launch::output::quoted;
 
 /// How often to poll the agents. Each poll reads the tails of the logs.
 const POLL: Duration = Duration::from_millis(50);

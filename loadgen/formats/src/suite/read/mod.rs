@@ -12,7 +12,7 @@ use std::path::Path;
 use super::document::{Invalid, Item, Table};
 use crate::workload::bounds::{MAX_SIZES, MAX_WEIGHT, MESSAGE_BYTES, SIGMA};
 use crate::workload::trace::DEFAULT_SEND_BYTES;
-use crate::workload::{Arrival, Operations, Population, Sizes, Workload};
+use crate::workload::{Arrival, DEFAULT_MAX_ERRORS, Operations, Population, Sizes, Workload};
 
 /// The top-level keys of a workload's file.
 pub(super) const KEYS: [&str; 14] = [
@@ -31,10 +31,6 @@ pub(super) const KEYS: [&str; 14] = [
     "slo",
     "faults",
 ];
-
-/// The default of `max_errors` for a workload without faults.
-#[doc(hidden)]
-pub const DEFAULT_MAX_ERRORS: f64 = 0.01;
 
 /// The default of `message_bytes` for a trace: the size of messages that the recording has no size
 /// for.
