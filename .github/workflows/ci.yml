@@ -11,15 +11,37 @@ env:
   RUSTUP_TOOLCHAIN: 1.95.0
 
 jobs:
+  # The tests, some of which depend on timing.
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@v2
+      - run: .ci/run idle test
+
+  # The checks that do not depend on timing.
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: .ci/run idle test lint
+      - uses: Swatinem/rust-cache@v2
+      - run: .ci/run lint bugs reports
 
-  # It does not wait for `check`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
+  # The oldest version of Rust that Cargo.toml promises.
+  rust-version:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - run: |
+          version=$(grep -oP '^rust-version = "\K[0-9.]+' Cargo.toml)
+          rustup toolchain install "$version" --profile minimal
+          cargo "+$version" check --all-targets --locked
+
   archive:
     if: github.ref_type == 'tag'
     strategy:
@@ -34,7 +56,7 @@ jobs:
       # The checkout belongs to another user, so git would not tell the build its revision.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
-      - run: cargo build --release --locked -p telegraft
+      - run: cargo build --release --locked -p telegraft --message-format json-render-diagnostics >"$RUNNER_TEMP/build.json"
         env:
           # Optimises all crates, which takes about 14 more CPU minutes. A profile's level would not override the levels
           # that Cargo.toml gives to single packages, but rustc gets this flag last.
@@ -43,14 +65,16 @@ jobs:
       - run: target/release/telegraft --version
       - run: target/release/telegraft bench --workload write-heavy --trials 1 --warmup 200ms --duration 1s --quiet
       - run: scripts/make-archive target/release/telegraft .
+      - run: scripts/check-notices.py telegraft-*.tar.gz <"$RUNNER_TEMP/build.json"
       - uses: actions/upload-artifact@v7
         with:
           name: telegraft-${{ runner.arch }}
           path: telegraft-*.tar.gz*
           if-no-files-found: error
 
+  # It does not wait for `test`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
   release:
-    needs: archive
+    needs: [archive, check, rust-version]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
