@@ -1,4 +1,6 @@
-//! Why a metric has no value, although the runs have its raw data.
+//! Why a metric has no value: its raw data would give a wrong one, or the system has none.
+
+use telegraft_formats::systems::Promise;
 
 use super::cpu;
 use super::group::Group;
@@ -7,7 +9,7 @@ use crate::input::cluster::ReplicaTotals;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::run::Run;
 
-/// The reason why a value would be wrong. Its text follows "because".
+/// The reason why a value is unknown. Its text follows "because".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
 pub(crate) enum Withheld {
     #[strum(to_string = "a replica missed a scrape, for example after a fault")]
@@ -28,11 +30,13 @@ pub(crate) enum Withheld {
     UnpolledTail,
     #[strum(to_string = "no gap in writes was measured before the fault")]
     NoOrdinaryGap,
+    #[strum(to_string = "only the metrics of Telegraft's own replicas are scraped")]
+    SystemNotScraped,
 }
 
 impl Group<'_> {
     /// Says why a metric that has no value is withheld. Returns `None` if the runs did not measure
-    /// it at all.
+    /// it at all, although their system allows that.
     pub(crate) fn why_withheld(&self, op: &Op, metric: Metric) -> Option<Withheld> {
         if !cpu::is_resolved(&self.included_runs, |run| metric.cpu_time(run)) {
             return Some(Withheld::FewCpuTicks);
@@ -45,6 +49,13 @@ impl Group<'_> {
 }
 
 fn why_withheld_in(run: &Run, op: &Op, metric: Metric) -> Option<Withheld> {
+    let needs_scrapes = matches!(
+        metric,
+        Metric::Memory(_) | Metric::MessagesPerOp | Metric::FsyncsPerOp
+    );
+    if needs_scrapes && !run.config().promises().has(Promise::Metrics) {
+        return Some(Withheld::SystemNotScraped);
+    }
     let all_have = |has: fn(&ReplicaTotals) -> bool| {
         let replicas = run.replica_totals().filter(|replica| has(replica));
         replicas.count() >= run.config().replicas.max(1)

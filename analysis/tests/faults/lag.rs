@@ -6,11 +6,13 @@
 use std::fs;
 
 use serde_json::Value;
+use telegraft_analysis::report;
 use telegraft_formats::results::{ClusterLine, ClusterRow, ResultDir};
 use tempfile::TempDir;
 
-use super::{FIRST_RUN, append_event, json, run, with_fault, without_faults};
+use super::{FIRST_RUN, append_event, json, numbers, printed, run, with_fault, without_faults};
 use crate::query::{query, table};
+use crate::set_run_column;
 
 const FAULT_MS: u64 = 2_000;
 const ELECTION_MS: u64 = 730;
@@ -309,4 +311,30 @@ fn without_positions_a_restarted_replica_has_neither_metric() {
     append_scrapes(&dir, FIRST_RUN, 8, None);
     assert_eq!(catch_up_row(&dir).get("catch_up_ms"), Some(&Value::Null));
     assert_eq!(lag_row(&dir).get("lag_max_entries"), Some(&Value::Null));
+}
+
+#[test]
+fn the_summary_of_several_recoveries_has_their_catch_up_times() {
+    // The backlog of 3,000 entries shrinks by 3 in each millisecond.
+    let recovery = PAUSE.results();
+    let catch_up_ms = catch_up_row(&recovery)["catch_up_ms"].as_f64().unwrap();
+    assert!((catch_up_ms - 1_000.0).abs() <= 2.0 * POLL_MS as f64);
+    for (column, value) in [("workload", "other"), ("clients", "8")] {
+        let dir = with_fault("pause", "follower", &[run(3, 1, 1), run(3, 1, 1)]);
+        append_event(dir.path(), "5.0,resume,1,");
+        let positions = |dir: &TempDir| dir.path().join("positions.csv");
+        fs::copy(positions(&recovery), positions(&dir)).unwrap();
+        set_run_column(dir.path(), "variant-1-t1", column, value);
+        let summary = printed(dir.path());
+        let is_near = |number: &u32| (f64::from(*number) - catch_up_ms).abs() <= 5.0;
+        let (_, table) = summary.split_once("catch-up").expect(&summary);
+        assert!(numbers(table).iter().any(is_near), "{summary}");
+        // Scripts may read the earlier columns by position.
+        report::write(dir.path()).unwrap();
+        let csv = fs::read_to_string(dir.path().join("tables/failover.csv")).unwrap();
+        assert!(
+            csv.lines().next().unwrap().ends_with(",catch_up_ms"),
+            "{csv}"
+        );
+    }
 }

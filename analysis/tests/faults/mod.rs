@@ -1,6 +1,7 @@
 //! Outages, failed runs, and audits that were not possible.
 
 mod lag;
+mod membership;
 mod old_results;
 mod several_trials;
 mod tables;
@@ -84,6 +85,13 @@ fn without_faults(trials: u32) -> TempDir {
 
 fn json(dir: &Path) -> Value {
     serde_json::from_str(&report::draft(&[dir.to_owned()]).unwrap().json().unwrap()).unwrap()
+}
+
+/// Returns the summary for a terminal, with single spaces.
+fn printed(dir: &Path) -> String {
+    let styled = report::draft(&[dir.to_owned()]).unwrap().styled_summary("");
+    let summary = anstream::adapter::strip_str(&styled).to_string();
+    summary.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 fn page(dir: &TempDir) -> String {

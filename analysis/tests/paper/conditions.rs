@@ -165,7 +165,7 @@ fn the_exam_concludes_on_network_disk_and_placement_and_shows_its_open_loops() {
             "(send-only, 3 replicas, 1,000 ops/s)",
             "{Latency by placement:}",
             "with the leader in Tokyo (1 trial, too few for a CI).",
-            "with a minority of replicas distant or slow",
+            "152~ms. With a distant minority of replicas, the median",
             "for a local read (1 trial, too few for a CI).",
         ],
     );
@@ -186,5 +186,14 @@ fn a_paper_on_placement_alone_has_no_conclusion_on_added_delays() {
     assert!(
         !text.contains("A slower") && !text.contains("too few"),
         "{text}"
+    );
+}
+
+#[test]
+fn the_finding_on_a_minority_names_only_what_ran() {
+    let places = paper(&committed("places"))("places-answer");
+    assert_has(
+        &places,
+        &["In the worst of these 2 cases, with one slow disk, the median"],
     );
 }

@@ -312,6 +312,27 @@ fn a_caveat_reaches_the_answers_the_conclusions_and_the_abstract() {
 }
 
 #[test]
+fn the_abstract_says_why_the_tables_mark_its_throughput() {
+    for (stolen, is_marked) in [(0.55, true), (0.01, false)] {
+        let load = load(3, 64, 930, 1.0);
+        let disturbed_once: Variant = Box::new(move |row| {
+            load(row);
+            row.machine_busy = Some(0.99);
+            row.machine_stolen = Some(if row.trial == 2 { stolen } else { 0.0 });
+        });
+        let generated = paper_of(3, &[disturbed_once]);
+        assert_eq!(generated("speed-table").contains("dagger"), is_marked);
+        let text = generated("abstract");
+        assert!(text.contains("throughput is"), "{text}");
+        assert_eq!(
+            text.contains("may be distorted by CPU steal"),
+            is_marked,
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn the_paper_credits_telegraft_and_names_the_questions_without_data() {
     let generated = paper_of(3, &[load(3, 64, 930, 1.0)]);
     let values = generated("values");

@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::Value;
+use telegraft_analysis::report::query::TableLayout;
 use telegraft_formats::results::RunRow;
 use telegraft_test_support::{copy_results, set_cells};
 use tempfile::TempDir;
@@ -306,4 +307,23 @@ fn the_costs_of_a_message_allow_five_percent_of_other_writes() {
             assert_eq!(row["messages_per_fdatasync"], Value::Null);
         }
     }
+}
+
+#[test]
+fn a_table_says_why_other_systems_have_no_memory() {
+    let peers = filtered(&committed("peers"), "workload=steady-sends");
+    let layout = TableLayout {
+        rows: vec!["system".to_owned()],
+        metrics: ["cpu", "memory", "messages-per-op"]
+            .map(str::to_owned)
+            .to_vec(),
+        ..TableLayout::default()
+    };
+    let output = peers.table(&layout).unwrap();
+    let text = String::from_utf8(output.bytes).unwrap().replace('\n', " ");
+    let note = "The metrics memory and messages-per-op are unknown for etcd and nats, because";
+    assert!(text.contains(note), "{text}");
+    assert!(!output.messages.concat().contains(note));
+    let plot = peers.plot(&axes("system", "memory")).unwrap();
+    assert!(plot.messages.concat().contains("unknown for etcd and nats"));
 }

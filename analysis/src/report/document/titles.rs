@@ -41,6 +41,7 @@ tables! {
     Hosts: "Hosts",
     Latency: "Response time",
     LatencyTypical: "Response time with confidence intervals",
+    Maintenance: "Duration of maintenance tasks",
     NotCounted: "Invalid runs",
     OpenLoop: "Open loops",
     Original: "Comparison with the original of 2023",

@@ -40,6 +40,7 @@ const SHOWN: &[TableId] = &[
     TableId::Phases,
     TableId::Elections,
     TableId::Actors,
+    TableId::Maintenance,
     TableId::Growth,
     TableId::FindMax,
     TableId::Original,

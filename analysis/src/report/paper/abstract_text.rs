@@ -8,14 +8,15 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
-use crate::report::document::Text;
+use crate::report::document::{Text, doubts};
 use crate::report::sections::results::failover;
+use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::warnings;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
-use crate::report::wording::{caveats, site};
+use crate::report::wording::{caveats, cells, site};
 
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
@@ -69,6 +70,7 @@ pub(super) fn paragraphs(
     let has_caveats = has_conclusion_caveats
         || has_invalid_runs
         || has_version_caveats
+        || !cells::doubts(&covered).is_empty()
         || !caveats::sentences(context, &covered).is_empty()
         || caveats::delayed_ack(&context.all()).is_some();
     let [consensus, replicas, actor_design] = main_conclusions;
@@ -84,7 +86,7 @@ pub(super) fn paragraphs(
     let mut outage = None;
     if !experiment.is_sweep() {
         speed = speed_sentences(context, main_group);
-        outage = failover::outage_for_abstract(context);
+        outage = outage_sentences(context);
     }
     let gaps = conclusions::coverage_gaps_note(context);
     let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
@@ -117,18 +119,42 @@ pub(super) fn paragraphs(
     ]
 }
 
-/// Gives the main configuration's delivery latency, or else its throughput and response time.
+/// Gives the main configuration's delivery latency, or else its throughput and response time. If a
+/// replica joined it, also says how long that took.
 fn speed_sentences(context: &Context<'_>, main_group: Option<&Group<'_>>) -> Option<String> {
     let main_group = main_group?;
-    let (sentence, note) = if main_group.leading_metric() == Metric::DeliveryLatency {
-        let note = latency::cpu_limit_note(&latency::delivery_groups(context));
-        (deliveries(context)?, note)
+    let (sentence, quoted) = if main_group.leading_metric() == Metric::DeliveryLatency {
+        (deliveries(context)?, latency::delivery_groups(context))
     } else {
         let sentence =
             speed::rate_for_abstract(context).or_else(|| latency::sentence(context, main_group));
-        (sentence?, latency::cpu_limit_note(&[main_group]))
+        (sentence?, vec![main_group])
     };
-    Some(present([Some(sentence), note]).join(" "))
+    let sentences = [
+        Some(sentence),
+        latency::cpu_limit_note(&quoted),
+        join_sentence(&quoted),
+        marks_sentence(&quoted),
+    ];
+    Some(present(sentences).join(" "))
+}
+
+fn outage_sentences(context: &Context<'_>) -> Option<String> {
+    let sentence = failover::outage_for_abstract(context)?;
+    let marks = marks_sentence(&failover::main_groups(context)?[..1]);
+    Some(present([Some(sentence), marks]).join(" "))
+}
+
+/// Gives the reasons why the tables mark the `quoted` values, because an abstract is read alone.
+fn marks_sentence(quoted: &[&Group<'_>]) -> Option<String> {
+    let reasons = doubts::reasons(&cells::doubts(quoted));
+    if reasons.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "This measurement has a caveat: {}.",
+        reasons.join("; ")
+    ))
 }
 
 /// Names the result directories, so that nobody takes another's measurements for their own.

@@ -303,6 +303,7 @@ fn latency_section(
         context
     };
     tables.extend(faults::for_paper(experiment));
+    tables.push(results::growth::durations::table(experiment).brief());
     PaperSection {
         name: "latency",
         missing_evidence: if has_delays {

@@ -10,7 +10,7 @@ use super::reference::References;
 use super::{Filter, Query, QueryError};
 use crate::groups::key::Key;
 use crate::groups::withheld::Withheld;
-use crate::lists::grouped_by;
+use crate::lists::{distinct, grouped_by, listed};
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
 
@@ -206,7 +206,7 @@ impl<'a> Selection<'a> {
             .is_some_and(|reading| !reading.is_lacking())
     }
 
-    /// Says why a row has no value, if it has the raw data.
+    /// Says why a row has no value, if the reason is known.
     pub(super) fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {
         if self.has_value(row, metric) {
             return None;
@@ -214,20 +214,45 @@ impl<'a> Selection<'a> {
         self.dataset.why_withheld(row, metric)
     }
 
-    /// Returns a sentence for each reason why rows have no value.
-    fn withheld_sentences(&self, metric: &MetricInfo) -> Vec<String> {
-        let rows = self.rows.iter();
-        let reasons = rows.filter_map(|row| self.why_withheld(*row, metric));
-        let sentence = |same: Vec<Withheld>| {
-            format!(
-                "The metric {} is unknown for {}, because {}.",
-                metric.name,
-                pluralize(same.len(), "configuration"),
-                same[0]
-            )
+    /// Returns a sentence for each reason why rows have no value. Metrics share a sentence if it
+    /// is the same for them.
+    pub(super) fn withheld_sentences(&self, metrics: &[MetricInfo]) -> Vec<String> {
+        let mut all = Vec::new();
+        for metric in metrics {
+            let clauses = self.withheld_clauses(metric).into_iter();
+            all.extend(clauses.map(|clause| (&metric.name, clause)));
+        }
+        let sentence = |same: Vec<(&String, String)>| {
+            let names = listed(same.iter().map(|(name, _)| name), "and");
+            let (_, clause) = &same[0];
+            match same.len() {
+                1 => format!("The metric {names} is unknown for {clause}."),
+                _ => format!("The metrics {names} are unknown for {clause}."),
+            }
         };
-        let by_reason = grouped_by(reasons, |reason| *reason);
-        by_reason.into_iter().map(sentence).collect()
+        let by_clause = grouped_by(all, |(_, clause)| clause.clone());
+        by_clause.into_iter().map(sentence).collect()
+    }
+
+    /// For example `2 configurations, because a replica missed a scrape`.
+    fn withheld_clauses(&self, metric: &MetricInfo) -> Vec<String> {
+        let rows = self.rows.iter();
+        let reasons = rows.filter_map(|row| Some((*row, self.why_withheld(*row, metric)?)));
+        let clause = |same: Vec<(Row, Withheld)>| {
+            let (_, reason) = same[0];
+            let subject = if reason == Withheld::SystemNotScraped {
+                let runs = same.iter().filter_map(|(row, _)| self.dataset.run(*row));
+                listed(
+                    distinct(runs.map(|(run, _)| run.config().system.to_string())),
+                    "and",
+                )
+            } else {
+                pluralize(same.len(), "configuration")
+            };
+            format!("{subject}, because {reason}")
+        };
+        let by_reason = grouped_by(reasons, |(_, reason)| *reason);
+        by_reason.into_iter().map(clause).collect()
     }
 
     fn any_row_has(&self, metric: &MetricInfo) -> bool {
@@ -275,12 +300,13 @@ impl<'a> Selection<'a> {
             metrics.retain(|earlier| earlier.key != metric.key);
             metrics.push(metric);
         }
+        self.left_out.extend(self.withheld_sentences(&metrics));
         for metric in &metrics {
-            let mut sentences = self.withheld_sentences(metric);
-            if sentences.is_empty() && !names.is_empty() && !self.any_row_has(metric) {
-                sentences.push(format!("The selected results do not have {}.", metric.name));
+            let is_explained = !self.withheld_clauses(metric).is_empty();
+            if !is_explained && !names.is_empty() && !self.any_row_has(metric) {
+                self.left_out
+                    .push(format!("The selected results do not have {}.", metric.name));
             }
-            self.left_out.extend(sentences);
         }
         let mut rows = self.rows.clone();
         rows.retain(|row| {

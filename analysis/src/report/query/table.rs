@@ -121,6 +121,15 @@ pub(super) fn build(
         annotations.notes.push(Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells.")));
     }
 
+    // A saved table must explain its dashes. A report has notes of its own on them.
+    if !selection.is_for_report {
+        let reasons = selection.withheld_sentences(&metrics);
+        selection
+            .left_out
+            .retain(|sentence| !reasons.contains(sentence));
+        annotations.notes.extend(reasons.iter().map(Text::plain));
+    }
+
     let lines = selection.lines(&row_dimensions, column_dimensions);
     let title = layout
         .title

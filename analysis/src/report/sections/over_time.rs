@@ -69,7 +69,9 @@ pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
     if !figures.is_empty() {
         return figures;
     }
-    let others = failover::with_faults(context).concat();
+    let mut others = failover::with_faults(context).concat();
+    // A replica that joins hits no other one, so its run has no outage.
+    others.extend(context.select(|group| group.has_faults() && !group.is_stress()));
     present([others.into_iter().find_map(typical)])
 }
 

@@ -219,10 +219,11 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "growth",
         title: "What does maintenance cost?",
-        table: TableId::Growth,
+        table: TableId::Maintenance,
         answers: |context, _| ranked(Rank::Normal, Question::Latency, growth::answer(context)),
         content: |context, section| {
             section.list(growth::findings(context));
+            section.table(growth::durations::table(context));
             section.table(growth::table(context));
         },
     },

@@ -25,13 +25,15 @@ const DIGITS: usize = 9;
 
 /// Columns that were added to the end of released tables. They follow the extra columns, because
 /// scripts may read those by position.
-const APPENDED_COLUMNS: [(TableId, &str); 7] = [
+const APPENDED_COLUMNS: [(TableId, &str); 9] = [
     (TableId::Actors, "ops_per_s_95"),
     (TableId::Actors, "heartbeat_95_ms"),
     (TableId::Actors, "p99_95_ms"),
     (TableId::Configurations, "fault"),
     (TableId::Configurations, "variant"),
     (TableId::Efficiency, "memory_mb"),
+    (TableId::Failover, "catch_up_ms"),
+    (TableId::Results, "catch_up_ms"),
     (TableId::Summary, "remark"),
 ];
 

@@ -9,6 +9,7 @@ use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::{Capacity, SearchCaveat};
+use crate::groups::withheld::Withheld;
 use crate::input::data::Source;
 use crate::input::op::Op;
 use crate::input::run::PER_MILLE;
@@ -219,6 +220,8 @@ fn keeps_row_without(metric: Metric, group: &Group<'_>, op: &Op) -> bool {
     match metric {
         Metric::Cpu(_) | Metric::Memory(_) | Metric::MessagesPerOp => true,
         Metric::CatchUp => group.has_faults(),
-        _ => group.why_withheld(op, metric).is_some(),
+        _ => group
+            .why_withheld(op, metric)
+            .is_some_and(|reason| reason != Withheld::SystemNotScraped),
     }
 }

@@ -7,6 +7,7 @@ use super::systems::side_by_side;
 use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, injected};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
 use crate::number::{Number, count, mean, sig3, spread};
@@ -37,6 +38,10 @@ pub(super) const UNKNOWN_OUTAGE: &str =
 const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
     writes have resumed. A trial with several faults counts with its longest such time.";
 
+/// Follows the caption if a replica returned during the run.
+const CATCH_UP_CAPTION: &str = " *Catch-up*: mean time from the end of a fault until its replica has applied what it missed. \
+    A trial with several faults counts with its longest such time, and > marks a lower bound.";
+
 /// A sentence mentions the new leader if the outage lasted this many times as long as the election.
 const LONGER_THAN_ELECTION: f64 = 1.5;
 
@@ -47,7 +52,7 @@ const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecover
 const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
     block writes that long, even after a new one is elected.";
 
-const COLUMNS: [Column; 12] = [
+const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("failover_ms", "mean", "ms"),
@@ -60,6 +65,7 @@ const COLUMNS: [Column; 12] = [
     Column::number("new_leader_ms", "new leader", "ms"),
     Column::number("gap_before_fault_ms", "gap before fault", "ms"),
     Column::number("outages", "outages", ""),
+    Column::number("catch_up_ms", "catch-up", "ms"),
 ];
 
 fn trial_gaps_ms(group: &Group<'_>) -> Vec<f64> {
@@ -222,6 +228,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let has_unknown = groups
         .iter()
         .any(|group| trial_outages_ms(group).len() < group.included_runs.len());
+    let has_catch_ups = groups.iter().any(|group| group.has(Metric::CatchUp));
     let caption = [
         CAPTION,
         if has_bounds { BOUNDS_CAPTION } else { "" },
@@ -233,6 +240,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             ""
         },
         if has_unknown { UNKNOWN_CAPTION } else { "" },
+        if has_catch_ups { CATCH_UP_CAPTION } else { "" },
     ]
     .concat();
     let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
@@ -246,6 +254,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             range = Cell::Unknown;
             unrecovered = Cell::count(count as u64);
         }
+        let [catch_up, _] = cells::measurement(&group.measure(ALL, Metric::CatchUp));
         table.row(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
@@ -266,6 +275,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .only_if(has_trials_without_outage),
             Cell::count(trials_with_outage(group) as u64)
                 .only_if(has_trials_without_outage && !trial_outages_ms.is_empty()),
+            catch_up,
         ]);
     }
     // Outages of 0 ms have no confidence interval, but users' documents may name its column.

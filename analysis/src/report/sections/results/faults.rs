@@ -22,7 +22,7 @@ use crate::stats::{self, Responses};
 
 const FAULTS_CAPTION: &str = "Means over the trials.";
 
-const BOUNDS_CAPTION: &str = " A time with > is a lower bound.";
+pub(super) const BOUNDS_CAPTION: &str = " A time with > is a lower bound.";
 
 /// Each follows the caption if its column has a value.
 const COLUMN_CAPTIONS: [(&str, &str); 4] = [
@@ -159,12 +159,12 @@ fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
 
 /// Returns a value of each trial, or nothing if a trial lacks it. The others would be a biased
 /// sample.
-fn in_all<T, V>(trials: &[T], value: impl Fn(&T) -> Option<V>) -> Vec<V> {
+pub(super) fn in_all<T, V>(trials: &[T], value: impl Fn(&T) -> Option<V>) -> Vec<V> {
     let values: Option<Vec<V>> = trials.iter().map(value).collect();
     values.unwrap_or_default()
 }
 
-fn mean_cell(values: &[f64], is_lower_bound: bool) -> Cell {
+pub(super) fn mean_cell(values: &[f64], is_lower_bound: bool) -> Cell {
     match mean(values) {
         Some(mean) if is_lower_bound => {
             Cell::text(format!(">{}", Number::sig3(mean).rounded_down()))

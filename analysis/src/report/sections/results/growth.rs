@@ -1,6 +1,8 @@
 //! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how
 //! long that takes.
 
+pub(crate) mod durations;
+
 use strum::IntoEnumIterator as _;
 use telegraft_formats::results::{EventKind, EventRow, LatencyUs, PositionRow};
 
@@ -55,6 +57,17 @@ struct Phase {
 }
 
 impl Phase {
+    /// How long the task took; none if the run ended first.
+    fn duration_s(&self) -> Option<f64> {
+        // The span of a checkpoint includes the second before the poll that found it.
+        let poll_s = if self.task == Task::Checkpoint {
+            1.0
+        } else {
+            0.0
+        };
+        Some(self.to_s? - poll_s - self.from_s)
+    }
+
     fn overlaps(&self, second: u32) -> bool {
         let start_s = f64::from(second);
         self.from_s < start_s + 1.0 && self.to_s.is_none_or(|to| start_s < to)
@@ -172,10 +185,7 @@ fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
         p99.extend(ms_or_infinite(second.p99()));
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
-    let duration_s = phase.and_then(|phase| match phase.task {
-        Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
-        _ => phase.to_s.map(|to| to - phase.from_s),
-    });
+    let duration_s = phase.and_then(Phase::duration_s);
     // The seconds of a shorter task show mostly the time around it.
     let is_too_short = duration_s.is_some_and(|seconds| seconds < 1.0);
     let median = |values| Some(spread(values)?.median).filter(|_| !is_too_short);
@@ -255,51 +265,34 @@ fn has_outage(run: &Run) -> bool {
     run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0)
 }
 
-/// Names the highest cost of a new replica and the longest restart, over all valid trials. None if
-/// no cluster got a new replica.
+/// Returns the median per-second p99 during a task, relative to that without any task.
+fn p99_ratio(run: &Run, task: Task) -> Option<f64> {
+    if has_outage(run) {
+        return None;
+    }
+    ratio(
+        measure_phase(run, Some(task))?.p99_ms,
+        measure_phase(run, None)?.p99_ms,
+    )
+}
+
+/// Names the longest join, its highest cost and the longest restart, over all included trials. None
+/// if no cluster got a new replica.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let mut ratios = Vec::new();
-    let mut joins = Vec::new();
-    let mut restarts = Vec::new();
-    let configurations = runs_with_new_replicas(context);
-    for run in configurations
-        .iter()
-        .flat_map(|(group, _)| &group.included_runs)
-    {
-        if has_outage(run) {
-            continue;
-        }
-        let p99_ratio = |task| {
-            ratio(
-                measure_phase(run, Some(task))?.p99_ms,
-                measure_phase(run, None)?.p99_ms,
-            )
-        };
-        ratios.extend(
-            [Task::Join, Task::Replace]
-                .into_iter()
-                .filter_map(p99_ratio),
-        );
-        for phase in phases(&run.events) {
-            let duration_s = phase.to_s.map(|to_s| to_s - phase.from_s);
-            match phase.task {
-                Task::Restart => restarts.extend(duration_s),
-                Task::Join | Task::Replace => joins.extend(duration_s),
-                Task::Checkpoint => {}
-            }
-        }
+    let groups = durations::groups(context);
+    let mut sentences = vec![durations::join_sentence(&groups)?];
+    let runs = groups.iter().flat_map(|group| &group.included_runs);
+    let ratios = runs.flat_map(|run| [Task::Join, Task::Replace].map(|task| p99_ratio(run, task)));
+    if let Some(highest) = ratios.flatten().reduce(f64::max) {
+        sentences.push(format!(
+            "Meanwhile, the median per-second p99 is up to {} times its baseline.",
+            sig3(highest)
+        ));
     }
-    let highest = |values: Vec<f64>| values.into_iter().reduce(f64::max).map(sig3);
-    let mut text = match highest(ratios) {
-        Some(ratio) => format!(
-            "In the seconds in which a new replica joins, the median per-second p99 is up to {ratio} times its baseline"
-        ),
-        None => format!("A new replica joins in up to {} s", highest(joins)?),
-    };
-    if let Some(longest) = highest(restarts) {
-        text += &format!("; a restart takes up to {longest} s");
+    if let Some(time) = durations::longest(&groups, &[Task::Restart]) {
+        sentences.push(format!("A restart {time}."));
     }
-    Some(text + ".")
+    Some(sentences.join(" "))
 }
 
 /// Describes each configuration in a few sentences.

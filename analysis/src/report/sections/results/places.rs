@@ -188,16 +188,34 @@ fn minority_findings(rows: &[Row<'_, '_>]) -> Vec<String> {
             Some(change) => format!("shows {change}"),
             None => format!("is {}", phrases::latency(comparison)),
         };
+        let case = match others.len() {
+            1 => "With".to_owned(),
+            count => format!("In the worst of these {count} cases, with"),
+        };
         Some(format!(
-            "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. In the worst case tested, \
-             with a minority of replicas distant or slow, the median {effect}{}.",
+            "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. \
+             {case} {}, the median {effect}{}.",
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
             medians(others, slowest_clause),
+            minority_change(base, worst),
             phrases::caveat_clause(&[comparison])
         ))
     };
     sets.into_iter().filter_map(sentence).collect()
+}
+
+/// Names what a row has changed from the `base` of its set. The phrase follows "with".
+fn minority_change(base: &Row<'_, '_>, changed: &Row<'_, '_>) -> &'static str {
+    let has_moved = changed.places.sites() != base.places.sites();
+    let slow_disk = changed.places.slow_disk();
+    let has_slower_disk = slow_disk.is_some() && slow_disk != base.places.slow_disk();
+    match (has_moved, has_slower_disk) {
+        (true, true) => "a distant minority of replicas and one slow disk",
+        (true, false) => "a distant minority of replicas",
+        (false, true) => "one slow disk",
+        (false, false) => "no slow disk",
+    }
 }
 
 /// Describes the effect of leader placement.

@@ -47,7 +47,7 @@ const SECONDARY_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
         delivery::table,
         AllBut(&["send_p50_ms", "cluster_cpu_cores", "trials"]),
     ),
-    (Latency, growth::table, Only(&["took_s", "p99_ratio"])),
+    (Latency, growth::durations::table, AllBut(&[])),
     (
         Conditions,
         places::table,
@@ -71,6 +71,7 @@ const SECONDARY_TABLES: [(Question, MakeTable, ColumnFilter); 12] = [
             "failover_trials_ms",
             "new_leader_ms",
             "outages",
+            "catch_up_ms",
             "election_timeout_ms",
         ]),
     ),
@@ -107,6 +108,7 @@ impl Layout {
             results = document.table(TableId::Results).map(with_leading_interval);
             tables.extend(document.table(TableId::Saturation).cloned());
             tables.push(sweep::effects::short_table(context));
+            tables.extend(document.table(TableId::Maintenance).map(Table::brief));
             tables.retain(|table| !table.is_empty());
         } else {
             let all_headlines = topics::headlines(context);

@@ -71,6 +71,7 @@ fn results(context: &Context<'_>) -> Option<Table> {
     if runs.any(|run| run.total(missed) > 0) {
         metrics.push(Metric::ErrorRate);
     }
+    metrics.push(Metric::CatchUp);
     metrics.retain(|metric| groups.iter().any(|group| group.has(*metric)));
 
     // The main setting comes last, so that the rows of each of its curves follow each other.

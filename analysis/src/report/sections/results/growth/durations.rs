@@ -1,0 +1,128 @@
+//! How long the maintenance tasks took, over all included trials.
+
+use strum::IntoEnumIterator as _;
+
+use super::{Phase, Task, p99_ratio, phases, runs_with_new_replicas};
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::lists::text_if;
+use crate::number::{Number, sig3, spread};
+use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all, mean_cell};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+A new replica has joined once it is a voter. A task that ran several times in a trial counts with its longest time.";
+
+/// Follows the caption if a row has a ratio.
+const RATIO_CAPTION: &str = " *p99 ratio*: the median per-second p99 of sends during the task, relative to the seconds \
+    without a task. It is the median over the trials.";
+
+const COLUMNS: [Column; 7] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::text("task", "task"),
+    Column::number("duration_s", "mean", "s"),
+    Column::interval("duration_trials_s", "min–max", "s"),
+    Column::number("p99_ratio", "p99 ratio", "×"),
+    Column::text("trials", "trials").page_only(),
+];
+
+/// The time that one or more tasks took.
+#[derive(Clone, Copy)]
+struct Took {
+    seconds: f64,
+    /// Whether the run ended first, which makes the time a lower bound.
+    is_unended: bool,
+}
+
+impl Took {
+    fn of(phase: &Phase, run: &Run) -> Took {
+        let until_end_s = (run.config().duration_s - phase.from_s).max(0.0);
+        Took {
+            seconds: phase.duration_s().unwrap_or(until_end_s),
+            is_unended: phase.to_s.is_none(),
+        }
+    }
+
+    fn longer(self, other: Took) -> Took {
+        Took {
+            seconds: self.seconds.max(other.seconds),
+            is_unended: self.is_unended || other.is_unended,
+        }
+    }
+}
+
+/// Returns the longest time of these tasks in each trial that had any.
+fn per_trial(group: &Group<'_>, tasks: &[Task]) -> Vec<Took> {
+    group.per_trial(|run| {
+        let phases = phases(&run.events).into_iter();
+        let wanted = phases.filter(|phase| tasks.contains(&phase.task));
+        wanted
+            .map(|phase| Took::of(&phase, run))
+            .reduce(Took::longer)
+    })
+}
+
+/// Returns the configurations whose cluster got new replicas.
+pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let configurations = runs_with_new_replicas(context).into_iter();
+    configurations.map(|(group, _)| group).collect()
+}
+
+/// The duration of each task of each configuration.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let groups = groups(context);
+    let mut rows = Vec::new();
+    let mut has_ratios = false;
+    let mut has_bounds = false;
+    for group in &groups {
+        for task in Task::iter() {
+            let trials = per_trial(group, &[task]);
+            if trials.is_empty() {
+                continue;
+            }
+            let times_s: Vec<f64> = trials.iter().map(|took| took.seconds).collect();
+            let is_unended = trials.iter().any(|took| took.is_unended);
+            let ratios = spread(in_all(&group.included_runs, |run| p99_ratio(run, task)));
+            has_ratios |= ratios.is_some();
+            has_bounds |= is_unended;
+            rows.push(vec![
+                Cell::text(&group.config().workload),
+                cells::system(group),
+                Cell::text(task.to_string()),
+                mean_cell(&times_s, is_unended),
+                cells::range(&times_s).only_if(!is_unended),
+                Cell::number(ratios.map(|ratios| ratios.median)),
+                Cell::text(trials.len().to_string()),
+            ]);
+        }
+    }
+    let caption = CAPTION.to_owned()
+        + &text_if(has_ratios, RATIO_CAPTION)
+        + &text_if(has_bounds, BOUNDS_CAPTION);
+    let table = context.table(TableId::Maintenance, &caption, &groups, &COLUMNS);
+    Table { rows, ..table }
+}
+
+/// Gives the longest time of these tasks in any trial: `takes up to 1.04 s`, or
+/// `can take over 9.50 s` if a run ended first.
+pub(super) fn longest(groups: &[&Group<'_>], tasks: &[Task]) -> Option<String> {
+    let trials = groups.iter().flat_map(|group| per_trial(group, tasks));
+    let took = trials.reduce(Took::longer)?;
+    Some(if took.is_unended {
+        format!(
+            "can take over {} s",
+            Number::sig3(took.seconds).rounded_down()
+        )
+    } else {
+        format!("takes up to {} s", sig3(took.seconds))
+    })
+}
+
+/// Says how long a new replica needed to become a voter, if any joined.
+pub(crate) fn join_sentence(groups: &[&Group<'_>]) -> Option<String> {
+    let time = longest(groups, &[Task::Join, Task::Replace])?;
+    Some(format!("A new replica {time} to join."))
+}

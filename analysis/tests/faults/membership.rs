@@ -1,0 +1,71 @@
+//! The summary and the paper of a run in which a replica joins.
+
+use std::fs;
+
+use telegraft_formats::results::RunRow;
+use tempfile::TempDir;
+
+use super::{json, printed};
+use crate::fixtures::sweep;
+use crate::paper::paper;
+
+/// Writes a trial of 10 s for each time at which the replica becomes a voter. It is added at 2 s.
+fn joins(votes_s: &[Option<f64>]) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let ten_seconds = |row: &mut RunRow| row.duration_s = 10.0;
+    sweep(dir.path(), votes_s.len() as u32, &[Box::new(ten_seconds)]);
+    let mut events = "schema_version,run_id,at_s,event,replica,detail\n".to_owned();
+    let mut intervals = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,\
+        response_p99_us,response_max_us,failures\n"
+        .to_owned();
+    for (trial, vote_s) in (1..).zip(votes_s) {
+        let run = format!("variant-0-t{trial}");
+        events += &format!("1,{run},2.0,add,4,\n");
+        if let Some(vote_s) = vote_s {
+            events += &format!("1,{run},{vote_s},vote,4,\n");
+        }
+        for second in 0..10 {
+            // From the join on, the p99 is the baseline times the number of the trial.
+            let p99_us = if second < 2 { 900 } else { 900 * trial };
+            intervals += &format!("1,{run},{second},send,93,0,0,900,{p99_us},{p99_us},\n");
+        }
+    }
+    fs::write(dir.path().join("events.csv"), events).unwrap();
+    fs::write(dir.path().join("intervals.csv"), intervals).unwrap();
+    dir
+}
+
+#[test]
+fn the_duration_of_a_join_covers_all_trials_and_the_released_key_only_the_first() {
+    let dir = joins(&[Some(3.0), Some(4.0), Some(8.0)]);
+    let summary = printed(dir.path());
+    assert!(
+        summary.contains("a replica joins 3.00 1.00–6.00 2.00"),
+        "{summary}"
+    );
+    assert!(summary.contains("takes up to 6.00 s"), "{summary}");
+    let tables = &json(dir.path())["tables"];
+    assert_eq!(tables["maintenance"]["rows"][0]["duration_s"], 3.0);
+    assert_eq!(tables["growth"]["rows"][1]["took_s"], 1.0);
+}
+
+#[test]
+fn a_join_that_outlasts_its_run_makes_the_duration_a_lower_bound() {
+    let summary = printed(joins(&[Some(4.0), None]).path());
+    assert!(summary.contains("a replica joins >5.00"), "{summary}");
+    assert!(summary.contains("can take over 8.00 s"), "{summary}");
+}
+
+#[test]
+fn the_paper_has_the_timeline_and_the_duration_of_a_join() {
+    let generated = paper(joins(&[Some(3.0), Some(4.0), Some(8.0)]).path());
+    for (name, expected) in [
+        ("latency-figure", "\\label{fig:timeline}"),
+        ("latency-table", "\\label{tab:maintenance"),
+        ("latency-answer", "takes up to 6.00~s"),
+        ("abstract", "takes up to 6.00~s"),
+    ] {
+        let text = generated(name);
+        assert!(text.contains(expected), "{expected} in {text}");
+    }
+}
