@@ -171,6 +171,9 @@ pub(crate) struct Args {
     /// Seed for --loss, instead of a random one. It is for a launcher that repeats its runs.
     #[arg(long, hide = true, value_name = "N")]
     loss_seed: Option<u64>,
+    /// An id that a past replica had. It is for a launcher that knows more ids than a restored log.
+    #[arg(long, hide = true, value_name = "N")]
+    used_id: Vec<u64>,
     /// End with the process that started this one, which holds a pipe to its standard input.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -181,6 +184,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     if args.exit_with_parent {
         runtime::exit_with_parent()?;
     }
+    check_urls_in_peers(&args)?;
     let origins = args.allow_origin.clone();
     let certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     args.join = certs::targets(args.join, args.certs.as_deref(), Right::Chat)?;
@@ -205,6 +209,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         .batch(args.batch)
         .mailbox_size(args.mailbox_size)
         .leads_first(args.lead_first)
+        .used_ids(args.used_id.clone())
         .timing(timing);
     let mut options = args.options()?;
     if let Some(joined) = joined {
@@ -239,6 +244,36 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     // Does not wait for threads, because one of them may hang in a disk operation.
     runtime.shutdown_background();
     ended.map(|()| Exit::Done)
+}
+
+/// Refuses a URL as another replica's address, before a new replica stores it in its log. Any other
+/// URL gets a warning: a replica does not dial itself, and an existing log has its own addresses.
+fn check_urls_in_peers(args: &Args) -> Result<(), Failure> {
+    let mut urls = BTreeMap::new();
+    let mut corrected = Vec::new();
+    for (id, given) in &args.peers {
+        let without_scheme = given.split_once("://").map(|(_, address)| address);
+        urls.extend(without_scheme.map(|address| (*id, address)));
+        corrected.push(format!("{id}={}", without_scheme.unwrap_or(given)));
+    }
+    if urls.is_empty() {
+        return Ok(());
+    }
+    let mistake = format!(
+        "--peers has a URL, but a peer address is HOST:PORT: write --peers {}",
+        corrected.join(",")
+    );
+    let stored_cluster_id = node::cluster_in(&args.data_dir).map_err(NodeError::from)?;
+    if stored_cluster_id.is_none() && urls.keys().any(|id| *id != args.id) {
+        return Err(Failure::usage(mistake));
+    }
+    for (id, address) in urls {
+        tracing::warn!(
+            "{mistake}. If `telegraft admin status` shows a URL as the peer address of replica \
+             {id}, also run `telegraft admin move {id} --peer {address}`"
+        );
+    }
+    Ok(())
 }
 
 /// The cluster that a replica joins.

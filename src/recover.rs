@@ -76,8 +76,8 @@ Nothing was changed. To recover from replica {id}:
     survivor.go_on_alone()?;
     output::print(&format!(
         "Replica {id} is the only member now, and the other replicas are locked out.
-1. ⚠ Keep the other replicas stopped, because they could serve as a separate cluster. `telegraft cluster` starts
-   all replicas, so first move the other node-<id> directories out of its data directory.
+1. ⚠ Keep the other replicas stopped, because they could serve as a separate cluster. With `telegraft cluster`,
+   move the other node-<id> directories out of its data directory. They may hold messages that replica {id} lacks.
 2. Start replica {id} as before.
 3. Add new replicas with `telegraft admin add --target URL`, where URL is the address of replica {id}.
 "

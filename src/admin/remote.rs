@@ -77,7 +77,7 @@ impl Remote {
         let mut refusal = None;
         let mut responses = Vec::new();
         for url in &self.urls {
-            match self.status_of(url).await {
+            match self.status_of_target(url).await {
                 Ok(full)
                     if full.answer.status.leader.is_some() && is_member(&full.answer.status) =>
                 {
@@ -116,6 +116,17 @@ impl Remote {
     /// Like [`Remote::full_status`], without the details.
     pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
         Ok(self.full_status().await?.answer.status)
+    }
+
+    /// Like [`Remote::status_of`], for a URL that the user has given.
+    async fn status_of_target(&self, url: &str) -> Result<FullStatus, RequestError> {
+        let status = self.client.full_status(url).await;
+        status.map_err(|error| match RequestError::classify(url, &error) {
+            RequestError::Unreachable(_) => {
+                RequestError::Unreachable(format!("\n  {url}: {}", error.cause_at_given_address()))
+            }
+            other => other,
+        })
     }
 
     /// The status of the replica at `url`.

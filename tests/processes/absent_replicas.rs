@@ -76,6 +76,54 @@ impl Stored {
         aside
     }
 
+    /// Copies the directory of a stopped replica.
+    fn back_up(&self, id: u64) {
+        let copied = Command::new("cp")
+            .arg("-a")
+            .args([&self.replica_dir(id), &self.dir.path().join("backup")])
+            .status();
+        assert!(copied.expect("it is in coreutils").success());
+    }
+
+    /// Restores the backup of replica `id` as the manual says. Returns the replicas that it has
+    /// moved away.
+    async fn restore(&self, id: u64) -> Vec<u64> {
+        let mut moved: Vec<u64> = (1..=9).collect();
+        moved.retain(|id| self.replica_dir(*id).exists());
+        for id in &moved {
+            self.move_away(*id);
+        }
+        fs::rename(self.dir.path().join("backup"), self.replica_dir(id)).expect("it exists");
+        let restored = self.replica_dir(id).display().to_string();
+        let recover = ["recover", "--data-dir", &restored, "--yes"];
+        run(&recover).await.exits_with(0);
+        moved
+    }
+
+    /// Puts the directories that were moved away back, in place of the present ones.
+    fn put_back(&self, ids: &[u64]) {
+        for id in ids {
+            if self.replica_dir(*id).exists() {
+                self.empty(*id);
+            }
+            let aside = self.dir.path().join(format!("old-{id}"));
+            fs::rename(aside, self.replica_dir(*id)).expect("it exists");
+        }
+    }
+
+    /// Starts the replicas `ids`, replaces `old`, sends a message, and stops the cluster.
+    async fn replace(&mut self, ids: &[u64], old: u64) {
+        let launched = self.serves_with(ids).await;
+        let (id, targets) = (old.to_string(), launched.targets());
+        let replace = ["admin", "replace", &id, "--target", &targets];
+        run(&replace).await.exits_with(0);
+        self.wait_until_removed(old).await;
+        let key = self.chat.session().await.next_key();
+        let sent = self.chat.send(&key, "after the replacement").await;
+        self.sent.push(sent);
+        stop(launched).await;
+    }
+
     /// Lets replicas 1 and 2 lose their data and bootstrap again, as they do under an earlier version, and corrupts replica 3.
     async fn bootstrap_majority_again(&self) {
         self.empty(1);
@@ -226,23 +274,12 @@ async fn two_emptied_replicas_and_a_corrupt_one_never_start() {
 #[tokio::test(flavor = "multi_thread")]
 async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority_and_the_advice_restores() {
     let mut stored = Stored::stopped().await;
-    let backup = stored.dir.path().join("backup");
-    let copied = Command::new("cp")
-        .arg("-a")
-        .args([&stored.replica_dir(3), &backup])
-        .status();
-    assert!(copied.expect("it is in coreutils").success());
+    stored.back_up(3);
     stored.bootstrap_majority_again().await;
     let refused = stored.refuses_to_start().await;
     refused.says(&["have not met", "Move all node-<id> directories out"]);
 
-    for id in 1..=3 {
-        stored.move_away(id);
-    }
-    fs::rename(&backup, stored.replica_dir(3)).expect("it exists");
-    let restored = path_in(stored.dir.path(), "data/node-3");
-    let recover = ["recover", "--data-dir", &restored, "--yes"];
-    run(&recover).await.exits_with(0);
+    stored.restore(3).await;
     let launched = stored.serves_with(&[3]).await;
     stored.wait_until_removed(1).await;
     stored.wait_until_removed(2).await;
@@ -330,4 +367,64 @@ async fn an_only_member_that_joined_later_restarts_but_never_bootstraps() {
     let refused = stored.refuses_to_start().await;
     refused.says(&["there is no data directory"]);
     assert!(!stored.replica_dir(4).exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_backup_of_a_replaced_replica_is_served_and_the_originals_can_return() {
+    let mut stored = Stored::stopped().await;
+    stored.back_up(3);
+    stored.replace(&[1, 2, 3], 3).await;
+    let originals = stored.restore(3).await;
+    let after_backup = stored.sent.pop();
+    stop(stored.serves_with(&[3]).await).await;
+
+    stored.put_back(&originals);
+    stored.sent.extend(after_backup);
+    stop(stored.serves_with(&[1, 2, 4]).await).await;
+    stored.wait_until_removed(3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_from_before_a_replacement_gets_a_new_replica_with_an_unused_id() {
+    let mut stored = Stored::stopped().await;
+    stored.back_up(2);
+    stored.replace(&[1, 2, 3], 3).await;
+    stored.restore(2).await;
+    stored.sent.pop();
+    let launched = stored.serves_with(&[2]).await;
+    stored.follow_advice().await;
+    stop(launched).await;
+    stop(stored.serves_with(&[2, 5]).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn original_directories_return_after_a_restore_but_not_beside_its_replicas() {
+    let mut stored = Stored::stopped().await;
+    stored.back_up(2);
+    stored.restore(2).await;
+    let launched = stored.serves_with(&[2]).await;
+    stored.follow_advice().await;
+    stop(launched).await;
+
+    stored.put_back(&[1, 3]);
+    stop(stored.serves_with(&[2, 4]).await).await;
+    stored.put_back(&[2]);
+    let refused = stored.refuses_to_start().await;
+    refused.says(&["node-4 belongs to cluster", "Choose one cluster"]);
+    stored.move_away(4);
+    stop(stored.serves_with(&[1, 2, 3]).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn emptied_members_do_not_bootstrap_beside_the_directory_of_a_removed_replica() {
+    let mut stored = Stored::stopped().await;
+    stored.replace(&[1, 2, 3], 3).await;
+    let layout = stored.dir.path().join("data/cluster.json");
+    let before = fs::read(&layout).expect("it exists");
+    for id in [1, 2, 4] {
+        stored.move_away(id);
+    }
+    stored.refuses_to_start().await.says(&["No majority"]);
+    assert!(!stored.replica_dir(1).exists() && !stored.replica_dir(2).exists());
+    assert_eq!(fs::read(&layout).expect("it exists"), before);
 }

@@ -255,6 +255,19 @@ impl AskError {
         &self.cause
     }
 
+    /// Like [`cause`](Self::cause), for the first request to an address that a user has given.
+    #[doc(hidden)]
+    pub fn cause_at_given_address(&self) -> String {
+        match &self.cause {
+            // A peer port closes a connection that does not begin with a replica's handshake.
+            Cause::Broken(reason) => format!(
+                "{reason}. This may be a replica's port for peers (--peer-listen): use its port \
+                 for clients (--listen)"
+            ),
+            other => other.to_string(),
+        }
+    }
+
     /// The HTTP status with which the request was refused.
     pub fn status(&self) -> Option<u16> {
         match &self.cause {

@@ -13,6 +13,11 @@ use super::{Disk, DiskFile, Space};
 
 /// How many zeros to write at once if the file system cannot allocate blocks, in bytes.
 const ZEROS_BYTES: usize = 256 << 10;
+/// ext4 keeps up to 4,096 blocks of 4 KiB for its metadata, which not even root can allocate.
+const MAX_METADATA_BYTES: u64 = 16 << 20;
+/// It keeps at most 1/50 of its device. The size that it reports lacks the journal and the inode
+/// tables, so this divisor is lower.
+const METADATA_DIVISOR: u64 = 32;
 
 /// The operating system's file system.
 #[derive(Clone, Copy, Debug, Default)]
@@ -88,16 +93,23 @@ impl Disk for FsDisk {
 
     fn space(&self, path: &Path) -> Option<Space> {
         let found = rustix::fs::statvfs(path).ok()?;
-        // Root may also use the blocks that the file system keeps back for it.
-        let free = if rustix::process::geteuid().is_root() {
-            found.f_bfree
-        } else {
-            found.f_bavail
-        };
         let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
+        let (total, available) = (bytes(found.f_blocks), bytes(found.f_bavail));
+        let free = if rustix::process::geteuid().is_root() {
+            free_for_root(total, bytes(found.f_bfree), available)
+        } else {
+            available
+        };
         // A file system without a limit reports no blocks.
-        (found.f_blocks > 0).then(|| Space::new(bytes(found.f_blocks), bytes(free)))
+        (found.f_blocks > 0).then(|| Space::new(total, free))
     }
+}
+
+/// The bytes that root can allocate. Root may use the reserved blocks, which `free` includes and
+/// `available` does not. But `free` also includes the blocks that ext4 keeps for its metadata.
+fn free_for_root(total: u64, free: u64, available: u64) -> u64 {
+    let metadata = MAX_METADATA_BYTES.min(total / METADATA_DIVISOR);
+    free.saturating_sub(metadata).max(available)
 }
 
 /// An open file of the operating system.
@@ -162,4 +174,16 @@ fn write_zeros(file: &File, mut from: u64, to: u64) -> io::Result<()> {
         from += length;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn root_keeps_all_free_space_of_a_file_system_without_reserved_blocks() {
+        for free in [0, 1 << 20, 1 << 29] {
+            assert_eq!(free_for_root(1 << 30, free, free), free);
+        }
+    }
 }

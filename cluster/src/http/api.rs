@@ -309,6 +309,7 @@ pub struct FullStatus {
 #[non_exhaustive]
 pub struct StatusDetails {
     /// The replica's own id, and the id of each peer whose data directory it knows, including removed peers.
+    /// Under `telegraft cluster`, also each id that `cluster.json` lists as removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub used_ids: Vec<NodeId>,
     /// What is wrong with the replica.

@@ -276,6 +276,11 @@ pub(crate) fn descends_from(cluster: &str, origin: &str) -> bool {
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(RECOVERED))
 }
 
+/// Whether two cluster ids are equal, apart from recoveries.
+pub(crate) fn have_same_origin(one: &str, other: &str) -> bool {
+    one.split(RECOVERED).next() == other.split(RECOVERED).next()
+}
+
 fn take_lock(disk: &dyn Disk, dir: &Path) -> Result<DirectoryLock, IdentityError> {
     let path = dir.join(LOCK);
     match disk.lock(&path) {

@@ -2,13 +2,20 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tokio::task::JoinError;
 
 use super::settings::MIN_SEGMENT_BYTES;
 use crate::log::{IdentityError, LogError};
 use crate::raft::{LogIndex, NodeId};
+
+/// What to do with a replica that has never had a leader, and whose `--peers` has changed.
+pub(super) const FIRST_PEERS_ADVICE: &str = "This replica's first --peers differed from the present one, \
+    and has set its cluster id. Its log shows that it has never had a leader. If the other replicas have \
+    another cluster id, stop this one, move its data directory away, and start it with --bootstrap and \
+    exactly the --peers of their first start. The moved directory holds no messages, unless this replica \
+    finds a leader before you stop it";
 
 /// Why a replica could not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -84,10 +91,7 @@ pub enum NodeError {
         reason: String,
     },
     /// The options name none of the members of the data directory.
-    #[error(
-        "data directory {directory} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
-         them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}"
-    )]
+    #[error("{}", other_peers(directory, cluster_id, members))]
     OtherPeers {
         /// The data directory.
         directory: PathBuf,
@@ -106,6 +110,20 @@ pub enum NodeError {
         id: NodeId,
         /// The last entry in the checkpoint.
         checkpoint: LogIndex,
+    },
+    /// As [`NodeError::OtherPeers`], for a replica that has never had a leader.
+    #[error(
+        "{}. {FIRST_PEERS_ADVICE}",
+        other_peers(directory, cluster_id, members)
+    )]
+    #[non_exhaustive]
+    OtherFirstPeers {
+        /// The data directory.
+        directory: PathBuf,
+        /// The id of the cluster to which the data directory belongs.
+        cluster_id: String,
+        /// The members in the directory's log, as `--peers` would name them.
+        members: String,
     },
 }
 
@@ -151,6 +169,14 @@ pub enum OptionsError {
         /// The address that was given for the option.
         address: SocketAddr,
     },
+}
+
+fn other_peers(directory: &Path, cluster_id: &str, members: &str) -> String {
+    format!(
+        "data directory {} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
+         them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}",
+        directory.display()
+    )
 }
 
 fn peer_address_clause(peer: Option<&str>) -> String {

@@ -23,7 +23,7 @@ use super::mailboxes::{self, COMPARED_CAPACITY, Compared, IMAGES_CAPACITY, TRANS
 use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::wire::Transfer;
-use super::peers::{Peers, addresses, links};
+use super::peers::{Peers, given_peers, links};
 use super::settings::bounds::MAX_BATCH;
 use super::settings::bounds::MAX_WINDOW_BYTES;
 use super::settings::timing::LONGEST_ADVISED_TIMEOUT;
@@ -38,7 +38,7 @@ use super::storage::drops::Drops;
 use super::storage::writer::LogWriter;
 use crate::chat::{Chat, Image};
 use crate::env::{Env, Listener, blocking};
-use crate::log::{Ballast, Check, DirectoryLock, Durability, Log, LogReader};
+use crate::log::{Ballast, Check, DirectoryLock, Durability, Log, LogReader, MissingSegment};
 use crate::raft::{Config, LogIndex, NodeId, Options, Raft, Restored, Role, SparePace, Term};
 use crate::time::Time;
 
@@ -135,8 +135,9 @@ pub(super) async fn start_as(
         lock,
     } = open_directory(&env, &settings, seeds.random()).await?;
     if name == ClusterName::FromDirectory {
-        addresses::check_related(&settings, &restored)?;
+        given_peers::check_related(&settings, &restored)?;
     }
+    given_peers::warn_of_differences(&settings, &identity.cluster_id, &restored, &known_peers);
     let (given_addresses, url) = resolve_addresses(&env, &settings, &restored)?;
     let needs = entry_missing_from_log(&chat, &restored);
     let cluster_id = identity.cluster_id.clone();
@@ -146,6 +147,7 @@ pub(super) async fn start_as(
     context.shared.set_url(settings.id, url.clone());
     let known_ids = known_peers.directories().keys();
     context.shared.note_ids(known_ids.chain([&settings.id]));
+    context.shared.note_ids(&options.used_ids);
     let (transfers_tx, transfers) = mpsc::channel(TRANSFERS_CAPACITY);
     let (writer_tx, writer_queue) = mpsc::channel(APPENDS_CAPACITY);
     let channels = Channels::new(restored.hard_state.term, writer_tx, transfers);
@@ -209,7 +211,12 @@ async fn open_directory(env: &Env, settings: &Settings, seed: u64) -> Result<Ope
     let opening = {
         let env = env.clone();
         let settings = settings.clone();
-        move || open(&env, &settings, seed)
+        move || {
+            if let Some(missing) = MissingSegment::find(env.disk.as_ref(), &settings.data_dir) {
+                tracing::warn!("{missing}");
+            }
+            open(&env, &settings, seed)
+        }
     };
     blocking(env.spawner.as_ref(), opening)
         .await
@@ -228,7 +235,10 @@ fn resolve_addresses(
     if !members.contains_key(&id) {
         tracing::info!(id, "this replica is not a member of its cluster yet");
     }
-    let given_addresses = addresses::given(settings, &members);
+    let given = settings.members.members();
+    let given_addresses: BTreeMap<NodeId, String> = given
+        .map(|(id, address)| (id, address.to_owned()))
+        .collect();
     let own_address = given_addresses.get(&id).map(String::as_str);
     let url = settings.url.url(
         env.transport.scheme(),

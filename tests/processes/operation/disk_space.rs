@@ -2,6 +2,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
+use std::process::Command;
+
+use rustix::mount::{UnmountFlags, unmount};
+use telegraft_cluster::env::{Disk, FsDisk};
+use telegraft_test_support::skip;
+use tempfile::TempDir;
 
 use super::replica::{Replica, SHORT_SEGMENTS};
 use super::room::LONG_BYTES;
@@ -121,4 +127,40 @@ async fn admin_status_shows_a_full_disk() {
     fs::remove_file(full.data_dir.join("filler")).expect("it is removed");
     first.shows_no_error_of(2).await;
     room.assert_all_messages_at(&[&full]).await;
+}
+
+/// The ballast relies on the free space. The kernel's allocator is the reference.
+#[test]
+fn root_can_allocate_the_free_space_of_ext4_which_includes_the_reserved_blocks() {
+    // ext4 keeps 2 % of the small disk for its metadata, and 16 MiB of the large one.
+    for mib in [64, 1024] {
+        let dir = TempDir::new().expect("a directory");
+        let (image, disk) = (dir.path().join("image"), dir.path().join("disk"));
+        fs::create_dir(&disk).expect("it is made");
+        let file = File::create(&image).expect("a file");
+        file.set_len(mib << 20).expect("it is sparse");
+        let mut mkfs = Command::new("mkfs.ext4");
+        let made = mkfs.args(["-q", "-b", "4096"]).arg(&image).status();
+        let Ok(made) = made else {
+            return skip("an ext4 image needs mkfs.ext4");
+        };
+        assert!(made.success());
+        let mut mount = Command::new("mount");
+        let mounted = mount.args(["-o", "loop"]).args([&image, &disk]).output();
+        if !mounted.is_ok_and(|output| output.status.success()) {
+            return skip("an ext4 image needs root and a loop device");
+        }
+        let found = rustix::fs::statvfs(&disk);
+        let space = FsDisk.space(&disk);
+        let filler = FsDisk.create(&disk.join("filler"));
+        // The open file keeps the disk, so a failed assertion leaves no mount behind.
+        unmount(&disk, UnmountFlags::DETACH).expect("it is mounted");
+
+        let found = found.expect("a file system");
+        let free = space.expect("it has a size").free_bytes;
+        assert!(free > found.f_bavail * found.f_frsize, "{mib} MiB");
+        let filler = filler.expect("a file");
+        // The file's own extent tree takes a block.
+        filler.allocate(free - 4096).expect("the space is free");
+    }
 }

@@ -11,5 +11,6 @@ mod removing;
 mod replica;
 mod restored;
 mod room;
+mod set_up_mistakes;
 mod site;
 mod status;

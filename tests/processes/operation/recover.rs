@@ -134,3 +134,33 @@ async fn a_damaged_old_segment_is_refused() {
         only.has_files(&damaged);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_newest_segment_is_named_by_recover_and_at_the_start() {
+    const MISSING: &str = "may be missing";
+    let site = Site::new().await;
+    let ([mut only], mut room) = site.cluster(&[SHORT_SEGMENTS]).await;
+    room.send_long(&only, 5).await;
+    only.stop().await;
+    only.start().await;
+    assert!(!only.log().contains(MISSING));
+    only.stop().await;
+    assert!(!only.recover(&[]).await.stderr.contains(MISSING));
+
+    let mut copy = only.files();
+    let segments = copy
+        .keys()
+        .filter(|name| name.extension() == Some("log".as_ref()));
+    let newest = segments.max().expect("a segment").clone();
+    copy.remove(&newest);
+    let name = newest.to_string_lossy();
+    for options in [&[][..], &["--yes"]] {
+        only.restore(&copy);
+        let recovered = only.recover(options).await;
+        recovered.exits_with(0).says(&[&name, MISSING]);
+    }
+    only.restore(&copy);
+    only.start().await;
+    assert!(only.log().contains(&*name) && only.log().contains(MISSING));
+    only.becomes_ready().await;
+}

@@ -129,6 +129,22 @@ impl Log {
         Ok(found.contents.restored(Vec::new(), true))
     }
 
+    /// Reads the state at the end of the log in `dir`, as a start would, and writes nothing. It
+    /// checks neither the commands nor the sealed segments.
+    pub(crate) fn read_state(disk: &dyn Disk, dir: &Path) -> Result<Restored, LogError> {
+        let options = LogOptions {
+            durability: Durability::None,
+            segment_bytes: MAX_SEGMENT_BYTES,
+            tail_bytes: 0,
+            seed: 0,
+            understands: |_| Ok(()),
+            background_allocation: false,
+        };
+        let found = recovery::recover(disk, dir, &options, Access::Read)?;
+        let found = found.ok_or_else(|| LogError::Missing(dir.to_owned()))?;
+        Ok(found.contents.restored(Vec::new(), true))
+    }
+
     /// A check of the sealed segments that recovery has not read.
     pub fn check(&self) -> Check {
         let understands = self.options.understands;

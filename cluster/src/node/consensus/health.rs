@@ -143,9 +143,18 @@ impl Consensus {
         }
         let (_, members) = self.core.members();
         let own = self.context.id;
+        let outsider = self.only_outsider();
         let errors = members.all().into_iter().filter_map(|(id, logged)| {
             let error = match self.channels.peers.link_state(id) {
-                LinkState::NoAnswer(reason) | LinkState::Refused(reason) => {
+                LinkState::OtherCluster(reason) if outsider == Some(id) => format!(
+                    "replica {own} cannot reach it at {reason}. A majority works without it. If its address is \
+                     right, stop it and keep its data directory: any messages there are not merged. Start a new \
+                     replica with --join, a new --id and another --data-dir, and run `telegraft admin replace \
+                     {id} --with ID --peer ADDRESS`"
+                ),
+                LinkState::NoAnswer(reason)
+                | LinkState::Refused(reason)
+                | LinkState::OtherCluster(reason) => {
                     format!("replica {own} cannot reach it at {reason}")
                 }
                 LinkState::At(address) if address != logged => format!(
@@ -157,6 +166,22 @@ impl Consensus {
             Some(PeerError { id, error })
         });
         self.context.shared.set_peer_errors(errors.collect());
+    }
+
+    /// The voter with another cluster id, if this replica leads a working majority and there is
+    /// exactly one such voter. ⚠ Without a majority, this replica may be the one that is wrong.
+    fn only_outsider(&self) -> Option<NodeId> {
+        let (_, members) = self.core.members();
+        let voters = members.all().into_keys().filter(|id| members.is_voter(*id));
+        let mut outsiders = voters.filter(|id| {
+            matches!(
+                self.channels.peers.link_state(*id),
+                LinkState::OtherCluster(_)
+            )
+        });
+        let first = outsiders.next()?;
+        let is_only = outsiders.next().is_none();
+        (is_only && self.core.status().serving).then_some(first)
     }
 
     /// Publishes whether this replica awaits a refill or was removed. In both cases it does not campaign.

@@ -253,7 +253,9 @@ impl Consensus {
         }
         Err(match self.channels.peers.link_state(id) {
             LinkState::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
-            LinkState::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
+            LinkState::Refused(reason) | LinkState::OtherCluster(reason) => {
+                ChangeRefused::WrongPeer { id, reason }
+            }
             LinkState::Unknown | LinkState::At(_) => match self.judge_followers(now)[&id].trouble()
             {
                 Some(reason) => ChangeRefused::Stuck { id, reason },

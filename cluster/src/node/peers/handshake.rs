@@ -14,7 +14,7 @@ use super::wire::{COMMON_KINDS, Hello, MemberRole, ReadError, Welcome, WireError
 use super::{addresses, directories, member_status};
 use crate::env::Stream;
 use crate::http::MAX_MEMBERS;
-use crate::log::{IdentityError, descends_from};
+use crate::log::{IdentityError, descends_from, have_same_origin};
 use crate::node::mailboxes::consensus::Input;
 use crate::raft::NodeId;
 use crate::tls;
@@ -41,6 +41,9 @@ pub(super) enum ConnectError {
     Tls(io::Error),
     #[error("refused by the peer: {0}")]
     Refused(String),
+    /// The expected replica answers, but with a cluster id that no recovery explains.
+    #[error("refused by the peer: {0}")]
+    OtherCluster(String),
     #[error(transparent)]
     Directory(#[from] IdentityError),
 }
@@ -53,6 +56,7 @@ impl ConnectError {
             ConnectError::NotAPeer(_)
                 | ConnectError::Tls(_)
                 | ConnectError::Refused(_)
+                | ConnectError::OtherCluster(_)
                 | ConnectError::Directory(_)
         )
     }
@@ -79,6 +83,11 @@ impl From<ReadError> for ConnectError {
 #[derive(Debug, thiserror::Error)]
 enum Refusal {
     #[error("it is of cluster {theirs}, this is cluster {ours}")]
+    OtherRecovery { theirs: String, ours: String },
+    #[error(
+        "it is of cluster {theirs}, this is cluster {ours}. A possible cause is that --peers differed at \
+         their first starts: the default cluster id is a hash of its text"
+    )]
     Cluster { theirs: String, ours: String },
     #[error(
         "it is of cluster {theirs}, which `telegraft recover` has replaced by {ours}: stop the old replicas for good"
@@ -100,7 +109,9 @@ impl Refusal {
     /// The `reason` label of this refusal in the metrics.
     fn reason(&self) -> &'static str {
         match self {
-            Refusal::Cluster { .. } | Refusal::LockedOut { .. } => "wrong-cluster",
+            Refusal::Cluster { .. } | Refusal::OtherRecovery { .. } | Refusal::LockedOut { .. } => {
+                "wrong-cluster"
+            }
             Refusal::OtherNode { .. } | Refusal::OwnId(_) => "wrong-node",
             Refusal::NotAMember(_) => "not-a-member",
             Refusal::Directory(_) | Refusal::Lost(_) => "wrong-directory",
@@ -189,6 +200,14 @@ async fn introduce(
                 stream,
                 newest_kind: status.map_or(COMMON_KINDS, |status| status.newest_kind),
             })
+        }
+        Welcome::Refused {
+            reason,
+            status: Some(theirs),
+        } if theirs.sender == hello.to
+            && !have_same_origin(&theirs.cluster_id, &hello.cluster_id) =>
+        {
+            Err(ConnectError::OtherCluster(reason))
         }
         Welcome::Refused { reason, .. } => Err(ConnectError::Refused(reason)),
     }
@@ -291,6 +310,8 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
         let (theirs, ours) = (hello.cluster_id.clone(), identity.cluster_id.clone());
         return Err(if descends_from(&ours, &theirs) {
             Refusal::LockedOut { theirs, ours }
+        } else if have_same_origin(&ours, &theirs) {
+            Refusal::OtherRecovery { theirs, ours }
         } else {
             Refusal::Cluster { theirs, ours }
         });

@@ -7,12 +7,14 @@
 //! | `loss` | emulated loss of messages |
 //! | `wire` | what replicas send each other, and how it is encoded |
 //! | `handshake`, `addresses` | how two replicas check each other, and where they look for each other |
+//! | `given_peers` | mistakes in `--peers` that the log reveals |
 //! | `directories` | how replicas notice a peer that has lost its data directory |
 //! | `member_status` | what a replica does when a peer says that its directory is lost or old, or that it was removed |
 //! | `transfers` | the actor that sends and receives checkpoints |
 
-pub(super) mod addresses;
+mod addresses;
 mod directories;
+pub(super) mod given_peers;
 mod handshake;
 pub(super) mod links;
 pub(super) mod local;

@@ -42,6 +42,8 @@ pub(crate) enum LinkState {
     NoAnswer(String),
     /// A program other than a replica answers at the address, or the two replicas refuse each other, for this reason.
     Refused(String),
+    /// The peer refuses for this reason, because its cluster id is unrelated to this replica's.
+    OtherCluster(String),
 }
 
 impl LinkState {
@@ -49,7 +51,9 @@ impl LinkState {
     pub(crate) fn error(&self) -> Option<&str> {
         match self {
             LinkState::Unknown | LinkState::At(_) => None,
-            LinkState::NoAnswer(reason) | LinkState::Refused(reason) => Some(reason),
+            LinkState::NoAnswer(reason)
+            | LinkState::Refused(reason)
+            | LinkState::OtherCluster(reason) => Some(reason),
         }
     }
 }

@@ -107,6 +107,7 @@ pub struct StartOptions {
     pub(super) bounds: Bounds,
     pub(super) timing: Timing,
     pub(super) loss: Loss,
+    pub(super) used_ids: Vec<NodeId>,
 }
 
 impl StartOptions {
@@ -144,6 +145,14 @@ impl StartOptions {
     #[doc(hidden)]
     pub fn loss(mut self, share: f64, seed: u64) -> Self {
         self.loss = Loss { share, seed };
+        self
+    }
+
+    /// Adds ids of past replicas that the data directory may not know. The status offers none of
+    /// them for a new replica.
+    #[doc(hidden)]
+    pub fn used_ids(mut self, ids: Vec<NodeId>) -> Self {
+        self.used_ids = ids;
         self
     }
 

@@ -7,7 +7,9 @@ use super::checkpoints;
 use super::directory::{Opened, log_options, open, refuse_if_lost};
 use crate::chat::Command;
 use crate::env::Env;
-use crate::log::{Checkpoint, DirectoryLock, Identity, IdentityError, LeaseNote, Log};
+use crate::log::{
+    Checkpoint, DirectoryLock, Identity, IdentityError, LeaseNote, Log, MissingSegment,
+};
 use crate::node::error::NodeError;
 use crate::node::settings::{DEFAULT_SEGMENT_BYTES, Settings};
 use crate::raft::{
@@ -51,6 +53,9 @@ impl Survivor {
         };
         let lock = DirectoryLock::of_existing(disk, data_dir)?;
         refuse_if_lost(disk, data_dir)?;
+        if let Some(missing) = MissingSegment::find(disk, data_dir) {
+            tracing::warn!("{missing}");
+        }
         let (id, cluster_id) = (identity.node_id, identity.cluster_id);
         let settings = Settings {
             segment_bytes,

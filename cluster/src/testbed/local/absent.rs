@@ -11,38 +11,39 @@
 use std::sync::Arc;
 
 use super::probe::{Health, Progress};
-use super::{LocalCluster, LocalError, Member};
+use super::{LocalCluster, LocalError, Member, layout};
 use crate::env::FsDisk;
 use crate::http::NodeStatus;
 use crate::log::KnownPeers;
 use crate::raft::NodeId;
 
-/// The advice if no running replica has the data. ⚠ A replica that is left in place would start beside the restored one.
+/// The advice if no running replica has the data.
 const RESTORE_ADVICE: &str = "start a new cluster with another --data-dir, or restore a backup:
-  1. Move all node-<id> directories out of the data directory. Those that stay could serve as a separate cluster.
+  1. Move all node-<id> directories out of the data directory. Keep them: they may hold messages that the backup lacks.
   2. Put the backup in the place of its replica's directory, and run `telegraft recover --data-dir DIR --yes` for it.
   3. Start the cluster again.";
 
-impl Member {
-    /// Whether this replica's data directory has a record of `peer`; none if `peers.json` is unreadable.
-    fn has_met(&self, peer: NodeId) -> Option<bool> {
-        let known = KnownPeers::load(Arc::new(FsDisk), &self.replica.data_dir).ok()?;
-        Some(known.directories().contains_key(&peer))
-    }
-}
-
 impl LocalCluster {
-    /// The replicas that failed to start and were not members any more, as after `telegraft recover`. They are never
-    /// started again.
+    /// The replicas that this start has found not to be members any more, as after
+    /// `telegraft recover`.
     #[doc(hidden)]
     pub fn retired_at_start(&self) -> &[NodeId] {
         &self.retired_at_start
     }
 
-    /// Whether a founder may create its data directory (rule 1). An unreadable record may name the founder, so it forbids that.
+    /// Whether a founder may create its data directory (rule 1). The record of a removed replica
+    /// counts too. An unreadable record may name the founder, so it forbids that.
     pub(super) fn may_bootstrap(&self, id: NodeId) -> bool {
-        let has_never_met = |member: &Member| member.has_met(id) == Some(false);
-        !self.extras.needs_only_majority || self.members.iter().all(has_never_met)
+        let has_never_met = |other: NodeId| self.has_met(other, id) == Some(false);
+        !self.extras.needs_only_majority || self.known.ids().into_iter().all(has_never_met)
+    }
+
+    /// Whether the data directory of replica `id` has a record of `peer`; none if `peers.json` is
+    /// unreadable.
+    fn has_met(&self, id: NodeId, peer: NodeId) -> Option<bool> {
+        let directory = layout::replica_dir(&self.options.data_dir, id);
+        let known = KnownPeers::load(Arc::new(FsDisk), &directory).ok()?;
+        Some(known.directories().contains_key(&peer))
     }
 
     /// Fails if replicas have ended, and the start cannot succeed without them.
@@ -68,8 +69,8 @@ impl LocalCluster {
         } else {
             format!(
                 "run `telegraft recover --data-dir DIR` for each directory below, and follow its advice. Before you start \
-                 the cluster again, move all node-<id> directories except the recovered one out of the data directory, \
-                 because they could serve as a separate cluster.{survivors}"
+                 the cluster again, move all node-<id> directories except the recovered one out of the data directory. \
+                 Keep them: they may hold messages that the recovered one lacks.{survivors}"
             )
         };
         Err(self.refusal(&format!(
@@ -126,7 +127,7 @@ impl LocalCluster {
     fn has_majority_met(&self, leader: &NodeStatus, others: &[NodeId]) -> bool {
         self.is_running_majority(leader, |voter| {
             let mut others = others.iter().filter(|id| **id != voter.replica.id);
-            others.all(|id| voter.has_met(*id) == Some(true))
+            others.all(|id| self.has_met(voter.replica.id, *id) == Some(true))
         })
     }
 

@@ -78,8 +78,13 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .into_iter()
                     .filter(|other| other.id != id);
                 let urls: Vec<String> = others.map(|other| other.url).collect();
-                if urls.is_empty() {
-                    // The only member has its cluster in its log. ⚠ With `--bootstrap`, an emptied one would serve an empty chat.
+                let are_all_lost = extras.needs_only_majority
+                    && members
+                        .iter()
+                        .all(|member| !member.replica.data_dir.exists());
+                if urls.is_empty() || are_all_lost {
+                    // There is no cluster to join. The replica has its cluster in its log, or fails at once.
+                    // ⚠ With `--bootstrap`, an emptied one would serve an empty chat.
                     command.args(["--peers", &format!("{id}={}", member.replica.peer)]);
                 } else {
                     command.args(["--join", &urls.join(",")]);
@@ -127,6 +132,10 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     let both = [addresses.peer_listen, addresses.listen];
                     command.args(both.map(|to| format!("--rtt-to={to}={}ns", time.as_nanos())));
                 }
+            }
+            if extras.needs_only_majority {
+                // A restored replica does not know the ids that were used after its backup.
+                command.args(known.removed.iter().map(|id| format!("--used-id={id}")));
             }
             command.args(&extras.arguments);
         }

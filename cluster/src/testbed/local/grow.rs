@@ -73,12 +73,11 @@ impl LocalCluster {
         Ok(followed)
     }
 
-    /// Stops a replica that is not a member any more, and never starts it again. Its files stay.
+    /// Stops a replica that is not a member any more, and records that. Its files stay.
     pub(super) async fn retire(&mut self, index: usize) -> Result<NodeId, LocalError> {
         let member = self.members.remove(index);
         let id = member.replica.id;
-        self.known.joined.remove(&id);
-        self.known.removed.insert(id);
+        self.known.retire(id);
         layout::store(&self.options.data_dir, &self.known)?;
         if let Some(process) = &member.process
             && member.is_running()

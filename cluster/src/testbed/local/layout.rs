@@ -30,7 +30,7 @@ struct Layout {
     /// The replicas that joined later. Earlier Telegraft versions do not start them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<RecordedReplica>,
-    /// The replicas that were removed. They are not started any more.
+    /// The replicas that were removed. After a restore, the logs overrule it (`membership.rs`).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     removed: BTreeSet<NodeId>,
 }
@@ -44,6 +44,21 @@ pub(super) struct KnownReplicas {
     pub(super) joined: BTreeMap<NodeId, Addresses>,
     /// The ids of the replicas that were removed.
     pub(super) removed: BTreeSet<NodeId>,
+}
+
+impl KnownReplicas {
+    /// The ids of all present and past replicas.
+    pub(super) fn ids(&self) -> BTreeSet<NodeId> {
+        let founders = 1..=self.founders.len() as NodeId;
+        let later = self.joined.keys().chain(&self.removed).copied();
+        founders.chain(later).collect()
+    }
+
+    /// Records that a replica is not a member any more.
+    pub(super) fn retire(&mut self, id: NodeId) {
+        self.joined.remove(&id);
+        self.removed.insert(id);
+    }
 }
 
 /// A replica in the file.
@@ -114,6 +129,11 @@ pub(super) fn store(dir: &Path, known: &KnownReplicas) -> Result<(), LocalError>
 /// The path of `cluster.json` in `dir`.
 pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join(FILE)
+}
+
+/// The path of a replica's data directory in `dir`.
+pub(super) fn replica_dir(dir: &Path, id: NodeId) -> PathBuf {
+    dir.join(format!("node-{id}"))
 }
 
 /// The addresses at which clients and peers reach a replica.

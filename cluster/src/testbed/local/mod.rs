@@ -12,6 +12,7 @@ mod layout;
 mod limiter;
 mod links;
 mod lock;
+mod membership;
 mod namespaces;
 mod options;
 mod parent_death;
@@ -50,12 +51,14 @@ use control::{kill, stop_process};
 use disks::SmallDisk;
 use layout::KnownReplicas;
 use links::{Dialers, FaultLinks, Proxy};
+use membership::Membership;
 use namespaces::Network;
 use process::{Process, Scope};
 use reservation::{Assigned, Reservation};
 
 use crate::client::ReplicaClient;
-use crate::env::BoxFuture;
+use crate::env::{BoxFuture, FsDisk};
+use crate::log::MissingSegment;
 use crate::raft::NodeId;
 use crate::tls::{ClientCerts, Right};
 use crate::usage;
@@ -109,7 +112,7 @@ struct Member {
     disk: Option<SmallDisk>,
     reservation: Reservation,
     log: PathBuf,
-    /// Whether a leader's status has ever listed this replica as a member.
+    /// Whether a log or a leader's status has ever listed this replica as a member.
     was_member: bool,
 }
 
@@ -143,10 +146,18 @@ impl LocalCluster {
             && !options.data_dir.exists();
         extras.needs_only_majority &= layout::path(&options.data_dir).exists();
         let options = options::absolute(options)?;
-        let assigned = reservation::assign(&options)?;
+        let assigned = reservation::assign(&options, &extras)?;
+        let is_corrected = assigned.membership != Membership::default();
         let mut cluster = LocalCluster::new(options, extras, assigned, Dialers::default())?;
+        if cluster.extras.needs_only_majority {
+            cluster.warn_of_missing_segments();
+        }
         cluster.spawn_all(elects_early)?;
         cluster.wait_until_ready().await?;
+        // Only a start that has succeeded confirms the corrections.
+        if is_corrected {
+            layout::store(&cluster.options.data_dir, &cluster.known)?;
+        }
         Ok(cluster)
     }
 
@@ -161,6 +172,7 @@ impl LocalCluster {
             reservations,
             network,
             known,
+            membership,
         } = assigned;
         let fault_links = match options.links {
             Links::Faulty { seed } => {
@@ -190,7 +202,9 @@ impl LocalCluster {
         }
         let mut members = Vec::with_capacity(reservations.len());
         for (id, reservation) in reservations {
-            members.push(Member::new(&options, &extras, id, reservation)?);
+            let mut member = Member::new(&options, &extras, id, reservation)?;
+            member.was_member = membership.returned.contains_key(&id);
+            members.push(member);
         }
         let certs = extras
             .certs
@@ -209,8 +223,17 @@ impl LocalCluster {
             fault_links,
             network,
             elsewhere: Vec::new(),
-            retired_at_start: Vec::new(),
+            retired_at_start: membership.retired.into_iter().collect(),
         })
+    }
+
+    /// Each replica warns too, but only in its log file.
+    fn warn_of_missing_segments(&self) {
+        for Member { replica, .. } in &self.members {
+            if let Some(missing) = MissingSegment::find(&FsDisk, &replica.data_dir) {
+                crate::say!("⚠ Replica {}: {missing}.", replica.id);
+            }
+        }
     }
 
     fn spawn_all(&mut self, elects_early: bool) -> Result<(), LocalError> {
@@ -371,7 +394,7 @@ impl Member {
         id: NodeId,
         reservation: Reservation,
     ) -> Result<Self, LocalError> {
-        let data_dir = options.data_dir.join(format!("node-{id}"));
+        let data_dir = layout::replica_dir(&options.data_dir, id);
         let disk = options.disk.map(|limit| SmallDisk::mount(&data_dir, limit));
         Ok(Member {
             replica: Replica {

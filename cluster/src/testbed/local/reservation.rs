@@ -5,9 +5,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::layout::{self, Addresses, KnownReplicas};
 use super::links::Route;
+use super::membership::{self, Membership};
 use super::namespaces::Network;
 use super::ports::{self, LOOPBACK, PortLease, PortPair};
-use super::{Links, LocalError, LocalOptions, System};
+use super::{Extras, Links, LocalError, LocalOptions, System};
 use crate::raft::NodeId;
 
 /// The addresses of a replica. They are reserved as long as the cluster exists, even while the
@@ -60,8 +61,9 @@ pub(super) struct Assigned {
     /// The reserved addresses of the replicas to start.
     pub(super) reservations: Vec<(NodeId, Reservation)>,
     pub(super) network: Option<Network>,
-    /// What `cluster.json` records.
+    /// What `cluster.json` records, with the corrections in `membership`.
     pub(super) known: KnownReplicas,
+    pub(super) membership: Membership,
 }
 
 impl Assigned {
@@ -72,13 +74,14 @@ impl Assigned {
             reservations: (1..).zip(reservations).collect(),
             network,
             known: KnownReplicas::default(),
+            membership: Membership::default(),
         })
     }
 }
 
 /// Finds addresses for all replicas: those that `cluster.json` records, or new ones, which it then
 /// records. With [`Links::Namespaces`], also creates the network.
-pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
+pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned, LocalError> {
     if options.program.is_some() {
         return Assigned::fresh(options, options.replicas);
     }
@@ -118,13 +121,29 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
     let founders = known.as_ref().map(|known| known.founders.clone());
     let (reservations, network) = reserve(options, founders, options.replicas)?;
     let mut reservations: BTreeMap<NodeId, Reservation> = (1..).zip(reservations).collect();
+    let mut membership = Membership::default();
     let known = match known {
-        Some(known) => {
+        Some(mut known) => {
+            if extras.needs_only_majority {
+                membership = membership::read(dir, &known)?;
+            }
+            for id in &membership.retired {
+                known.retire(*id);
+            }
+            known
+                .removed
+                .retain(|id| !membership.returned.contains_key(id));
             reservations.retain(|id, _| !known.removed.contains(id));
             let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
             let pairs = take_known(options, joined)?;
             let joined = known.joined.keys().copied();
             reservations.extend(joined.zip(from_pairs(options, pairs)?));
+            let mut unrecorded = membership.returned.clone();
+            unrecorded.retain(|id, _| !reservations.contains_key(id));
+            for (id, reservation) in reserve_logged(options, &unrecorded)? {
+                known.joined.insert(id, reservation.addresses());
+                reservations.insert(id, reservation);
+            }
             known
         }
         None => {
@@ -140,7 +159,37 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         reservations: reservations.into_iter().collect(),
         network,
         known,
+        membership,
     })
+}
+
+/// Reserves the `logged` peer addresses of replicas that `cluster.json` has no addresses for, and
+/// new addresses for their clients.
+fn reserve_logged(
+    options: &LocalOptions,
+    logged: &BTreeMap<NodeId, String>,
+) -> Result<Vec<(NodeId, Reservation)>, LocalError> {
+    let mut peer_leases = Vec::new();
+    for (id, address) in logged {
+        let lease = match address.parse::<SocketAddr>() {
+            Ok(address) if address.ip() == LOOPBACK => PortLease::take(LOOPBACK, address.port())?,
+            _ => None,
+        };
+        peer_leases.push(lease.ok_or_else(|| {
+            LocalError::unavailable(format!(
+                "replica {id} needs the address {address} that the log has for it, but that is taken, \
+                 or not an address of this machine's loopback interface"
+            ))
+        })?);
+    }
+    let free = ports::take_pairs(LOOPBACK, options.base_port, logged.len())?;
+    let pairs = free.into_iter().zip(peer_leases);
+    let pairs = pairs.map(|(PortPair { listen, .. }, peer_listen)| PortPair {
+        listen,
+        peer_listen,
+    });
+    let reservations = from_pairs(options, pairs.collect())?;
+    Ok(logged.keys().copied().zip(reservations).collect())
 }
 
 /// Reserves the addresses of the `founders`, or new addresses for this number of `replicas`.
@@ -182,6 +231,7 @@ pub(super) fn assign_at(
             .collect(),
         network: None,
         known: KnownReplicas::default(),
+        membership: Membership::default(),
     })
 }
 

@@ -14,7 +14,7 @@ use crate::env::{Listener, Stream};
 use crate::http::MAX_MEMBERS;
 use crate::node::mailboxes::consensus::Input;
 use crate::node::peers::addresses;
-use crate::node::peers::handshake::{self, Connection};
+use crate::node::peers::handshake::{self, ConnectError, Connection};
 use crate::node::peers::local::Local;
 use crate::node::peers::outbox::LinkState;
 use crate::raft::NodeId;
@@ -62,6 +62,7 @@ impl Link {
     /// Connects to the peer at the first of its addresses that works. The handshake makes sure that it is the right replica.
     async fn connect_anywhere(&mut self) -> Result<Connection, LinkState> {
         let (mut reasons, mut is_refused) = (Vec::new(), false);
+        let mut is_of_other_cluster = false;
         for address in &addresses::to_try(&self.local, self.peer, &self.address) {
             match handshake::connect(&self.local, self.peer, address, self.is_unknown).await {
                 Ok(connection) => {
@@ -71,13 +72,16 @@ impl Link {
                 }
                 Err(error) => {
                     is_refused |= error.is_refusal();
+                    is_of_other_cluster |= matches!(error, ConnectError::OtherCluster(_));
                     reasons.push(format!("{address}: {error}"));
                 }
             }
         }
         self.is_unknown = is_refused;
         let reason = reasons.join("; ");
-        Err(if is_refused {
+        Err(if is_of_other_cluster {
+            LinkState::OtherCluster(reason)
+        } else if is_refused {
             LinkState::Refused(reason)
         } else {
             LinkState::NoAnswer(reason)

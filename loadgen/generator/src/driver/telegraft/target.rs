@@ -91,7 +91,7 @@ fn describe_failure(error: &AskError) -> String {
     match (error.problem(), error.status()) {
         (Some(problem), Some(400 | 401)) => problem.detail,
         (_, Some(_)) => error.to_string(),
-        (_, None) => error.cause().to_string(),
+        (_, None) => error.cause_at_given_address(),
     }
 }
 
