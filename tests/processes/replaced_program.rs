@@ -1,4 +1,5 @@
 //! Tests that all replicas of a suite run the same program, even if a new build replaces its file.
+//! A user's program is started anew for each run, so its change gets a warning.
 
 use std::fs;
 use std::process::Command;
@@ -7,6 +8,7 @@ use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};
 use crate::runs::{Running, file, install, path_in, suite_of_sends};
+use crate::system_files::Project;
 
 const SETTINGS: &str = r#"
 systems = ["telegraft"]
@@ -42,4 +44,28 @@ async fn later_trials_run_the_program_of_the_first_one() {
     fs::rename(new_build, &program).expect("it is replaced");
     bench.ended().await.exits_with(0);
     assert_eq!(measured(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_users_program_that_changes_is_named_on_the_terminal_and_in_the_report() {
+    // The file changes in the middle of the first run, without any timing in the test.
+    let edit = (
+        "            return self.apply(room_id, author, body)\n",
+        "            if '-t1' in str(self.log.name) and not os.path.exists('edited'):\n                \
+         open('edited', 'w').close()\n                \
+         print('# another build', file=open('mine.py', 'a'), flush=True)\n            \
+         return self.apply(room_id, author, body)\n",
+    );
+    let Some(project) = Project::single(&[edit]) else {
+        return;
+    };
+    let _slot = slot().await;
+    let bench = "bench send-only --system-file mine.toml --replicas 1 --clients 2 --trials 2 \
+                 --warmup 0s --duration 200ms --out results";
+    let warning = "The program mine changed before run mine-1-send-only-t2";
+    project.run(bench).await.exits_with(0).says(&[
+        "mine.py has changed, so mine-1-send-only-t2 and the later runs",
+        warning,
+    ]);
+    assert!(project.results().text("report.md").contains(warning));
 }

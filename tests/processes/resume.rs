@@ -111,6 +111,8 @@ async fn resume_and_check(dir: &Path, before: &Results) {
         assert_eq!(now, rows, "earlier rows stay unchanged");
     }
     assert_eq!(after.text("suite.toml"), suite);
+    assert!(!after.text("report.md").contains("did not finish"));
+    assert!(!dir.join("results/bench.unfinished").exists());
     assert!(!dir.join("results/data").exists());
     assert!(after.dir.read_environment().is_ok());
 
@@ -156,7 +158,9 @@ async fn an_interrupted_suite_can_be_resumed() {
     let begun = results.rows.iter().filter(|row| row.op.as_str() == "all");
     let missing = RUNS.len() - (begun.count() - 1);
     let count = format!("the results lack {missing} of {} runs.", RUNS.len());
-    assert!(output.stderr.contains(&count), "{}", output.stderr);
+    let summary = output.unwrapped_stdout();
+    assert!(summary.contains(&count), "{summary}");
+    assert!(results.text("report.md").contains(&count));
     assert!(!output.stderr.contains(&format!("⚠ {}", last.run_id)));
     let marked = results.rows.iter().filter(|row| row.run_id == last.run_id);
     assert_eq!(marked.clone().count(), 3);
@@ -207,6 +211,7 @@ async fn a_killed_suite_can_be_resumed_despite_half_written_files() {
         .await
         .exits_with(0);
     assert!(output.stdout.contains("half-written"), "{}", output.stdout);
+    output.says(&["The suite did not finish", "--resume"]);
     resume_and_check(dir.path(), &before).await;
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Retention};
+use telegraft_formats::workload::with_commas;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load, get, metric};
@@ -100,7 +101,7 @@ async fn a_run_against_a_cluster_that_drops_messages_passes_the_audit() {
     let targets = launched.targets();
     let mut load = vec!["load", "send-only", "--target", &targets];
     load.extend(["--warmup", "200ms", "--duration", "3s", "--out", &out]);
-    run(&load).await.exits_with(0);
+    let ended = run(&load).await.exits_with(0);
     let results = Results::open(&out);
     assert_eq!(results.only().audit.as_str(), "ok");
     let http = crate::chat::http();
@@ -108,4 +109,11 @@ async fn a_run_against_a_cluster_that_drops_messages_passes_the_audit() {
         let dropped = metric(&http, &replica.url, "telegraft_kept_from_index ").await;
         assert!(dropped > 0.0, "nothing was dropped");
     }
+    let url = &launched.replicas[0].url;
+    let kept = metric(&http, url, "telegraft_kept_messages ").await;
+    let checked = format!(
+        "The audit could check {} of ",
+        with_commas(&kept.to_string())
+    );
+    ended.says(&["that retention had not dropped", &checked]);
 }

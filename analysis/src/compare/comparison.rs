@@ -240,6 +240,11 @@ impl Comparison {
                             cause.worst
                         ));
                     }
+                    let in_side =
+                        text_if(!self.compared.has_one_source(), format!("in {letter}, "));
+                    for clause in [data.missing_runs(), data.program_changes()].concat() {
+                        self.warnings.push(format!("{in_side}{clause}"));
+                    }
                     self.warnings.extend(late_runs_warning(&data, &side_suffix));
                     for note in poll_notes(&data) {
                         if !self.poll_notes.contains(&note) {

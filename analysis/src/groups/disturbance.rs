@@ -30,6 +30,8 @@ pub(crate) enum DisturbanceKind {
     BusyGenerator,
     #[strum(to_string = "background load")]
     BackgroundLoad,
+    #[strum(to_string = "background disk writes")]
+    BackgroundWrites,
     #[strum(to_string = "a replica above its CPU limit")]
     OverCpuLimit,
     #[strum(to_string = "CPU steal")]
@@ -107,6 +109,9 @@ pub(super) fn harmful_disturbances<'a>(
         let causes = run.causes().into_iter();
         let kinds = causes.filter_map(DisturbanceKind::from_cause);
         found.extend(kinds.map(|kind| (run, kind)));
+        if run.busy_disk.is_some() {
+            found.push((run, DisturbanceKind::BackgroundWrites));
+        }
     }
     for stall in stalls(group, data) {
         found.push((stall.run, DisturbanceKind::Stall));
@@ -128,6 +133,7 @@ fn agrees_with_undisturbed(group: &Group<'_>, data: &Data) -> bool {
     let trials = relevant_runs(group).len();
     let mut undisturbed = group.included_runs.clone();
     undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
+    undisturbed.retain(|run| run.busy_disk.is_none());
     undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
     if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= trials {
         return false;

@@ -15,6 +15,7 @@ use crate::input::audit_row::AuditRow;
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
+use crate::input::suite_history::MissingRuns;
 use crate::input::system::Subject;
 use crate::lists::grouped_by;
 
@@ -82,6 +83,8 @@ pub(crate) struct Source {
     pub(crate) failed: Vec<FailureRow>,
     /// The failed or unaudited attempts of the runs that were repeated and have results now.
     pub(crate) repeated: Vec<FailureRow>,
+    /// The runs that `bench` has not made, if it is known to have ended early.
+    pub(crate) missing_runs: Option<MissingRuns>,
     /// The probes in `find-max.csv`, in their order.
     pub(crate) probes: Vec<ProbeRow>,
     /// If `find-max` stopped early, the number of probes in its finished searches.

@@ -12,7 +12,8 @@ use crate::input::load_shape::LoadShape;
 use crate::input::read::{self, Directory};
 use crate::input::run::Run;
 use crate::input::{
-    completeness, definition, drawn_runs, fault_schedule, hosts, locate, machine_and_build, shards,
+    busy_disk, completeness, definition, drawn_runs, fault_schedule, hosts, locate,
+    machine_and_build, shards,
 };
 
 impl Data {
@@ -144,6 +145,7 @@ impl Data {
             run.source = index;
             run.machine_and_build = machine_and_build;
         }
+        busy_disk::assign(&mut directory.runs, source.environment.as_ref());
         self.sources.push(source);
         Ok(directory)
     }

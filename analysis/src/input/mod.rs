@@ -4,19 +4,21 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `op.rs`, `counter.rs`, `cluster.rs`, `timeline.rs`, `quarters.rs` | what is kept of the large files |
+//! | `op.rs`, `counter.rs`, `cluster.rs`, `timeline.rs`, `quarters.rs`, `failed_requests.rs` | what is kept of the large files |
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `run/`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
 //! | `load_shape.rs` | a run's rates of bytes and of deliveries |
 //! | `faults.rs`, `old_faults.rs`, `phases.rs` | a run's faults and their outages, also in old results, and the phases between them |
+//! | `busy_disk.rs` | the runs whose fsyncs other programs slowed |
 //! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `data.rs` | the content of all directories |
 //! | `failures.rs` | the attempts that left no results |
+//! | `suite_history.rs` | a suite that ended early, or whose program changed |
 //! | `read.rs` | reading one directory |
 //! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
 //! | `shards.rs`, `slo.rs` | merging shards, and checking SLOs |
@@ -25,11 +27,13 @@
 //! | `gather.rs` | reading all directories |
 
 pub(crate) mod audit_row;
+pub(crate) mod busy_disk;
 pub(crate) mod cluster;
 pub(crate) mod counter;
 pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
+pub(crate) mod failed_requests;
 pub(crate) mod faults;
 pub(crate) mod hosts;
 mod leaders;
@@ -57,3 +61,4 @@ mod old_faults;
 mod read;
 pub(crate) mod slo;
 mod subject;
+mod suite_history;

@@ -27,6 +27,7 @@ use crate::input::machine_and_build::{Resume, same, same_hosts, setup_changes};
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
+use crate::input::suite_history::MissingRuns;
 
 const RECORDINGS: &str = "recordings.json";
 
@@ -109,6 +110,7 @@ impl Directory {
         }
         self.read_runs(&dir.path().join(RunRow::FILE));
         self.read_failures(dir);
+        self.source.missing_runs = self.read_missing_runs(dir);
         self.source.probes = self.rows(dir).into_iter().map(|(_, row)| row).collect();
         self.source.finished_probes = searches::finished_probes(dir.path());
         self.add_to_runs(dir, |row: &StageRow| &row.run_id, |run| &mut run.stages);
@@ -150,6 +152,16 @@ impl Directory {
                 self.source.failed.push(row);
             }
         }
+    }
+
+    fn read_missing_runs(&mut self, dir: &ResultDir) -> Option<MissingRuns> {
+        let file = ResultDir::UNFINISHED_RUNS;
+        if !exists(dir.path(), file) {
+            return None;
+        }
+        let unfinished = self.read_small_file(dir, file, ResultDir::read_unfinished_runs)?;
+        let failed: Vec<&str> = self.source.failed.iter().map(|row| &*row.run_id).collect();
+        MissingRuns::find(&unfinished, &self.runs, &failed)
     }
 
     /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is not a

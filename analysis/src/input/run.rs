@@ -18,9 +18,11 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::FaultTarget;
 
+use crate::input::busy_disk::BusyDisk;
 use crate::input::cluster::Cluster;
 use crate::input::counter::Successes;
 use crate::input::definition::Variant;
+use crate::input::failed_requests::FailedRequests;
 use crate::input::faults::RunFault;
 use crate::input::hosts::WritePath;
 use crate::input::load_shape::LoadShape;
@@ -51,6 +53,9 @@ pub(crate) struct Run {
     pub(crate) cluster: Option<Cluster>,
     /// The operations to which a counter is related if it covers only some seconds.
     pub(crate) successes: Successes,
+    pub(crate) failed_requests: FailedRequests,
+    /// The writes of other programs, if they slowed the run's fsyncs.
+    pub(crate) busy_disk: Option<BusyDisk>,
     pub(crate) load_shape: LoadShape,
     /// The share of the operations that the workload allows to fail; none if the workload is unknown.
     pub(crate) error_limit: Option<f64>,

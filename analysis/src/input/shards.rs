@@ -14,6 +14,7 @@ use telegraft_formats::workload::{Workload, counted};
 
 use crate::input::counter::Successes;
 use crate::input::data::Data;
+use crate::input::failed_requests::FailedRequests;
 use crate::input::op::{ALL, Op};
 use crate::input::quarters::RunQuarters;
 use crate::input::run::{self, Run, Shards, StartSkew, missed, non_default_values};
@@ -260,6 +261,7 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
         cluster: runs.iter().find_map(|run| run.cluster.clone()),
         // The seconds of different generators do not begin together.
         successes: Successes::default(),
+        failed_requests: FailedRequests::sum(runs.iter().map(|run| &run.failed_requests)),
         timeline: timelines.map(Timeline::sum),
         quarters: runs
             .iter()

@@ -1,7 +1,10 @@
 //! The summary shows all findings, and warns only if a result may be wrong.
 
+mod disturbed_disk;
 mod invalid_runs;
 mod notes;
+mod retries;
+mod suite_history;
 mod warnings;
 
 use std::fs;

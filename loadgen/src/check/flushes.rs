@@ -47,18 +47,8 @@ impl Disk {
     }
 
     fn find_blocking(directory: &Path) -> io::Result<Option<Self>> {
-        let device = stat(directory)?.st_dev;
-        let mut path = PathBuf::from(format!(
-            "/sys/dev/block/{}:{}",
-            major(device),
-            minor(device)
-        ));
-        if path.join("partition").exists() {
-            // Only the whole disk counts flushes.
-            path.push("..");
-        }
         let disk = Disk {
-            stat: path.join("stat"),
+            stat: stat_file(directory)?,
         };
         let Some(before) = disk.flushes() else {
             return Ok(None);
@@ -113,6 +103,21 @@ impl Disk {
         }
         caused_by_writes(rounds)
     }
+}
+
+/// Returns the statistics in `/sys` of the disk that `directory` is on. The file may not exist.
+pub(super) fn stat_file(directory: &Path) -> io::Result<PathBuf> {
+    let device = stat(directory)?.st_dev;
+    let mut path = PathBuf::from(format!(
+        "/sys/dev/block/{}:{}",
+        major(device),
+        minor(device)
+    ));
+    if path.join("partition").exists() {
+        // Only the whole disk counts flushes.
+        path.push("..");
+    }
+    Ok(path.join("stat"))
 }
 
 /// Returns the 16th number of a disk's statistics: the flushes that it has completed.

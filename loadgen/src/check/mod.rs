@@ -4,8 +4,10 @@
 //! |---|---|
 //! | `interface/` | Does the program of a system file implement the HTTP interface? |
 //! | `flushes.rs` | Does the system fsync a write before it acknowledges it? |
+//! | `disk_writers.rs` | Do other programs write to the replicas' disk, and are its flushes slow? |
 //! | `status_time.rs` | What is the latency without consensus? Does a delayed ACK add to it? |
 
+pub(crate) mod disk_writers;
 pub(crate) mod flushes;
 pub mod interface;
 pub(crate) mod status_time;

@@ -1,8 +1,9 @@
 //! The machines on which a job starts its clusters: this one, or the hosts of `--hosts`.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalError;
@@ -20,6 +21,7 @@ use telegraft_generator::driver::{Installed, NotInstalled, Programs, find};
 use telegraft_generator::engine::Stop;
 use tempfile::TempDir;
 
+use super::program_files::Build;
 use super::run::RunError;
 use super::{DATA, JobError, environment, new_nonce, result_dir};
 use crate::hosts::programs::Upload;
@@ -58,6 +60,8 @@ pub(crate) struct JobContext {
     pub(crate) nonce: String,
     /// Whether replicas have their data on a tmpfs.
     pub(crate) is_in_memory: bool,
+    /// The build of each user's program in its latest cluster on this machine.
+    pub(super) builds: Arc<Mutex<BTreeMap<System, Build>>>,
     pub(crate) stop: Stop,
     pub(crate) quiet: bool,
 }
@@ -76,6 +80,7 @@ impl JobContext {
             results,
             nonce,
             is_in_memory: false,
+            builds: Arc::default(),
             stop,
             quiet,
         }

@@ -16,6 +16,7 @@ use telegraft_formats::results::{
 use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
 use crate::input::cluster::{Cluster, RunRows};
 use crate::input::counter::Successes;
+use crate::input::failed_requests::FailedRequests;
 use crate::input::op::{ALL, Op};
 use crate::input::phases::Completions;
 use crate::input::quarters::RunQuarters;
@@ -94,6 +95,9 @@ pub(super) fn read(
         for (index, successes) in content.successes {
             directory.runs[index].successes = successes;
         }
+        for (index, failed_requests) in content.failed_requests {
+            directory.runs[index].failed_requests = failed_requests;
+        }
         for (index, quarters) in content.quarters {
             directory.runs[index].quarters = Some(quarters);
         }
@@ -163,6 +167,8 @@ struct FileContent {
     quarters: BTreeMap<usize, RunQuarters>,
     /// By the index of the run.
     successes: BTreeMap<usize, Successes>,
+    /// By the index of the run.
+    failed_requests: BTreeMap<usize, FailedRequests>,
     /// By the index of the run.
     completions: BTreeMap<usize, Completions>,
     /// Runs without a row in `runs.csv`, each with its first line.
@@ -241,6 +247,8 @@ impl<'a> SecondsReader<'a> {
             });
         }
         self.content.successes.entry(index).or_default().add(row);
+        let failed_requests = self.content.failed_requests.entry(index).or_default();
+        failed_requests.add_cell(&row.failures);
         if let Some(quarters) = RunQuarters::from_row(row, rows[op].duration_s) {
             let sum = self.content.quarters.entry(index).or_default();
             *sum = sum.merged(quarters);

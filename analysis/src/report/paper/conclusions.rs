@@ -20,6 +20,7 @@ use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
     actors, consistency, failover, replicas, sharing, stress, transports,
 };
+use crate::report::wording::audit::Retention;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
@@ -137,6 +138,9 @@ fn consistency_lesson(context: &Context<'_>, verdict: &ConsistencyVerdict) -> &'
             "At least one of the systems violates its guarantees."
         }
         (Some(false), _) => "The cluster violates its guarantees.",
+        (Some(true), false) if Retention::in_runs(context.data.runs.iter()).has_dropped() => {
+            "Post-run audits found all messages that retention had not dropped, but no stress run has checked consistency under load."
+        }
         (Some(true), false) => {
             "Post-run audits found all acknowledged messages, but no stress run has checked consistency under load."
         }

@@ -10,7 +10,7 @@
 //! | `threats.rs`, `not_counted.rs`, `runs.rs` | the threats to validity, and the single runs |
 //! | `figures.rs`, `sweep_figures.rs`, `over_time.rs` | the plots |
 //! | `left_out.rs` | results that the summary does not show |
-//! | `warnings.rs`, `disturbed.rs` | why a result may be wrong, and notes on harmless noise |
+//! | `warnings.rs`, `disturbed.rs`, `retries.rs` | why a result may be wrong, and notes on harmless noise |
 //! | `own_program.rs` | the warnings and hints on a user's program |
 //! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
 //! | `preconditions.rs` | which runs may be interpreted |
@@ -31,6 +31,7 @@ pub(crate) mod precision;
 pub(crate) mod preconditions;
 mod reproduce;
 pub(crate) mod results;
+mod retries;
 mod runs;
 pub(crate) mod summary;
 pub(crate) mod sweep_figures;

@@ -1,18 +1,18 @@
 //! The warnings of a report, which say that a result may be wrong or that an SLO was missed.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{ArrivalModel, LogStorage, Measurement};
+use telegraft_formats::results::{ArrivalModel, LogStorage};
 use telegraft_formats::settings::Setting;
 
 use super::results::{delivery, slos};
-use super::{disturbed, own_program, precision};
+use super::{disturbed, own_program, precision, retries};
 use crate::groups::causes::{mixed_throughput_rules_warning, summarise};
 use crate::groups::differences::trial_length_warning;
 use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
+use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
-use crate::number::count;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{has_many_excluded, invalid_reason_in_words, is_excluded};
@@ -52,9 +52,10 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     {
         warnings.push(draft + " Measure without --quick before you quote them.");
     }
+    warnings.extend(suite_history(context.data, audience));
     // An overload explains most other warnings.
     warnings.extend(overloads(context, audience));
-    warnings.extend(low_file_limit(runs, audience));
+    warnings.extend(retries::warnings(context, audience));
     warnings.extend(lost_quorum(runs));
     warnings.extend(late_faults(context, audience));
     warnings.extend(unplanned_elections(runs, audience));
@@ -172,19 +173,21 @@ pub(super) fn advice(
     }
 }
 
-/// Warns of retries in runs whose followers may have lacked file descriptors.
-fn low_file_limit(runs: &[Run], audience: Audience) -> Option<String> {
-    let with_retries = runs.iter().filter(|run| run.total(|row| row.retries) > 0);
-    let limits: Vec<f64> = with_retries
-        .filter_map(|run| run.line().measures.value(Measurement::LowFileLimit))
-        .collect();
-    let lowest = limits.iter().copied().reduce(f64::min)?;
-    Some(format!(
-        "In {}, clients had to retry, and the limit of {} open files may have been too low for the followers to forward all writes.{}",
-        some_of(limits.len(), runs.len(), "run"),
-        count(lowest as u64),
-        audience.advice("Raise the hard limit (ulimit -Hn), and measure again.")
-    ))
+/// Warns of suites that ended early, and of programs that changed during their suite.
+fn suite_history(data: &Data, audience: Audience) -> Vec<String> {
+    let sentence =
+        |clause: String, advice| phrases::capitalized(&clause) + "." + &audience.advice(advice);
+    let mut warnings = Vec::new();
+    for clause in data.missing_runs() {
+        warnings.push(sentence(
+            clause,
+            "Finish it with telegraft bench --resume DIR.",
+        ));
+    }
+    for clause in data.program_changes() {
+        warnings.push(sentence(clause, "Measure again with one build."));
+    }
+    warnings
 }
 
 fn interruptions(runs: &[Run]) -> Option<String> {

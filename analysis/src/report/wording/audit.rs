@@ -3,10 +3,12 @@
 use std::fmt;
 
 use serde::{Serialize, Serializer};
+use telegraft_formats::results::Measurement;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
+use crate::number::count;
 use crate::report::document::Cell;
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
@@ -79,6 +81,42 @@ pub(crate) fn finding(run: &Run) -> &str {
     let mut audits = run.rows.iter().map(|row| &row.audit);
     let found = audits.find(|audit| !audit.is_known());
     found.map_or("", |audit| audit.as_str())
+}
+
+/// Narrows "every acknowledged message" to those that the audits could check.
+#[derive(Default)]
+pub(crate) struct Retention {
+    /// Follows the word "message". It is empty if no message was dropped.
+    pub(crate) clause: &'static str,
+    /// Follows the claim. It is empty if no message was dropped.
+    pub(crate) sentence: String,
+}
+
+impl Retention {
+    pub(crate) fn has_dropped(&self) -> bool {
+        !self.clause.is_empty()
+    }
+
+    pub(crate) fn in_runs<'a>(runs: impl Iterator<Item = &'a Run>) -> Retention {
+        let mut acknowledged = 0.0;
+        let mut dropped = 0.0;
+        for run in runs.filter(|run| run.audited()) {
+            let measured = |column| run.config().measures.value(column).unwrap_or(0.0);
+            acknowledged += measured(Measurement::AcknowledgedMessages);
+            dropped += measured(Measurement::DroppedMessages);
+        }
+        if dropped < 1.0 {
+            return Retention::default();
+        }
+        Retention {
+            clause: " that retention had not dropped",
+            sentence: format!(
+                " The audit could check {} of {} messages.",
+                count((acknowledged - dropped) as u64),
+                count(acknowledged as u64)
+            ),
+        }
+    }
 }
 
 /// Says how many replicas the partial audits read, such as `1 of 3 or 1 of 5`.

@@ -366,7 +366,7 @@ impl ResultDir {
             .join(format!("{run_id}{suffix}.hlog")))
     }
 
-    fn read(&self, name: &str) -> Result<String, ResultsError> {
+    pub(super) fn read(&self, name: &str) -> Result<String, ResultsError> {
         let path = self.path.join(name);
         fs::read_to_string(&path).map_err(|error| match error.kind() {
             ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),

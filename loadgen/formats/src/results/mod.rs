@@ -16,7 +16,7 @@
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | compact histograms |
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
-//! | `resume.rs` | an interrupted suite's directory |
+//! | `resume.rs`, `unfinished.rs` | an interrupted suite's directory |
 //! | `lock.rs` | one writer per directory |
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |
@@ -44,6 +44,7 @@ pub mod searches;
 pub mod slo;
 pub mod stress;
 mod table;
+mod unfinished;
 pub mod utc;
 mod wording;
 

@@ -242,6 +242,17 @@ impl ReplicaAudit<'_> {
         }
     }
 
+    /// Counts the acknowledged messages that retention has dropped, once all others were checked.
+    pub(super) fn dropped_messages(&self) -> u64 {
+        let mut count = 0;
+        for (ledger, found_numbers) in self.expected.ledgers.iter().zip(&self.found_numbers) {
+            let first_kept = self.first_kept(ledger, found_numbers);
+            let missing = ledger.acknowledged.without(found_numbers);
+            count += missing.take_while(|number| *number < first_kept).count() as u64;
+        }
+        count
+    }
+
     /// Ends the audit once all messages were checked.
     pub fn finish(mut self) -> ReplicaView {
         let found_numbers = std::mem::take(&mut self.found_numbers);

@@ -145,8 +145,31 @@ pub async fn audit(
     last_index: u64,
     limit: Duration,
 ) -> Verdict {
+    let (verdict, _) = audit_with_coverage(driver, expected, urls, last_index, limit).await;
+    verdict
+}
+
+/// How many messages an audit that passed could check.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Coverage {
+    pub acknowledged: u64,
+    /// The most acknowledged messages that retention had dropped on a replica.
+    pub dropped: u64,
+}
+
+/// Like [`audit`], and also returns the coverage if the audit passed.
+#[doc(hidden)]
+pub async fn audit_with_coverage(
+    driver: &'static dyn Driver,
+    expected: Expected,
+    urls: &[String],
+    last_index: u64,
+    limit: Duration,
+) -> (Verdict, Option<Coverage>) {
     let audited = try_audit(driver, &Arc::new(expected), urls, last_index, limit).await;
-    audited.unwrap_or_else(|error| Verdict::Impossible(error.to_string()))
+    audited.unwrap_or_else(|error| (Verdict::Impossible(error.to_string()), None))
 }
 
 async fn try_audit(
@@ -155,7 +178,7 @@ async fn try_audit(
     urls: &[String],
     last_index: u64,
     limit: Duration,
-) -> Result<Verdict, AuditError> {
+) -> Result<(Verdict, Option<Coverage>), AuditError> {
     let wait_for_catch_up = |index| wait_for_catch_up(driver, urls, &expected.rooms, index, limit);
     let mut caught_up = wait_for_catch_up(last_index).await?;
     for _ in 0..MAX_ROUNDS {
@@ -164,10 +187,15 @@ async fn try_audit(
         let round = read_and_compare(driver, expected, urls, caught_up).await?;
         if round.findings.is_empty() {
             wait_for_catch_up(index).await?;
-            return Ok(Verdict::Ok { replicas });
+            let ledgers = expected.ledgers.iter();
+            let coverage = Coverage {
+                acknowledged: ledgers.map(|ledger| ledger.acknowledged.len()).sum(),
+                dropped: round.dropped_messages,
+            };
+            return Ok((Verdict::Ok { replicas }, Some(coverage)));
         }
         if round.is_conclusive || replicas == 1 {
-            return Ok(Verdict::Violated(round.findings));
+            return Ok((Verdict::Violated(round.findings), None));
         }
         // An entry that was applied meanwhile may have been read from only some replicas.
         // ⚠ Only evidence of such an entry discards the findings.
@@ -180,7 +208,7 @@ async fn try_audit(
                     Verdict::Violated(round.findings).text(),
                 ));
             }
-            _ => return Ok(Verdict::Violated(round.findings)),
+            _ => return Ok((Verdict::Violated(round.findings), None)),
         };
     }
     Err(AuditError::StillWriting {
@@ -193,6 +221,8 @@ struct Round {
     findings: Findings,
     /// Whether the findings are a violation even if the replicas applied further entries meanwhile.
     is_conclusive: bool,
+    /// See [`Coverage::dropped`].
+    dropped_messages: u64,
 }
 
 /// A replica whose messages were all read.
@@ -204,6 +234,7 @@ struct ReplicaRead {
     digest: Option<String>,
     /// Whether a drop of old messages during the audit could explain all findings.
     may_be_retention: bool,
+    dropped_messages: u64,
 }
 
 /// How far the read of one replica got.
@@ -228,6 +259,7 @@ impl ReadOutcome {
         let read = ReplicaRead {
             position,
             may_be_retention: audit.may_be_retention(),
+            dropped_messages: audit.dropped_messages(),
             view: audit.finish(),
             digest,
         };
@@ -259,6 +291,7 @@ async fn read_and_compare(
     let mut aborted_findings = Findings::default();
     let mut first_error = None;
     let mut is_conclusive = false;
+    let mut dropped_messages = 0;
     while let Some(task) = tasks.join_next().await {
         match task? {
             ReadOutcome::Complete(read, error) => {
@@ -266,6 +299,7 @@ async fn read_and_compare(
                 // messages can.
                 is_conclusive |= !read.view.findings.is_empty() && !read.may_be_retention;
                 first_error = first_error.or(error);
+                dropped_messages = dropped_messages.max(read.dropped_messages);
                 reads.push(read);
             }
             ReadOutcome::Aborted(findings, error) => {
@@ -286,6 +320,7 @@ async fn read_and_compare(
         _ => Ok(Round {
             findings,
             is_conclusive,
+            dropped_messages,
         }),
     }
 }

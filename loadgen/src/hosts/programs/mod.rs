@@ -16,6 +16,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use indicatif::HumanBytes;
+pub(crate) use selection::SCRIPT_EXTENSIONS;
 use selection::Selection;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;

@@ -24,7 +24,7 @@ const PYTHON_CACHE: &str = "__pycache__";
 /// The extensions of scripts, which import the files beside them. A file that begins with `#!` is a
 /// script too. A named `config.json` is not a script, so it does not cause `secrets.json` to be
 /// uploaded.
-const SCRIPT_EXTENSIONS: [&str; 17] = [
+pub(crate) const SCRIPT_EXTENSIONS: [&str; 17] = [
     "py", "js", "mjs", "cjs", "ts", "rb", "pl", "php", "lua", "sh", "exs", "jl", "clj", "tcl",
     "rkt", "java", "go",
 ];

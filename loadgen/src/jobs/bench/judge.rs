@@ -1,7 +1,7 @@
 //! Judges a whole suite by its result directory, so that a resumed suite ends as it would have in
 //! one go.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use telegraft_formats::results::stress::{Judgement, StressVerdict};
 use telegraft_formats::results::{
@@ -9,7 +9,6 @@ use telegraft_formats::results::{
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
-use telegraft_formats::workload::counted;
 
 use super::plan::Plan;
 use super::{SuiteTotals, failures};
@@ -37,9 +36,6 @@ pub(super) fn whole_suite(
             totals.notes.push(note);
         }
     }
-    if totals.interrupted {
-        totals.notes.extend(missing_runs_note(plan, results)?);
-    }
     let default_suite = if plan.suite.name == DEFAULT_SUITE {
         suite::open(DEFAULT_SUITE, &Overrides::default()).ok()
     } else {
@@ -65,30 +61,6 @@ pub(super) fn whole_suite(
     let is_suite = true;
     totals.slos = goals::judge(results, &configurations, is_suite, &mut totals.notes)?;
     Ok(())
-}
-
-/// Counts the planned runs that have no complete results. Of the rounds that a precision may add,
-/// only those that have begun are planned.
-fn missing_runs_note(plan: &Plan, results: &ResultDir) -> Result<Option<String>, ResultsError> {
-    let mut complete = BTreeSet::new();
-    let mut last_trial = plan.rounds.map_or(u32::MAX, |rounds| rounds.min_trials);
-    results.for_each(|_, row: RunRow| {
-        last_trial = last_trial.max(row.trial);
-        if row.verdict != RunVerdict::Interrupted {
-            complete.insert(row.run_id);
-        }
-    })?;
-    let runs = plan.runs.iter().filter(|run| run.trial <= last_trial);
-    let stress_ids = plan.stress.iter().map(|run| &run.run_id);
-    let planned: Vec<_> = runs.map(|run| &run.id).chain(stress_ids).collect();
-    let missing = planned.iter().filter(|id| !complete.contains(**id)).count();
-    if missing == 0 {
-        return Ok(None);
-    }
-    let planned = counted(planned.len(), "run");
-    Ok(Some(format!(
-        "Interrupted: the results lack {missing} of {planned}."
-    )))
 }
 
 /// Whether the user has left the run's SLOs and duration as `suite` defines them.

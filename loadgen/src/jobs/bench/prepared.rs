@@ -102,6 +102,9 @@ impl PreparedSuite {
                 outcome => totals = outcome?,
             }
         }
+        if !totals.interrupted {
+            context.results.remove_unfinished_runs()?;
+        }
         // Ignore a host that was lost after the last run, because no result is missing.
         let lost_host = if totals.interrupted {
             context.machines.lost()
@@ -120,6 +123,14 @@ impl PreparedSuite {
     /// Makes the listed runs, here or on the generator's host.
     pub(super) async fn execute_list(&self, list: RunList) -> Result<SuiteTotals, JobError> {
         let PreparedSuite { plan, context, .. } = self;
+        let stress_ids = list.stress.iter().map(|run| &run.run_id);
+        let ids: Vec<&str> = list
+            .ids
+            .iter()
+            .chain(stress_ids)
+            .map(String::as_str)
+            .collect();
+        context.results.write_unfinished_runs(&ids)?;
         if context.has_generator() {
             list.send_to_generator(&plan.suite, context).await
         } else {

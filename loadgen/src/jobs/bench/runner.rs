@@ -10,13 +10,15 @@ use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_cluster::testbed::conditions::Network;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::{Promise, System};
-use telegraft_formats::workload::counted;
+use telegraft_formats::workload::{counted, printable};
 use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
 
 use super::{baseline, full_disk, leader};
+use crate::hosts::{blocking, lock};
 use crate::jobs::pilot::{self, Settling};
+use crate::jobs::program_files::{Build, ProgramFiles};
 use crate::jobs::run::{
     Audited, Cluster, Generators, Origin, PlannedRun, Run, RunError, RunOptions, RunResult, summary,
 };
@@ -92,6 +94,8 @@ impl Runner {
         if let Some(audited) = &mut audited {
             audited.facts.has_full_disk =
                 full_disk::has_disturbed(run, audited, &launcher.urls()).await;
+            let builds = lock(&self.context.builds);
+            audited.facts.program_hash = builds.get(&run.settings().system).map(Build::hash);
         }
         if let Some(audited) = &mut audited
             && let Some(first_leader) = first_leader
@@ -126,15 +130,40 @@ impl Runner {
         progress: &Progress,
     ) -> Result<Option<Box<dyn Launcher>>, JobError> {
         progress.stage("starting the cluster");
+        // Hosts keep the copy of the program that they got before the first run.
+        let program_files = match planned.settings.system.file() {
+            Some(file) if !self.context.machines.are_remote() => Some(ProgramFiles::find(file)),
+            _ => None,
+        };
         let starting = self.start_cluster(planned, data_dir);
         let Some(started) = self.context.stop.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(data_dir);
             return Ok(None);
         };
-        started
-            .map(Some)
-            .map_err(|error| self.start_error(planned, error))
+        let launcher = started.map_err(|error| self.start_error(planned, error))?;
+        if let Some(files) = program_files {
+            self.note_build(planned, files, progress).await;
+        }
+        Ok(Some(launcher))
+    }
+
+    /// Notes the build with which a user's program has just started, and warns if it is a new one.
+    async fn note_build(&self, planned: &PlannedRun, files: ProgramFiles, progress: &Progress) {
+        let system = planned.settings.system;
+        let previous = lock(&self.context.builds)
+            .remove(&system)
+            .unwrap_or_default();
+        let (build, previous) =
+            blocking(move || (Build::after_start(files, &previous), previous)).await;
+        if let Some(path) = build.changed_file(&previous) {
+            progress.done(&format!(
+                "⚠ {} has changed, so {} and the later runs measure another build of {system}",
+                printable(&path.to_string_lossy()),
+                planned.id
+            ));
+        }
+        lock(&self.context.builds).insert(system, build);
     }
 
     /// Stops the cluster that was started in `data_dir`, and writes the results of its last run.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use telegraft_cluster::local::Replica;
 use telegraft_formats::systems::Promise;
-use telegraft_generator::audit::{self, CATCH_UP, Expected, Verdict};
+use telegraft_generator::audit::{self, CATCH_UP, Coverage, Expected, Verdict};
 use telegraft_generator::driver;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::client::Client;
@@ -52,12 +52,13 @@ impl Run {
         }
         progress.stage("auditing");
         let began = Instant::now();
-        let mut verdict = self.compare(&loaded, &urls).await;
+        let (mut verdict, mut coverage) = self.compare(&loaded, &urls).await;
         // If this process was suspended, the audit may have timed out through no fault of the
         // replicas.
         if matches!(verdict, Verdict::Impossible(_)) && !pauses.since(began).is_zero() {
-            verdict = self.compare(&loaded, &urls).await;
+            (verdict, coverage) = self.compare(&loaded, &urls).await;
         }
+        loaded.facts.audit_coverage = coverage;
         if matches!(verdict, Verdict::Ok { .. }) {
             loaded.facts.status = self.time_status(&urls).await;
         }
@@ -81,10 +82,9 @@ impl Run {
         };
         let loaded = Box::pin(self.load_unrecorded(clients?, length, |_| false)).await?;
         let urls = self.cluster.urls();
-        let verdict = self.stop.unless_stopped(self.compare(&loaded, &urls)).await;
-        Ok(self
-            .with_verdict(loaded, verdict.unwrap_or(Verdict::Skipped))
-            .audit)
+        let compared = self.stop.unless_stopped(self.compare(&loaded, &urls)).await;
+        let verdict = compared.map_or(Verdict::Skipped, |(verdict, _)| verdict);
+        Ok(self.with_verdict(loaded, verdict).audit)
     }
 
     /// Returns the wrong responses that the clients found. A system that stores nothing gives no
@@ -137,7 +137,7 @@ impl Run {
     }
 
     /// Compares the messages at `urls` with the clients' ledgers.
-    async fn compare(&self, loaded: &Loaded, urls: &[String]) -> Verdict {
+    async fn compare(&self, loaded: &Loaded, urls: &[String]) -> (Verdict, Option<Coverage>) {
         let expected = self.expected(loaded);
         let last_index = expected
             .ledgers
@@ -146,9 +146,11 @@ impl Run {
             .max();
         let driver = driver::of(self.settings().system);
         let limit = CATCH_UP * self.settings().extra_settings.slowness();
+        let auditing =
+            audit::audit_with_coverage(driver, expected, urls, last_index.unwrap_or(0), limit);
         tokio::select! {
-            verdict = audit::audit(driver, expected, urls, last_index.unwrap_or(0), limit) => verdict,
-            () = interrupted(&self.stop) => Verdict::Skipped,
+            audited = auditing => audited,
+            () = interrupted(&self.stop) => (Verdict::Skipped, None),
         }
     }
 

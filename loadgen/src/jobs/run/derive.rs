@@ -18,6 +18,7 @@ use super::hash::config_hash;
 use super::outage::{Outage, fault_rows};
 use super::verdict::{is_overloaded, judge, steadiness};
 use super::{Audited, Flaw, Judgement, Measured, Origin, Run, elections, sum_of_kinds};
+use crate::check::disk_writers::DiskUse;
 use crate::faults::log::longest_election;
 use crate::launch::machine::MachineUse;
 
@@ -261,6 +262,7 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
             Some(f64::from(is_overloaded(run, audited))),
         ),
         (Measurement::Leader, facts.leader.map(|id| id as f64)),
+        (Measurement::ProgramHash, facts.program_hash.map(f64::from)),
         (Measurement::CpusExceeded, facts.cpus_exceeded),
         (
             Measurement::LowFileLimit,
@@ -300,11 +302,33 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     let sends = measured.collected.total[Kind::Send.index()].completed;
     let acknowledged_bytes = (sends * totals.message_sizes.mean_bytes()).round();
     measures.record(Measurement::AcknowledgedBytes, Some(acknowledged_bytes));
+    if let Some(coverage) = facts.audit_coverage {
+        measures.record(
+            Measurement::AcknowledgedMessages,
+            Some(coverage.acknowledged as f64),
+        );
+        measures.record(Measurement::DroppedMessages, Some(coverage.dropped as f64));
+    }
+    if let Some(disk_use) = facts.disk_use {
+        record_disk_use(disk_use, &mut measures);
+    }
     if let Some(trace) = run.scenario.trace() {
         measures.record(Measurement::TraceUsers, Some(trace.users.len() as f64));
         measures.record(Measurement::TraceRooms, Some(trace.rooms.len() as f64));
     }
     measures
+}
+
+fn record_disk_use(disk: DiskUse, measures: &mut Measures) {
+    for (column, count) in [
+        (Measurement::DiskWrittenBytes, disk.measured.written_bytes),
+        (Measurement::DiskOthersBytes, disk.others_bytes),
+        (Measurement::DiskFlushes, disk.measured.flushes),
+    ] {
+        measures.record(column, Some(count as f64));
+    }
+    measures.record(Measurement::FlushUs, disk.measured.mean_flush_us());
+    measures.record(Measurement::FlushBeforeUs, disk.before.mean_flush_us());
 }
 
 /// Returns the delivery counts. Their rate is derived from the send rate, and excludes the end of

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use super::prepare::Prepared;
 use super::send::{CpuUse, cpu_use_in};
 use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, sum_of_kinds};
+use crate::check::disk_writers::DiskWatch;
 use crate::faults::FaultError;
 use crate::faults::planned::{FaultTiming, Injected, inject};
 use crate::hosts::blocking;
@@ -42,6 +43,13 @@ impl Run {
         progress: &mut Progress,
         pauses: &Pauses,
     ) -> Result<Loaded, RunError> {
+        let has_local_replicas = launcher.is_some() && self.cluster.hosts().is_empty();
+        let disk_watch = if has_local_replicas && self.promises().has(Promise::Stores) {
+            // The replicas' data is inside the result directory.
+            DiskWatch::begin(self.results.path()).await
+        } else {
+            None
+        };
         let limiter = self.limit_cpus(launcher.as_deref())?;
         let start = match prepared.start_at {
             None => prepared.clients.earliest_start(),
@@ -75,8 +83,16 @@ impl Run {
             disk.flushes_in(load_run.window(start), &load_run.stop)
                 .await
         };
-        let together = async { tokio::join!(generating, injecting, counting_flushes) };
-        let (loaded, injected, flushes) = load_run.stop.on(self.stop.stopped(), together).await;
+        let watching_disk = async {
+            let watch = disk_watch.as_ref()?;
+            watch
+                .growth_in(load_run.window(start), &load_run.stop)
+                .await
+        };
+        let together =
+            async { tokio::join!(generating, injecting, counting_flushes, watching_disk) };
+        let (loaded, injected, flushes, disk_growth) =
+            load_run.stop.on(self.stop.stopped(), together).await;
         let mut loaded = loaded?;
         let injected = injected.map_err(|error| self.error_with_findings(&loaded, error))?;
 
@@ -110,6 +126,9 @@ impl Run {
         loaded.facts.injected = injected;
         loaded.facts.flushes_per_write = prepared.flushes_per_write;
         loaded.facts.flushes = flushes;
+        if let Some((watch, growth)) = disk_watch.zip(disk_growth) {
+            loaded.facts.disk_use = watch.finish(growth).await;
+        }
         loaded.facts.low_file_limit = self.low_file_limit(&loaded.measured);
         Ok(loaded)
     }

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 use telegraft_formats::results::ElectionRow;
-use telegraft_generator::audit::Verdict;
+use telegraft_generator::audit::{Coverage, Verdict};
 use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::Collected;
@@ -13,6 +13,7 @@ use telegraft_generator::engine::ledger::Ledger;
 use telegraft_generator::engine::message_sizes::MessageSizes;
 use telegraft_generator::engine::recorder::{Counts, Timing, Window, Writes};
 
+use crate::check::disk_writers::DiskUse;
 use crate::check::status_time::StatusTime;
 use crate::faults::log::BegunFault;
 use crate::faults::planned::Injected;
@@ -173,6 +174,12 @@ pub struct ClusterFacts {
     pub(crate) flushes_per_write: Option<f64>,
     /// The disk's flushes in the measured time; none if that is unknown.
     pub(super) flushes: Option<u64>,
+    /// Who wrote to the disk of replicas on this machine; none if that is unknown.
+    pub(super) disk_use: Option<DiskUse>,
+    /// How many messages the audit could check, if it passed.
+    pub(super) audit_coverage: Option<Coverage>,
+    /// The hash of a user's program on this machine.
+    pub(crate) program_hash: Option<u32>,
     /// How a user's program answered status requests after the audit.
     pub(super) status: Option<StatusTime>,
     /// The fraction by which a replica exceeded its CPU limit; none without a limit.

@@ -14,7 +14,7 @@ use crate::report::document::{
     Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
 };
 use crate::report::wording::audit::{
-    Audit, finding, replicas_audited_in_part, systems_audited_in_part,
+    Audit, Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -69,6 +69,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let full_audits = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
         let is_single = full_audits.clone().all(|run| run.config().replicas == 1);
         let quantifier = if is_single { "the only" } else { "every" };
+        let Retention { clause, sentence } = Retention::in_runs(full_audits.clone());
         let systems = distinct(full_audits.map(|run| run.config().system.to_string()));
         let systems = text_if(
             systems_audited_in_part(runs()).is_some(),
@@ -76,7 +77,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         );
         sentences.push(Text::plain(match failed.len() {
             0 => format!(
-                "The audit of {}{systems} found every acknowledged message on {quantifier} replica.",
+                "The audit of {}{systems} found every acknowledged message{clause} on {quantifier} replica.{sentence}",
                 pluralize(fully_audited, "run")
             ),
             _ => format!(
@@ -89,10 +90,11 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let systems =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
+        let Retention { clause, sentence } = Retention::in_runs(rows.clone());
         let reason = " Without local reads, the audit can read only the leader.";
         let reason = text_if(rows.any(|run| has_system_file(run.config())), reason);
         sentences.push(Text::warning(format!(
-            "In {}{systems}, the audit read only {counts} replicas, and these have every acknowledged message.{reason}",
+            "In {}{systems}, the audit read only {counts} replicas, and these have every acknowledged message{clause}.{sentence}{reason}",
             pluralize(partly_audited, "run")
         )));
     }

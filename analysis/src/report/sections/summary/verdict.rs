@@ -5,7 +5,9 @@ use crate::input::system::has_system_file;
 use crate::lists::text_if;
 use crate::report::document::Text;
 use crate::report::sections::results::{consistency, situations, stress};
-use crate::report::wording::audit::{finding, replicas_audited_in_part, systems_audited_in_part};
+use crate::report::wording::audit::{
+    Retention, finding, replicas_audited_in_part, systems_audited_in_part,
+};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, some_of};
@@ -145,6 +147,8 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
         1 => " 1 run was not audited.".to_owned(),
         n => format!(" {n} runs were not audited."),
     };
-    let text = format!("{replicas} kept every acknowledged message ({runs}).{skipped}");
+    let Retention { clause, sentence } = Retention::in_runs(cluster_runs());
+    let text =
+        format!("{replicas} kept every acknowledged message{clause} ({runs}).{sentence}{skipped}");
     ConsistencyVerdict::labelled(Some(true), "Consistent:", &text)
 }

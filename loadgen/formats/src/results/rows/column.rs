@@ -52,6 +52,14 @@ pub(super) const EXTRA_COLUMNS: &[Column] = &[
     Column::Measured(Measurement::AcknowledgedBytes),
     Column::Measured(Measurement::Steadiness),
     Column::Measured(Measurement::LowFileLimit),
+    Column::Measured(Measurement::AcknowledgedMessages),
+    Column::Measured(Measurement::DroppedMessages),
+    Column::Measured(Measurement::ProgramHash),
+    Column::Measured(Measurement::DiskWrittenBytes),
+    Column::Measured(Measurement::DiskOthersBytes),
+    Column::Measured(Measurement::DiskFlushes),
+    Column::Measured(Measurement::FlushUs),
+    Column::Measured(Measurement::FlushBeforeUs),
 ];
 
 impl Column {

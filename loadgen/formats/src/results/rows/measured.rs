@@ -59,6 +59,23 @@ pub enum Measurement {
     /// The limit of open files, if it may be too low for the followers to forward the writes of all
     /// the run's connections.
     LowFileLimit,
+    /// The acknowledged messages that a passed audit has looked for, also those from before the
+    /// measured time.
+    AcknowledgedMessages,
+    /// How many of these the audit could not check, because retention had dropped them.
+    DroppedMessages,
+    /// A hash of the files with which a user's program was started.
+    ProgramHash,
+    /// The bytes that were written to the replicas' disk in the measured time.
+    DiskWrittenBytes,
+    /// How many of these bytes other programs may have written.
+    DiskOthersBytes,
+    /// The flushes of that disk in the measured time.
+    DiskFlushes,
+    /// The mean time of these flushes, in microseconds.
+    FlushUs,
+    /// The mean time of its flushes from the machine's boot until the load, in microseconds.
+    FlushBeforeUs,
 }
 
 /// Combines the values of two generators that shared a load.
@@ -91,6 +108,14 @@ impl Measurement {
             Measurement::AcknowledgedBytes => ("acknowledged_bytes", SUM),
             Measurement::Steadiness => ("steadiness", HIGHEST),
             Measurement::LowFileLimit => ("low_file_limit", HIGHEST),
+            Measurement::AcknowledgedMessages => ("acknowledged_messages", SUM),
+            Measurement::DroppedMessages => ("dropped_messages", SUM),
+            Measurement::ProgramHash => ("program_hash", HIGHEST),
+            Measurement::DiskWrittenBytes => ("disk_written_bytes", HIGHEST),
+            Measurement::DiskOthersBytes => ("disk_others_bytes", HIGHEST),
+            Measurement::DiskFlushes => ("disk_flushes", HIGHEST),
+            Measurement::FlushUs => ("flush_us", HIGHEST),
+            Measurement::FlushBeforeUs => ("flush_before_us", HIGHEST),
         }
     }
 

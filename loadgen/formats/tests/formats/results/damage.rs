@@ -79,9 +79,9 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         ),
         (
             // The reader would ignore surplus fields if they were empty.
-            "loss",
-            "2,1,2,3,4,5,6",
-            "it has 116 fields, but the header has 110",
+            "flush_before_us",
+            "2,1",
+            "it has 119 fields, but the header has 118",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();

@@ -99,7 +99,8 @@ fn the_columns_are_the_documented_ones() {
          election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica,\
          connections_used,connections_lacking,machine_others,paused_ms,listen_overflows,connections_allowed,overloaded,\
          cpus,cpus_exceeded,reads,operation_count,http_client,leader,preheat_s,cluster_turn,status_us,delayed_ack,flushes_per_op,\
-         gap_before_fault_ms,new_leader_ms,loss,trace_users,trace_rooms,acknowledged_bytes,steadiness,low_file_limit"
+         gap_before_fault_ms,new_leader_ms,loss,trace_users,trace_rooms,acknowledged_bytes,steadiness,low_file_limit,\
+         acknowledged_messages,dropped_messages,program_hash,disk_written_bytes,disk_others_bytes,disk_flushes,flush_us,flush_before_us"
     );
     assert_eq!(
         header("intervals.csv"),

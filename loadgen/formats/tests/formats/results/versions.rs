@@ -29,8 +29,8 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         "{error}"
     );
 
-    // An earlier release lacked the last 23 columns. Rows can still be appended to its files.
-    fs::write(&path, without_last_columns(&text, 23)).unwrap();
+    // An earlier release lacked the last 31 columns. Rows can still be appended to its files.
+    fs::write(&path, without_last_columns(&text, 31)).unwrap();
     dir.append_run(std::slice::from_ref(&row)).unwrap();
     assert_eq!(
         read(&dir),
@@ -38,7 +38,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // The fields of missing columns get their defaults.
-    fs::write(&path, without_last_columns(&text, 66)).unwrap();
+    fs::write(&path, without_last_columns(&text, 74)).unwrap();
     let expected = RunRow {
         failover_ms: None,
         shard: Shard::default(),

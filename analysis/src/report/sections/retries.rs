@@ -1,0 +1,94 @@
+//! The warnings on retries that the experiment does not explain.
+
+use telegraft_formats::results::Measurement;
+use telegraft_formats::results::cause::overload;
+use telegraft_formats::settings::Setting;
+
+use super::warnings::sweeps_rate;
+use crate::groups::faults::has_unplanned_election;
+use crate::input::failed_requests::FailedRequests;
+use crate::input::run::{Run, sum};
+use crate::lists::listed;
+use crate::number::count;
+use crate::report::wording::audience::Audience;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::some_of;
+
+/// A run gets a warning from this many retries on, if they are also this share of its requests.
+const MIN_RETRIES: u64 = 10;
+const MIN_SHARE_OF_REQUESTS: f64 = 0.001;
+
+pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
+    let low_file_limit = low_file_limit(&context.data.runs, audience);
+    let unexplained = unexplained_retries(context, audience);
+    low_file_limit.into_iter().chain(unexplained).collect()
+}
+
+/// Warns of retries in runs whose followers may have lacked file descriptors.
+fn low_file_limit(runs: &[Run], audience: Audience) -> Option<String> {
+    let with_retries = runs.iter().filter(|run| retries(run) > 0);
+    let limits: Vec<f64> = with_retries.filter_map(file_limit_if_low).collect();
+    let lowest = limits.iter().copied().reduce(f64::min)?;
+    Some(format!(
+        "In {}, clients had to retry, and the limit of {} open files may have been too low for the followers to forward all writes.{}",
+        some_of(limits.len(), runs.len(), "run"),
+        count(lowest as u64),
+        audience.advice("Raise the hard limit (ulimit -Hn), and measure again.")
+    ))
+}
+
+fn unexplained_retries(context: &Context<'_>, audience: Audience) -> Option<String> {
+    let mut runs: Vec<&Run> = context.data.runs.iter().collect();
+    runs.retain(|run| has_many_retries(run) && !is_intended(context, run) && !has_warning(run));
+    if runs.is_empty() {
+        return None;
+    }
+    let failures = FailedRequests::sum(runs.iter().map(|run| &run.failed_requests)).by_frequency();
+    let failures: Vec<String> = failures
+        .into_iter()
+        .map(|(failure, requests)| format!("{} with {failure}", count(requests)))
+        .collect();
+    let mut text = format!(
+        "In {}, clients made {} retries, whose time counts as latency.",
+        some_of(runs.len(), context.data.runs.len(), "run"),
+        count(sum(runs.iter().map(|run| retries(run))))
+    );
+    if !failures.is_empty() {
+        text += &format!(" Failed requests: {}.", listed(failures, "and"));
+    }
+    let advice = "If the replicas refuse connections, raise their limit of open files \
+                  (ulimit -Hn). Otherwise lower the load, or read their logs.";
+    Some(text + &audience.advice(advice))
+}
+
+fn retries(run: &Run) -> u64 {
+    run.total(|row| row.retries)
+}
+
+fn file_limit_if_low(run: &Run) -> Option<f64> {
+    run.line().measures.value(Measurement::LowFileLimit)
+}
+
+fn has_many_retries(run: &Run) -> bool {
+    let requests = run.total(|row| row.attempts) as f64;
+    retries(run) >= MIN_RETRIES && retries(run) as f64 >= MIN_SHARE_OF_REQUESTS * requests
+}
+
+/// Whether the run is meant to have faults or an overload.
+fn is_intended(context: &Context<'_>, run: &Run) -> bool {
+    let workload = context.data.workload_of(run);
+    run.is_stress()
+        || run.has_faults()
+        || Setting::Loss.differs_from_default(run.config())
+        || workload.is_some_and(|workload| workload.overload || !workload.faults.is_empty())
+        || run.is_probe
+        || (sweeps_rate(context) && overload(run.line()).is_some())
+}
+
+/// Whether another warning explains the run's retries.
+fn has_warning(run: &Run) -> bool {
+    run.was_interrupted()
+        || run.line().has_unreachable_replica()
+        || has_unplanned_election(run)
+        || file_limit_if_low(run).is_some()
+}

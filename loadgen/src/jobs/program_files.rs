@@ -1,0 +1,216 @@
+//! Notices if a user's program is rebuilt between two clusters of a job.
+//!
+//! It watches the command's executable, and the code that the arguments name. Other files may be
+//! the program's own output.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use telegraft_formats::systems::{SystemFile, in_path};
+use xxhash_rust::xxh3::Xxh3;
+
+use crate::hosts::programs::SCRIPT_EXTENSIONS;
+
+/// The extensions of archives and modules that hold only code.
+const ARCHIVE_EXTENSIONS: [&str; 8] = ["jar", "war", "pyz", "pex", "phar", "pyc", "dll", "wasm"];
+/// The first bytes of an executable.
+const EXECUTABLE_STARTS: [&[u8]; 2] = [b"#!", b"\x7fELF"];
+/// Separates the paths in `--main=a.js`, in `a.jar:b.jar`, and in the argument of `sh -c`.
+const SEPARATORS: [char; 10] = ['=', ':', ' ', '\t', '\n', ';', '&', '|', '"', '\''];
+
+/// The metadata that changes when a file is written or replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Stamp {
+    inode: u64,
+    bytes: u64,
+    modified: SystemTime,
+}
+
+impl Stamp {
+    /// Returns `None` unless `path` is a regular file, because reading a pipe could block.
+    fn read(path: &Path) -> Option<Stamp> {
+        let metadata = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
+        Some(Stamp {
+            inode: metadata.ino(),
+            bytes: metadata.len(),
+            modified: metadata.modified().ok()?,
+        })
+    }
+}
+
+/// The files of a program just before a cluster starts.
+#[derive(Debug)]
+pub(super) struct ProgramFiles(BTreeMap<PathBuf, Stamp>);
+
+impl ProgramFiles {
+    pub(super) fn find(program: &SystemFile) -> ProgramFiles {
+        let mut paths = Vec::new();
+        for (position, word) in program.command.iter().enumerate() {
+            if position == 0 && word.contains('/') {
+                paths.push(program.directory.join(word));
+            } else if position == 0 {
+                paths.extend(in_path(word));
+            } else {
+                let names = word.split(SEPARATORS).chain([word.as_str()]);
+                let named = names.map(|name| program.directory.join(name));
+                paths.extend(named.filter(|path| is_code(path, position)));
+            }
+        }
+        let stamped = paths
+            .into_iter()
+            .filter_map(|path| Stamp::read(&path).map(|stamp| (path, stamp)));
+        ProgramFiles(stamped.collect())
+    }
+}
+
+/// Whether the argument at `position` names an executable, a script or an archive of code.
+fn is_code(path: &Path, position: usize) -> bool {
+    let extension = path.extension().and_then(|extension| extension.to_str());
+    match extension.unwrap_or_default() {
+        // An interpreter runs its first argument. A later ZIP file may be a snapshot.
+        "zip" => position == 1,
+        known if SCRIPT_EXTENSIONS.contains(&known) || ARCHIVE_EXTENSIONS.contains(&known) => true,
+        _ => path.is_file() && is_executable(path),
+    }
+}
+
+/// Goes by the content, because some file systems give every file the permission to execute.
+fn is_executable(path: &Path) -> bool {
+    let mut start = [0; 4];
+    let read = File::open(path).and_then(|mut file| file.read_exact(&mut start));
+    read.is_ok()
+        && EXECUTABLE_STARTS
+            .iter()
+            .any(|magic| start.starts_with(magic))
+}
+
+#[derive(Clone, Copy, Debug)]
+struct HashedFile {
+    stamp: Stamp,
+    hash: u64,
+}
+
+/// The files with which a program's latest cluster has started.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Build(BTreeMap<PathBuf, HashedFile>);
+
+impl Build {
+    /// Hashes the files of a cluster that serves now. It leaves out those that were written during
+    /// the start, as by a command that compiles the program first.
+    pub(super) fn after_start(files: ProgramFiles, previous: &Build) -> Build {
+        let mut hashed = BTreeMap::new();
+        for (path, stamp) in files.0 {
+            let hash = match previous.0.get(&path) {
+                Some(known) if known.stamp == stamp => Ok(known.hash),
+                _ => hash_content(&path),
+            };
+            if let Ok(hash) = hash
+                && Stamp::read(&path) == Some(stamp)
+            {
+                hashed.insert(path, HashedFile { stamp, hash });
+            }
+        }
+        Build(hashed)
+    }
+
+    /// Returns a file whose content differs from that in `previous`.
+    pub(super) fn changed_file(&self, previous: &Build) -> Option<&Path> {
+        let (path, _) = self.0.iter().find(|(path, file)| {
+            let earlier = previous.0.get(*path);
+            earlier.is_some_and(|earlier| earlier.hash != file.hash)
+        })?;
+        Some(path)
+    }
+
+    /// Returns the value of the column `program_hash`. It depends on no path, so the program may
+    /// move before a resume. A spreadsheet would round more than 32 bits.
+    pub(super) fn hash(&self) -> u32 {
+        let hashes = self.0.values().map(|file| (file.hash >> 32) as u32);
+        hashes.fold(0, u32::wrapping_add)
+    }
+}
+
+fn hash_content(path: &Path) -> io::Result<u64> {
+    let mut file = File::open(path)?;
+    let mut hasher = Xxh3::new();
+    let mut buffer = vec![0; 64 << 10];
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hasher.digest()),
+            length => hasher.update(&buffer[..length]),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts two clusters, and writes `file` in between or during each start. Returns whether the
+    /// second cluster has another build.
+    fn is_noticed(command: &[&str], file: &str, texts: [&str; 2], is_during_start: bool) -> bool {
+        let directory = tempfile::tempdir().unwrap();
+        let program = SystemFile {
+            directory: directory.path().to_owned(),
+            command: command.iter().map(|word| (*word).to_owned()).collect(),
+            ..SystemFile::default()
+        };
+        let write = |text: &str| {
+            // A new inode changes the stamp even within one tick of the clock.
+            fs::write(directory.path().join("new"), text).unwrap();
+            fs::rename(directory.path().join("new"), directory.path().join(file)).unwrap();
+        };
+        let start = |text: &str, previous: &Build| {
+            write(text);
+            let files = ProgramFiles::find(&program);
+            if is_during_start {
+                write(text);
+            }
+            Build::after_start(files, previous)
+        };
+        let first = start(texts[0], &Build::default());
+        let second = start(texts[1], &first);
+        let is_changed = first.hash() != second.hash();
+        let changed_file = second.changed_file(&first).map(Path::to_owned);
+        assert_eq!(
+            changed_file,
+            is_changed.then(|| directory.path().join(file))
+        );
+        is_changed
+    }
+
+    const EDITED: [&str; 2] = ["old", "newer"];
+
+    #[test]
+    fn a_changed_executable_script_or_archive_is_noticed() {
+        for (command, file) in [
+            (&["./server", "{listen}"][..], "server"),
+            (&["sh", "my chat.py"], "my chat.py"),
+            (&["sh", "app.zip"], "app.zip"),
+            (&["sh", "-cp", "lib.jar:app.jar", "Main"], "app.jar"),
+            (&["sh", "-c", "exec node main.js; exit"], "main.js"),
+        ] {
+            assert!(is_noticed(command, file, EDITED, false), "{command:?}");
+        }
+        let binaries = ["\x7fELF old", "\x7fELF newer"];
+        assert!(is_noticed(&["env", "./server"], "server", binaries, false));
+    }
+
+    #[test]
+    fn the_output_of_a_program_is_no_change() {
+        for file in ["out.log", "state", "snapshot.zip", "state.tar.gz"] {
+            assert!(!is_noticed(&["sh", "--out", file], file, EDITED, false));
+        }
+        let builds_first = ["sh", "-c", "./build && java -jar app.jar"];
+        assert!(!is_noticed(&builds_first, "app.jar", EDITED, true));
+    }
+
+    #[test]
+    fn a_rebuild_with_the_same_content_is_no_change() {
+        assert!(!is_noticed(&["./server"], "server", ["same"; 2], false));
+    }
+}
