@@ -14,6 +14,7 @@ mod agreement;
 mod blanks;
 mod brevity;
 mod definitions;
+mod description;
 mod faults;
 mod fixtures;
 mod keys;

@@ -15,6 +15,9 @@ use crate::lists::{counted, grouped_by, join_non_empty};
 /// A longer schedule would not fit into a label, so a checksum stands for its times.
 const MAX_FAULTS_WITH_TIMES: usize = 2;
 
+/// The description of a longer schedule has only the times of its first and its last fault.
+const MAX_DESCRIBED_FAULTS: usize = 5;
+
 /// How much shorter than planned a run's measured duration may be, in seconds.
 const DURATION_ERROR_S: f64 = 0.01;
 
@@ -44,10 +47,8 @@ pub(super) fn assign(data: &mut Data) {
 
 /// For example `pause leader at 2s for 500ms`, or `3 × kill leader (schedule 5d1c07a2)`.
 fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
-    let mut faults = faults.to_vec();
-    faults.sort_by_key(|fault| fault.at);
-    let timed = faults.iter().map(|fault| with_times(fault, duration_s));
-    let schedule = join_non_empty(timed, " + ");
+    let faults = in_order(faults);
+    let schedule = schedule(&faults, duration_s);
     if faults.len() <= MAX_FAULTS_WITH_TIMES {
         return schedule;
     }
@@ -55,6 +56,32 @@ fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
     checksum.update(schedule.as_bytes());
     let actions = counted(faults.iter().map(action));
     format!("{actions} (schedule {:08x})", checksum.sum())
+}
+
+/// Describes a schedule whose name has a checksum; `None` if the name has the times.
+pub(crate) fn behind_checksum(faults: &[Fault], runs: &[&Run]) -> Option<String> {
+    let faults = in_order(faults);
+    match &faults[..] {
+        few if few.len() <= MAX_FAULTS_WITH_TIMES => None,
+        [first, .., last] if faults.len() > MAX_DESCRIBED_FAULTS => Some(format!(
+            "{} from {} to {}",
+            counted(faults.iter().map(action)),
+            duration_text(first.at),
+            duration_text(last.at)
+        )),
+        _ => Some(schedule(&faults, planned_duration_s(runs))),
+    }
+}
+
+fn in_order(faults: &[Fault]) -> Vec<Fault> {
+    let mut faults = faults.to_vec();
+    faults.sort_by_key(|fault| fault.at);
+    faults
+}
+
+fn schedule(faults: &[Fault], duration_s: Option<f64>) -> String {
+    let timed = faults.iter().map(|fault| with_times(fault, duration_s));
+    join_non_empty(timed, " + ")
 }
 
 fn action(fault: &Fault) -> String {

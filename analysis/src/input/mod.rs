@@ -55,7 +55,7 @@ pub(crate) mod timeline;
 mod completeness;
 pub(crate) mod drawn_runs;
 mod failures;
-mod fault_schedule;
+pub(crate) mod fault_schedule;
 mod gather;
 mod old_faults;
 mod read;

@@ -17,6 +17,9 @@ const MIN_FLAT_PANEL_HEIGHT: f64 = 40.0;
 /// The largest share of a given height that the notes may take, so that the data keep most of it.
 const MAX_NOTES_SHARE: f64 = 0.25;
 
+/// The same for the subtitle and the notes together.
+const MAX_TEXT_SHARE: f64 = 0.35;
+
 /// The choices of `telegraft plot`. The plots of a report have the default.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Custom {
@@ -24,6 +27,8 @@ pub(crate) struct Custom {
     pub(crate) title: String,
     /// The line below the title. May be empty.
     pub(crate) subtitle: String,
+    /// The first entry of a legend, which names its settings.
+    pub(crate) legend_title: Option<String>,
     /// A warning at the end of the legend.
     pub(crate) warning: Option<String>,
     /// Explanations of marks, which follow the warning.
@@ -70,6 +75,9 @@ impl Custom {
             *label = marked_label(label, self.marked_series.contains(&nth));
         }
         entries.retain(|(_, label)| !label.is_empty());
+        if let Some(title) = self.legend_title.as_ref().filter(|_| !entries.is_empty()) {
+            entries.insert(0, (Symbol::None, title.clone()));
+        }
         for text in self.warning.iter().chain(&self.notes) {
             entries.push((Symbol::None, text.clone()));
         }
@@ -83,10 +91,23 @@ impl Custom {
 
     /// Whether the notes would take too much of a given height.
     pub(crate) fn is_crowded_by_notes(&self) -> bool {
-        let entries = self.notes.iter().map(|note| (Symbol::None, note.clone()));
-        let notes = Legend::within(self.width.unwrap_or(WIDTH), entries.collect());
         self.height
-            .is_some_and(|height| notes.height > MAX_NOTES_SHARE * height)
+            .is_some_and(|height| self.notes_height() > MAX_NOTES_SHARE * height)
+    }
+
+    /// Whether the subtitle and the notes would take too much of a plot with this height.
+    pub(crate) fn is_crowded_by_subtitle(&self, height: f64) -> bool {
+        let subtitle = wrap(
+            &self.subtitle,
+            self.width.unwrap_or(WIDTH) - 4.0,
+            FontStyle::Normal,
+        );
+        text_height(&subtitle) + self.notes_height() > MAX_TEXT_SHARE * height
+    }
+
+    fn notes_height(&self) -> f64 {
+        let entries = self.notes.iter().map(|note| (Symbol::None, note.clone()));
+        Legend::within(self.width.unwrap_or(WIDTH), entries.collect()).height
     }
 
     /// Returns the height of each of `rows` panels, if the plot's height is given. Everything but

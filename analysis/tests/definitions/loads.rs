@@ -56,7 +56,7 @@ fn the_summary_of_a_replay_names_its_file_window_speed_and_rounded_rate() {
     let paths = [replay(root.path(), "old", "")];
     let notes = json(&paths)["summary"]["notes"].to_string();
     let expected = "replay of the busiest 600 s of day.csv at 2× speed (mean 98.8 ops/s, \
-                    rooms started empty), a median message of 128 bytes";
+                    rooms started empty); a median message of 128 bytes";
     assert!(notes.contains(expected), "{notes}");
     let report = markdown(&paths);
     assert!(
@@ -209,7 +209,7 @@ fn a_share_of_reads_comes_with_the_polls_that_it_excludes() {
     let page = comparison.markdown();
     assert_eq!(page.matches("excludes the 100 polls").count(), 1, "{page}");
     let notes = json(&[path])["summary"]["notes"].to_string();
-    assert!(notes.contains("10 % reads, 100 polls/s on top"), "{notes}");
+    assert!(notes.contains("10 % reads; 100 polls/s on top"), "{notes}");
 }
 
 #[test]

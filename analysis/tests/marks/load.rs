@@ -66,7 +66,8 @@ fn commands(query: &Query, by: &str, metric: &str) -> Vec<String> {
     let formats = [TableFormat::Text, TableFormat::Markdown, TableFormat::Latex];
     let mut all = formats.map(table).to_vec();
     all.push(texts(query, &plot).join(" "));
-    all
+    // The terminal wraps its notes.
+    all.iter().map(|text| text.replace('\n', " ")).collect()
 }
 
 fn plot_file(results: &Path, name: &str) -> String {
@@ -81,7 +82,7 @@ fn the_throughput_of_an_open_loop_comes_with_its_offered_rate() {
         let mut outputs = commands(&query(&results), "replicas", "throughput");
         outputs.extend(["throughput.md", "every-run.md"].map(|file| written_table(&results, file)));
         for text in outputs {
-            assert!(text.contains("rate (open loop): 2,500 ops/"), "{text}");
+            assert!(text.contains("open loop, 2,500 ops/"), "{text}");
             assert!(!text.contains(['⚠', '†']), "{text}");
         }
         assert!(written_table(&results, "summary.md").contains("2,500 ops/s offered"));
@@ -91,8 +92,11 @@ fn the_throughput_of_an_open_loop_comes_with_its_offered_rate() {
             "{}",
             printed(&results)
         );
-        for text in commands(&query(&results), "replicas", "p99") {
-            assert!(!text.contains("open loop"), "{text}");
+        // The plot has the user's own subtitle in place of the description.
+        let mut latencies = commands(&query(&results), "replicas", "p99");
+        assert!(!latencies.pop().unwrap().contains("open loop"));
+        for table in latencies {
+            assert!(table.contains("open loop, 2,500 ops/"), "{table}");
         }
     }
 }
@@ -137,7 +141,7 @@ fn a_closed_loop_and_an_axis_of_rates_need_no_note() {
         let mut outputs = commands(&query(&results), by, "throughput");
         outputs.extend(["throughput.md", "results.md"].map(|file| written_table(&results, file)));
         for text in outputs {
-            assert!(!text.contains("(open loop)"), "{text}");
+            assert!(!text.contains("open loop"), "{text}");
         }
     }
 }
@@ -158,12 +162,12 @@ fn a_plot_by_workload_names_the_rate_of_each_open_loop() {
     );
     let plot = outputs.pop().unwrap();
     assert!(
-        plot.contains("2,503 ops/s in load3; 2,505 ops/s in load5"),
+        plot.contains("load3: open loop, 2,503 ops/s offered; load5: open loop, 2,505 ops/s"),
         "{plot}"
     );
     for table in outputs {
         assert!(
-            table.contains("offered") && !table.contains("(open loop)"),
+            table.contains("offered") && !table.contains("ops/s offered"),
             "{table}"
         );
     }

@@ -23,18 +23,19 @@ fn text(query: &Query) -> String {
 
 #[test]
 fn tables_and_plots_name_their_operation_and_filters() {
-    for (filters, expected) in [
+    for (filters, expected, subtitle) in [
         (
             "workload=write-heavy",
             "all operations; workload=write-heavy",
+            "write-heavy workload; 64 clients; all operations",
         ),
-        ("op=read replicas=1,3", "op=read; replicas=1,3"),
+        ("op=read replicas=1,3", "op=read; replicas=1,3", "op=read"),
     ] {
         let query = filtered(&data("well"), filters);
         assert!(text(&query).contains(expected), "{}", text(&query));
         let texts = texts(&query, &axes("replicas", "p99"));
         assert!(
-            texts.iter().any(|text| text.starts_with(expected)),
+            texts.iter().any(|text| text.contains(subtitle)),
             "{texts:?}"
         );
     }

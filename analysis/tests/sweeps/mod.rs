@@ -145,7 +145,7 @@ fn rows_and_captions_name_settings_that_differ_from_the_default() {
     let summary = file(&dir, "tables/summary.tex");
     assert!(
         summary.contains(
-            "Load: write-heavy, 3 replicas, 8 clients, a FIFO mailbox, 128-byte messages"
+            "Load: write-heavy workload; 3 replicas; 8 clients; 128-byte messages; fsync on a majority; a FIFO mailbox."
         ),
         "{summary}"
     );

@@ -12,7 +12,7 @@ use crate::input::op::is_pseudo_operation;
 use crate::lists::text_if;
 use crate::number::{Number, all_digits, signed_percent};
 use crate::report::document::Cell;
-use crate::report::document::LoadNote;
+use crate::report::document::CpuLimitNote;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{CONFIDENCE, confidence};
 
@@ -146,7 +146,7 @@ impl Comparison {
         }
         lines.extend_from_slice(&self.poll_notes);
         if self.pairs.iter().any(|pair| pair.has_cpu_limit) {
-            lines.push(LoadNote::CpuLimit.sentence());
+            lines.push(CpuLimitNote.sentence());
         }
         for stalls in &self.stalls {
             lines.push(self.describe_stalls(stalls) + ".");

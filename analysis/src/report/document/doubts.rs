@@ -3,7 +3,7 @@
 //! A marked cell carries its reasons, and a table derives its notes from its cells. So a note is
 //! there exactly if its mark is. Programs get the plain values.
 
-use super::{Cell, Figure, LoadNote, Table, Text};
+use super::{Cell, CpuLimitNote, Figure, Table, Text, set_up_sentence};
 use crate::groups::distortion::Distortion;
 use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
 use crate::plots::{Plot, marked_label};
@@ -148,8 +148,10 @@ impl Table {
 
     /// Returns the notes on the cells' doubts, and then the table's own.
     pub(crate) fn all_notes(&self) -> Vec<Text> {
-        let load_notes = self.load_notes.iter().map(LoadNote::text).collect();
-        [notes(&self.doubts()), self.notes.clone(), load_notes].concat()
+        let mut all = [notes(&self.doubts()), self.notes.clone()].concat();
+        all.extend(set_up_sentence(&self.set_up).map(Text::plain));
+        all.extend(self.cpu_limit.map(CpuLimitNote::text));
+        all
     }
 }
 
@@ -157,21 +159,23 @@ impl Figure {
     /// Like [`Figure::from_plot`], for a plot that marks the values with these doubts. Both the
     /// picture and the notes give the reasons, because either may be handed in.
     pub(crate) fn from_marked_plot(plot: Plot, what: &str, doubts: &[Doubt]) -> Figure {
-        Figure::from_annotated_plot(plot, what, doubts, &[])
+        Figure::from_annotated_plot(plot, what, doubts, None)
     }
 
-    /// Like [`Figure::from_marked_plot`], with notes on the load.
+    /// Like [`Figure::from_marked_plot`], with the note on a CPU limit.
     pub(crate) fn from_annotated_plot(
         plot: Plot,
         what: &str,
         doubts: &[Doubt],
-        load_notes: &[LoadNote],
+        cpu_limit: Option<CpuLimitNote>,
     ) -> Figure {
-        let phrases = load_notes.iter().map(LoadNote::phrase);
-        let footnotes: Vec<String> = footnote(doubts).into_iter().chain(phrases).collect();
+        let pauses = cpu_limit.map(CpuLimitNote::phrase);
+        let footnotes: Vec<String> = footnote(doubts).into_iter().chain(pauses).collect();
         let mut figure = Figure::from_plot(plot.with_footnotes(&footnotes), what);
-        let load_notes = load_notes.iter().map(LoadNote::text);
-        for note in notes(doubts).into_iter().chain(load_notes) {
+        for note in notes(doubts)
+            .into_iter()
+            .chain(cpu_limit.map(CpuLimitNote::text))
+        {
             figure = figure.with_note(Text::plain(" ").then(note));
         }
         figure

@@ -3,9 +3,9 @@
 mod blanks;
 mod brief;
 mod column_key;
+mod cpu_limit_note;
 pub(crate) mod doubts;
 mod layout;
-mod load_note;
 mod rounding;
 mod table;
 pub(crate) mod text;
@@ -13,9 +13,9 @@ mod titles;
 
 pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
+pub(crate) use cpu_limit_note::CpuLimitNote;
 pub(crate) use doubts::Doubt;
 pub(crate) use layout::OPEN_PLOTS;
-pub(crate) use load_note::LoadNote;
 pub(crate) use rounding::Rounded;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
@@ -109,6 +109,8 @@ pub(crate) struct Figure {
     pub(crate) caption: Text,
     /// How it was drawn, and from which trials. Pages fold this. It begins with a space.
     pub(crate) notes: Text,
+    /// The short description of the experiment. The caption has it, and so do the plot's own files.
+    pub(crate) set_up: String,
     /// The picture.
     pub(crate) svg: String,
     /// The picture for papers.
@@ -129,6 +131,11 @@ pub(crate) struct Picture {
     pub(crate) svg: String,
 }
 
+/// Returns a description as a sentence; `None` if it is empty.
+pub(crate) fn set_up_sentence(description: &str) -> Option<String> {
+    (!description.is_empty()).then(|| format!("Set-up: {description}."))
+}
+
 impl Figure {
     /// Creates the figure of a plot. The caption says `what` the plot shows, and the notes how it
     /// is drawn.
@@ -136,6 +143,7 @@ impl Figure {
         Figure {
             caption: Text::parse(what),
             notes: Text::parse(format!(" {}", plot.caption).trim_end()),
+            set_up: String::new(),
             name: plot.name,
             title: plot.title,
             alt: plot.alt,
@@ -144,6 +152,29 @@ impl Figure {
             drawing: plot.drawing,
             command: String::new(),
         }
+    }
+
+    /// Adds the description of the experiment, which ends the caption.
+    pub(crate) fn with_set_up(mut self, set_up: String) -> Figure {
+        if let Some(sentence) = set_up_sentence(&set_up) {
+            let sentence = Text::plain(format!(" {sentence}"));
+            self.caption = self.caption.then(sentence).trim_start();
+        }
+        Figure { set_up, ..self }
+    }
+
+    /// Returns the plot for its own files, which are used without the caption.
+    pub(crate) fn standalone(&self) -> Plot {
+        let plot = Plot {
+            name: self.name.clone(),
+            title: self.title.clone(),
+            alt: self.alt.clone(),
+            caption: String::new(),
+            svg: self.svg.clone(),
+            pdf: self.pdf.clone(),
+            drawing: self.drawing.clone(),
+        };
+        plot.with_footnotes(set_up_sentence(&self.set_up).as_slice())
     }
 
     /// Appends to the notes.

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use telegraft_formats::results::Percentile;
 
 use super::blanks::Role;
+use super::cpu_limit_note::CpuLimitNote;
 use super::doubts::Doubt;
-use super::load_note::LoadNote;
 use super::text::Text;
 use crate::number::Number;
 
@@ -19,15 +19,17 @@ pub(crate) struct Table {
     pub(crate) own_title: Option<String>,
     /// Explains the columns. The title is not part of it.
     pub(crate) caption: Text,
-    /// The conditions of the measurements. Only the table's own files name them, because a report
+    /// The short description of the experiment, which follows the `notes`. May be empty.
+    pub(crate) set_up: String,
+    /// The details of the description, and the machine. Only the table's own files name them, because a report
     /// has them at its beginning.
     pub(crate) conditions: String,
     pub(crate) columns: Vec<Column>,
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table. Outputs print [`Table::all_notes`].
     pub(crate) notes: Vec<Text>,
-    /// They follow the `notes`.
-    pub(crate) load_notes: Vec<LoadNote>,
+    /// It follows the description.
+    pub(crate) cpu_limit: Option<CpuLimitNote>,
     /// The cells that CSV lists as marked, although readers see no mark. Each is the index of a row
     /// and the key of a column.
     pub(crate) csv_only_marks: Vec<(usize, String)>,
@@ -365,11 +367,12 @@ impl Table {
             name: name.into(),
             own_title: None,
             caption,
+            set_up: String::new(),
             conditions: String::new(),
             columns: columns.to_vec(),
             rows: Vec::new(),
             notes: Vec::new(),
-            load_notes: Vec::new(),
+            cpu_limit: None,
             csv_only_marks: Vec::new(),
             caveats: Vec::new(),
             preferred_rows: Vec::new(),

@@ -1,6 +1,6 @@
 //! Text with code and emphasis, for all output formats.
 
-use super::MARK;
+use super::{MARK, TableId};
 
 /// The columns of a narrow terminal.
 pub(crate) const WIDTH: usize = 80;
@@ -17,6 +17,8 @@ pub(crate) enum Span {
     Plain(String),
     Code(String),
     Emphasis(String),
+    /// The title of a table on the same page. HTML links to it.
+    Table(TableId),
 }
 
 impl Text {
@@ -84,6 +86,11 @@ impl Text {
 
     pub(crate) fn emphasis(text: impl Into<String>) -> Self {
         Text::from_span(Span::Emphasis(text.into()))
+    }
+
+    /// Creates the title of a table on the same page.
+    pub(crate) fn table(id: TableId) -> Self {
+        Text::from_span(Span::Table(id))
     }
 
     /// Removes spaces at the beginning.
@@ -164,6 +171,7 @@ impl Text {
             // A backtick would end the code, and code has no escapes.
             Span::Code(text) => format!("`{}`", one_line(text).replace('`', "'")),
             Span::Emphasis(text) => format!("*{}*", escape(text)),
+            Span::Table(id) => escape(id.title()),
         };
         self.spans.iter().map(span).collect()
     }
@@ -177,6 +185,7 @@ impl Text {
     pub(crate) fn content(&self) -> String {
         let span = |span: &Span| match span {
             Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) => text.clone(),
+            Span::Table(id) => id.title().to_owned(),
         };
         self.spans.iter().map(span).collect()
     }

@@ -110,8 +110,9 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
     ];
     for figure in document.figures() {
         let name = |extension| format!("{PLOTS}/{}.{extension}", figure.name);
-        files.push((name("svg"), Cow::Borrowed(figure.svg.as_bytes())));
-        files.push((name("pdf"), Cow::Borrowed(&figure.pdf)));
+        let plot = figure.standalone();
+        files.push((name("svg"), Cow::Owned(plot.svg.into_bytes())));
+        files.push((name("pdf"), Cow::Owned(plot.pdf)));
     }
     for table in document.tables() {
         debug_assert!(!table.title().is_empty(), "{} has no title", table.name);
@@ -187,6 +188,7 @@ mod tests {
             title: plot.title,
             alt: plot.alt,
             caption: Text::default(),
+            set_up: String::new(),
             svg: plot.svg,
             notes: Text::default(),
             pdf: plot.pdf,

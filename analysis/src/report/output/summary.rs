@@ -6,7 +6,7 @@ use telegraft_formats::systems::System;
 use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{
-    Block, Cell, Column, Doubt, FEW_SAMPLES, LoadNote, MARK, Role, Span, Table, Text, UNKNOWN,
+    Block, Cell, Column, CpuLimitNote, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN,
     doubts,
 };
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
@@ -196,6 +196,7 @@ fn wrapped(texts: &[Text]) -> Vec<String> {
     let unbroken = |span: &Span| match span {
         Span::Code(code) => code.replace(' ', "\u{a0}"),
         Span::Plain(text) | Span::Emphasis(text) => text.clone(),
+        Span::Table(id) => id.title().to_owned(),
     };
     let mut lines = Vec::new();
     for text in texts {
@@ -222,8 +223,12 @@ fn titled_table(table: &Table, explained: &mut Vec<Doubt>) -> Option<String> {
     let table = table.for_terminal()?;
     let mut new_doubts = table.doubts();
     new_doubts.retain(|new| explained.iter().all(|old| old.distortion != new.distortion));
-    let load_notes = table.load_notes.iter().map(LoadNote::text).collect();
-    let notes = [doubts::notes(&new_doubts), table.notes.clone(), load_notes].concat();
+    let pauses = table
+        .cpu_limit
+        .map(CpuLimitNote::text)
+        .into_iter()
+        .collect();
+    let notes = [doubts::notes(&new_doubts), table.notes.clone(), pauses].concat();
     let notes: Vec<String> = notes.iter().map(Text::terminal).collect();
     explained.extend(new_doubts);
     Some(format!(

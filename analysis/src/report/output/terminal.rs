@@ -5,9 +5,9 @@ use crate::report::document::{Document, MARK, Table, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
-use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::{cpu_limit, machine};
 
 /// The tables for the terminal.
 const SHOWN: &[TableId] = &[
@@ -55,9 +55,12 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         }
     };
     let runs: Vec<_> = context.data.runs.iter().collect();
-    let conditions = Conditions::from_runs(context.data, &runs);
-    let settings = wrap(&conditions.settings(), "").join("\n");
-    push_paragraph(format!("{settings}\n{}", conditions.machine));
+    let description = Description::new(context, &context.all(), &Scope::default());
+    let set_up = wrap(&description.whole(), "").join("\n");
+    push_paragraph(format!(
+        "{set_up}\n{}",
+        machine::describe(context.data, &runs)
+    ));
     // The findings of stress runs precede the tables.
     push_paragraph(bullets(
         stress::main_findings(context).iter().map(Text::terminal),
@@ -70,7 +73,7 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     if let Some(note) = disturbed::noise_note(context) {
         findings.push(Text::plain(note));
     }
-    findings.extend(load_notes::on_latency(&context.all()).map(|note| note.text()));
+    findings.extend(cpu_limit::note(&context.all()).map(|note| note.text()));
     findings.extend(consistency::findings(context));
     let sections = document
         .sections

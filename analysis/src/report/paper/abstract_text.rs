@@ -79,7 +79,7 @@ pub(super) fn paragraphs(
     if consensus.is_some() || replicas.is_some() {
         opening.insert_str(0, "What does consensus cost a chat service? ");
     } else {
-        set_up = sweep::set_up(experiment);
+        set_up = sweep::introduction(experiment);
     }
     // A sweep has no main configuration whose values the abstract could quote.
     let mut speed = None;

@@ -12,7 +12,7 @@ use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, keep_first_directory};
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::mix;
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
@@ -58,7 +58,7 @@ pub(super) fn delivery_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group
 /// Returns the note that must follow sentences on the latencies of `groups`, if any of them had a
 /// CPU limit.
 pub(super) fn cpu_limit_note(groups: &[&Group<'_>]) -> Option<String> {
-    load_notes::on_latency(groups).map(|note| note.sentence())
+    cpu_limit::note(groups).map(|note| note.sentence())
 }
 
 /// Returns the [`cpu_limit_note`] for the headline of two versions, if that compares latencies.

@@ -4,16 +4,13 @@ use telegraft_formats::settings::Setting;
 
 use super::questions::{PaperSection, typeset};
 use crate::groups::group::Group;
-use crate::groups::key::Key;
 use crate::groups::metric::Metric;
-use crate::lists::{distinct, listed};
-use crate::report::document::{Document, Table, TableId, Text};
+use crate::lists::{distinct, listed, present};
+use crate::report::document::{Document, Table, TableId, Text, set_up_sentence};
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::caveats;
 use crate::report::wording::context::Context;
-
-/// A sentence lists this many values of a setting. For more, it gives the first and the last.
-const MAX_LISTED: usize = 6;
+use crate::report::wording::description::{Description, Scope};
 
 /// These sections state checks and comparisons that hold for any runs.
 const UNCHANGED_SECTIONS: [&str; 3] = ["consistency", "versions", "systems"];
@@ -46,53 +43,22 @@ pub(super) fn compares_systems(all_systems: &Context<'_>) -> bool {
 }
 
 /// Says what was varied and what was measured. Returns `None` if nothing was varied.
-pub(super) fn set_up(context: &Context<'_>) -> Option<String> {
+pub(super) fn introduction(context: &Context<'_>) -> Option<String> {
     if context.varied.is_empty() {
         return None;
     }
     let groups = sweep::groups(context);
-    let settings = context
-        .varied
-        .iter()
-        .map(|varied| values(varied.setting, &groups));
-    let workloads = distinct(groups.iter().map(|group| &group.config().workload));
-    let noun = if workloads.len() == 1 {
-        "workload"
-    } else {
-        "workloads"
-    };
+    let mut description = Description::new(context, &groups, &Scope::default());
+    let varied = description.take_varied();
     let mut metrics = distinct(groups.iter().copied().filter_map(special_metric));
     metrics.extend(["throughput", "latency"].map(str::to_owned));
-    Some(format!(
-        "The experiment varies {}, with the {noun} {}. It measures {}.",
-        listed(settings, "and"),
-        listed(workloads, "and"),
-        listed(metrics, "and")
-    ))
-}
-
-/// For example `the number of replicas (1, 3 and 5)`.
-fn values(setting: Setting, groups: &[&Group<'_>]) -> String {
-    let mut groups = groups.to_vec();
-    groups.retain(|group| setting.of(group.config()).is_some());
-    groups.sort_by(|one, other| Key::Of(setting).order(one, other));
-    let values = distinct(groups.iter().map(|group| setting.amount(group.config())));
-    let text = match &values[..] {
-        [first, .., last] if values.len() > MAX_LISTED => {
-            format!("{} values from {first} to {last}", values.len())
-        }
-        _ => listed(&values, "and"),
+    let metrics = listed(metrics, "and");
+    let first = if varied.is_empty() {
+        format!("The experiment measures {metrics}.")
+    } else {
+        format!("The experiment varies {varied}. It measures {metrics}.")
     };
-    let title = match setting {
-        Setting::Rate => "offered rate in ops/s",
-        Setting::Rtt => "added RTT",
-        Setting::ClientRtt => "added client RTT",
-        Setting::Tls => "use of TLS",
-        Setting::Ids => "use of message IDs",
-        Setting::Cpus => "CPU limit",
-        _ => setting.names().title,
-    };
-    format!("the {title} ({text})")
+    Some(present([Some(first), set_up_sentence(&description.short())]).join(" "))
 }
 
 /// Names the leading metric, unless every run measures it.
@@ -140,7 +106,7 @@ pub(super) fn show_only_results(
     let findings = context
         .swept()
         .filter_map(|varied| sweep::effects::finding(context, varied.setting));
-    section.answer = set_up(context)
+    section.answer = introduction(context)
         .into_iter()
         .chain(findings)
         .map(Text::plain)

@@ -5,12 +5,15 @@ use telegraft_formats::settings::Setting;
 
 use super::Filter;
 use crate::groups::distortion::Distortion;
+use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::lists::grouped_by;
-use crate::report::document::{Doubt, LoadNote, Text};
+use crate::lists::{grouped_by, join_non_empty};
+use crate::report::document::text::one_line;
+use crate::report::document::{CpuLimitNote, Doubt, Text};
+use crate::report::wording::description::{Description, Scope};
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -50,15 +53,14 @@ pub(crate) trait Dataset {
         Vec::new()
     }
 
-    /// Returns what readers must know about the load to interpret these metrics. The output already
-    /// has the values of the `shown` dimensions.
-    fn load_notes(
-        &self,
-        _rows: &[Row],
-        _metrics: &[MetricInfo],
-        _shown: &[&Dimension],
-    ) -> Vec<LoadNote> {
-        Vec::new()
+    /// Describes the experiment behind some rows.
+    fn describe(&self, _rows: &[Row], _scope: Scope) -> Description {
+        Description::default()
+    }
+
+    /// Returns the note on the rows' latencies, if one of them has a CPU limit.
+    fn cpu_limit_note(&self, _rows: &[Row]) -> Option<CpuLimitNote> {
+        None
     }
 
     /// Whether a value comes from an overload that its workload asks for. Only programs are told.
@@ -179,6 +181,8 @@ pub(crate) struct Level {
     pub(crate) phrase: String,
     /// As in a sentence: `an added RTT of 20 ms`.
     pub(crate) prose: String,
+    /// Whether readers understand the `phrase` without the dimension's name. `False` needs it.
+    pub(crate) is_self_explanatory: bool,
     /// The sort key. Values of equal rank keep their order.
     pub(crate) rank: f64,
     pub(crate) is_default: bool,
@@ -271,12 +275,25 @@ impl Flag {
     }
 }
 
-/// An item of the set-up that a caption lists.
-#[derive(Clone, PartialEq)]
-pub(crate) struct Condition {
-    /// The name of the dimension that it describes, if any.
-    pub(crate) dimension: Option<&'static str>,
-    pub(crate) phrase: String,
+/// What a table or a plot says about its experiment.
+#[derive(Default)]
+pub(crate) struct SetUp {
+    pub(crate) description: Description,
+    /// The values of the filters that the description does not know, such as a trial.
+    pub(crate) other_filters: Vec<String>,
+    /// Whether a value is a throughput, which an offered rate would fix.
+    pub(crate) has_throughput: bool,
+    pub(crate) cpu_limit: Option<CpuLimitNote>,
+}
+
+impl SetUp {
+    /// Returns the short description, the other filters and the operation as one list.
+    pub(super) fn with_selection(&self, operation: Option<&Op>) -> String {
+        let mut items = vec![self.description.short()];
+        items.extend_from_slice(&self.other_filters);
+        items.extend(operation.map(|op| format!("{op} operations")));
+        one_line(&join_non_empty(items, "; "))
+    }
 }
 
 /// The caption and the notes for a selection of rows.
@@ -284,14 +301,11 @@ pub(crate) struct Condition {
 pub(crate) struct Annotations {
     /// What the rows are.
     pub(crate) caption: Text,
-    /// The workload, the cluster size and the faults, if all rows share them.
-    pub(crate) subject: Vec<Condition>,
-    /// The other settings that all rows share, and that readers would not assume.
-    pub(crate) shared_settings: Vec<Condition>,
     /// The number and length of the trials. It begins with a space.
     pub(crate) trials: Text,
     /// A sentence with a command's operation and filters. It begins with a space.
     pub(crate) scope: Text,
+    /// The machine, or the constant columns of a user's table.
     pub(crate) conditions: String,
     /// The notes below a table.
     pub(crate) notes: Vec<Text>,
@@ -300,12 +314,13 @@ pub(crate) struct Annotations {
     pub(crate) has_violation: bool,
     /// Why values may be distorted. The `notes` do not say that.
     pub(crate) doubts: Vec<Doubt>,
-    /// What a plot says about its load. The `notes` do not say that either.
-    pub(crate) load_notes: Vec<LoadNote>,
     /// The indexes of the lines that a plot marks as a whole.
     pub(crate) marked_lines: Vec<usize>,
-    /// The conditions that a plot without caption and notes must name in its subtitle.
+    /// What a plot without caption and notes must say in its subtitle, besides the description.
     pub(crate) essentials: Vec<String>,
+    pub(crate) set_up: SetUp,
+    /// Names the dimensions of a plot's legend, if its entries do not explain themselves.
+    pub(crate) legend_title: Option<String>,
 }
 
 /// Compares names regardless of case and of the separator between words.
@@ -331,6 +346,7 @@ impl Level {
             spelled: text.to_owned(),
             phrase: text.to_owned(),
             prose: text.to_owned(),
+            is_self_explanatory: true,
             rank: f64::INFINITY,
             is_default: false,
         }
@@ -344,6 +360,12 @@ impl PartialEq for Dimension {
 }
 
 impl Dimension {
+    /// Returns the key of Telegraft's results that the dimension stands for.
+    pub(super) fn result_key(&self) -> Option<Key> {
+        let is_workload = self.name == Key::Workload.name();
+        (self.setting.map(Key::Of)).or(is_workload.then_some(Key::Workload))
+    }
+
     /// Returns a value as a cell or an axis shows it. A user's label stays as it was typed.
     pub(super) fn shown(&self, row: Row) -> Option<String> {
         let level = self.levels[row].as_ref()?;

@@ -3,16 +3,17 @@
 use telegraft_formats::results::PositionRow;
 
 use super::Filter;
-use super::dataset::{Annotations, Condition, Dimension, Flag, MetricInfo, Row, label, partition};
+use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
 use crate::lists::{distinct, grouped_by, join_non_empty, up_to};
 use crate::report::document::doubts::BASELINE;
 use crate::report::document::text::one_line;
-use crate::report::document::{Doubt, LoadNote, Text};
-use crate::report::wording::election_timeouts;
+use crate::report::document::{Doubt, Text};
+use crate::report::wording::description::Scope;
 use crate::report::wording::phrases::capitalized;
+use crate::report::wording::{cpu_limit, election_timeouts};
 
 /// The most rows that a note names.
 const MAX_NAMED: usize = 6;
@@ -52,28 +53,40 @@ impl Selection<'_> {
         one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
     }
 
-    /// Lists what all rows share, each setting once. A command lists only the subject, because its
-    /// caption repeats the filters as they were typed.
-    fn set_up(&self, annotations: &Annotations) -> Vec<String> {
-        if !self.is_for_report {
-            return phrases(&annotations.subject);
-        }
-        let named = [&annotations.subject[..], &annotations.shared_settings].concat();
-        let mut items = phrases(&named);
-        let filtered = self
-            .filters
-            .iter()
-            .filter_map(|filter| self.dimension(&filter.setting).ok());
-        for dimension in filtered {
-            let name = Some(dimension.name.as_str());
-            if named.iter().all(|condition| condition.dimension != name) {
-                items.extend(self.common_value(dimension));
+    /// Describes the experiment behind some metrics. The output has the values of the `shown`
+    /// dimensions.
+    pub(super) fn set_up(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> SetUp {
+        let key_of = |filter: &Filter| self.dimension(&filter.setting).ok()?.result_key();
+        let scope = Scope {
+            shown: shown.iter().filter_map(|one| one.result_key()).collect(),
+            selected: self.filters.iter().filter_map(key_of).collect(),
+            ..Scope::default()
+        };
+        let description = self.dataset.describe(&self.rows, scope);
+        let mut other_filters = Vec::new();
+        for filter in &self.filters {
+            if key_of(filter).is_some() && !description.is_empty() {
+                continue;
+            }
+            match self.dimension(&filter.setting) {
+                Ok(dimension) if self.is_for_report => {
+                    other_filters.extend(self.common_value(dimension));
+                }
+                _ => other_filters.push(filter.to_string()),
             }
         }
-        if let Some(op) = &annotations.operation {
-            items.push(format!("{op} operations"));
+        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
+        let is_throughput =
+            |metric| matches!(metric, Metric::AchievedPerS | Metric::MessageBytesPerS);
+        let has_throughput = run_metrics.clone().any(is_throughput);
+        let has_latency = run_metrics.any(cpu_limit::affects);
+        let cpu_limit = self.dataset.cpu_limit_note(&self.rows_with_references());
+        SetUp {
+            other_filters,
+            description,
+            has_throughput,
+            cpu_limit: cpu_limit.filter(|_| has_latency),
         }
-        items
     }
 
     /// Returns `None` for several values, which the rows, an axis or the legend name already.
@@ -96,12 +109,6 @@ impl Selection<'_> {
         let is_by_op = |metric: &MetricInfo| metric.run_metric.is_some_and(Metric::depends_on_op);
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
-        }
-        // With commas, "no CPU limit, fsync" could be read as "no fsync".
-        let set_up = one_line(&join_non_empty(self.set_up(&annotations), "; "));
-        if !set_up.is_empty() {
-            let sentence = Text::plain(format!(" Set-up: {set_up}."));
-            annotations.caption = annotations.caption.then(sentence);
         }
         let scope = self.scope(annotations.operation.clone());
         if !self.is_for_report && !scope.is_empty() {
@@ -142,12 +149,6 @@ impl Selection<'_> {
             annotations.notes.push(note);
         }
         annotations
-    }
-
-    /// Returns the notes on the load behind the values and their references.
-    pub(super) fn load_notes(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Vec<LoadNote> {
-        self.dataset
-            .load_notes(&self.rows_with_references(), metrics, shown)
     }
 
     /// Returns the flags of the values that a row has. Without metrics, as in a plot over time,
@@ -194,13 +195,6 @@ impl Selection<'_> {
         }
         Some(Text::plain(sentences.join(" ")))
     }
-}
-
-fn phrases(conditions: &[Condition]) -> Vec<String> {
-    conditions
-        .iter()
-        .map(|condition| condition.phrase.clone())
-        .collect()
 }
 
 /// Returns the doubts among the flags of a row's value. The `shown` dimensions name the row.

@@ -14,6 +14,7 @@ use crate::report::document::{
     Cell, Column, ColumnKind, Table, Text, are_unknown, doubts, key_with,
 };
 use crate::report::wording::cells;
+use crate::report::wording::machine;
 use crate::report::wording::phrases::capitalized;
 
 /// The options of `telegraft table`.
@@ -130,6 +131,7 @@ pub(super) fn build(
         annotations.notes.extend(reasons.iter().map(Text::plain));
     }
 
+    let set_up = selection.set_up(&metrics, &[&shown[..], &implied].concat());
     let lines = selection.lines(&row_dimensions, column_dimensions);
     let title = layout
         .title
@@ -138,9 +140,18 @@ pub(super) fn build(
     let mut builder = Builder {
         table: Table {
             own_title: Some(one_line(&title)),
-            conditions: annotations.conditions,
+            // A command's caption has its filters as they were typed.
+            set_up: if selection.is_for_report {
+                set_up.with_selection(annotations.operation.as_ref())
+            } else {
+                set_up.description.short()
+            },
+            conditions: machine::conditions(
+                set_up.description.beyond_short(),
+                annotations.conditions,
+            ),
             notes: annotations.notes,
-            load_notes: selection.load_notes(&metrics, &[&shown[..], &implied].concat()),
+            cpu_limit: set_up.cpu_limit,
             rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },

@@ -7,7 +7,7 @@ use super::dataset::{Dataset, Dimension, DimensionKind, Row, as_argument};
 use super::plot::sweep::Plotter;
 use super::selection::Selection;
 use super::{Filter, PlotLayout, Query, QueryError, TableLayout, command, table};
-use crate::plots::{Heading, MAX_LINES, WIDTH, sweep};
+use crate::plots::{Custom, Heading, MAX_LINES, WIDTH, sweep};
 use crate::report::document::{Figure, Table, Text};
 use crate::report::wording::cells::{self, numbered};
 
@@ -130,11 +130,21 @@ impl<'a> View<'a> {
     fn figure(&self, layout: &PlotLayout, heading: Heading) -> Result<Figure, QueryError> {
         let (mut input, annotations) = Plotter::new(self.select()?, layout)?.build()?;
         input.heading = heading;
-        let plot = sweep::draw(&input);
-        let mut figure =
-            Figure::from_annotated_plot(plot, "", &annotations.doubts, &annotations.load_notes)
-                .with_note(annotations.trials);
+        let custom = Custom {
+            legend_title: annotations.legend_title,
+            ..Custom::default()
+        };
+        let plot = sweep::draw_custom(&input, &custom);
+        let mut figure = Figure::from_annotated_plot(
+            plot,
+            "",
+            &annotations.doubts,
+            annotations.set_up.cpu_limit,
+        )
+        .with_note(annotations.trials);
         figure.caption = annotations.caption.trim_start();
+        let set_up = &annotations.set_up;
+        figure = figure.with_set_up(set_up.with_selection(annotations.operation.as_ref()));
         figure.command = command::plot(&self.inputs, &self.query, layout);
         if input.has_ceiling() {
             figure = figure.with_note(Text::parse(CEILING_NOTE));

@@ -11,10 +11,11 @@ use crate::input::run::Run;
 use crate::input::system::has_proxies;
 use crate::lists::distinct;
 use crate::report::document::{Block, Document, Section, Text};
-use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::hosts;
 use crate::report::wording::load::rounded_rates;
+use crate::report::wording::machine;
 
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
@@ -114,11 +115,20 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     questions.extend(topics::sections(context));
     let mut lead = lead::blocks(context, summary, &mut questions);
     let all_runs: Vec<&Run> = data.runs.iter().collect();
-    let conditions = Conditions::from_runs(data, &all_runs).common_to_all();
-    lead.extend(lead::facts(context, summary, &conditions.machine));
-    let settings = conditions.settings();
-    if !settings.is_empty() {
-        let text = format!("Conditions: {settings}.");
+    lead.extend(lead::facts(
+        context,
+        summary,
+        &machine::describe(data, &all_runs),
+    ));
+    let description = Description::new(context, &context.all(), &Scope::default());
+    // The facts describe the rows of the summary.
+    let conditions = if summary.rows.is_empty() {
+        description.whole()
+    } else {
+        description.beyond_summary()
+    };
+    if !conditions.is_empty() {
+        let text = format!("Conditions: {conditions}.");
         lead.push(Block::Paragraph(Text::plain(text)));
     }
     if !data.runs.is_empty() {

@@ -14,10 +14,10 @@ use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, listed, span, text_if};
 use crate::number::{rounded_seconds, sig3};
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
-use crate::report::wording::conditions::values_by_directory;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{describe_cpu, memory};
 use crate::report::wording::load;
+use crate::report::wording::machine::values_by_directory;
 use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.

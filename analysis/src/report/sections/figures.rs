@@ -10,7 +10,8 @@ use crate::report::document::{Block, Figure, Section, Text};
 use crate::report::wording::cells::{doubts, heading, ms};
 use crate::report::wording::colours;
 use crate::report::wording::context::{Context, by_workload};
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -26,14 +27,14 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     let mut percentiles = percentiles(context, main_group).into_iter();
     section.figures(percentiles.next());
     let mut with_stages = stages::with_stages(context);
-    let mut full_plot = stage_means("stages", &with_stages);
+    let mut full_plot = stage_means(context, "stages", &with_stages);
     if with_stages.len() > MAX_STAGE_CONFIGURATIONS {
         let tall: Vec<_> = full_plot.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
         with_stages.retain(|group| {
             main_group.is_some_and(|main_group| differ_only_in_replicas(group, main_group))
         });
-        section.figures(stage_means("stages-usual", &with_stages));
+        section.figures(stage_means(context, "stages-usual", &with_stages));
     }
     section.figures(full_plot.into_iter().chain(percentiles));
     section.figures(sweep_figures::by_offered_load(context));
@@ -73,15 +74,28 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
         }
         let caption = "Response times of all operations, pooled over trials.";
         let plot = plots::percentiles::draw(&input);
-        figures.push(latency_figure(plot, caption, &drawn));
+        figures.push(latency_figure(
+            context,
+            &Scope::with_labels(),
+            plot,
+            caption,
+            &drawn,
+        ));
     }
     figures
 }
 
 /// Returns the figure of a plot that has latencies of the `drawn` groups.
-pub(super) fn latency_figure(plot: Plot, caption: &str, drawn: &[&Group<'_>]) -> Figure {
-    let cpu_limit = load_notes::on_latency(drawn);
-    Figure::from_annotated_plot(plot, caption, &doubts(drawn), cpu_limit.as_slice())
+pub(super) fn latency_figure(
+    context: &Context<'_>,
+    scope: &Scope,
+    plot: Plot,
+    caption: &str,
+    drawn: &[&Group<'_>],
+) -> Figure {
+    let note = cpu_limit::note(drawn);
+    Figure::from_annotated_plot(plot, caption, &doubts(drawn), note)
+        .with_set_up(Description::new(context, drawn, scope).short())
 }
 
 fn percentile_series(
@@ -110,7 +124,7 @@ fn percentile_series(
 }
 
 /// Plots the stages of a write in the leader.
-fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
+fn stage_means(context: &Context<'_>, name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     if groups.is_empty() {
         return None;
     }
@@ -123,6 +137,6 @@ fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
     let mut drawn = groups.to_vec();
     drawn.retain(|group| stages::means(group).has_values());
     let plot = plots::stages::draw(&heading, &means);
-    let figure = latency_figure(plot, caption, &drawn);
+    let figure = latency_figure(context, &Scope::with_labels(), plot, caption, &drawn);
     Some(figure.with_note(Text::plain(note)))
 }

@@ -12,7 +12,8 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
@@ -37,7 +38,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
     let groups =
         context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
-    table.load_notes = load_notes::on_table(context, TableId::NotCounted, &groups, &COLUMNS);
+    table.set_up = Description::new(context, &groups, &Scope::with_differences()).short();
+    table.cpu_limit = cpu_limit::note(&groups);
     for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {

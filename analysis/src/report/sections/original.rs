@@ -10,7 +10,7 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
 use crate::stats;
@@ -143,7 +143,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             table.notes.extend(notes.map(Text::warning));
         }
     }
-    table.load_notes.extend(load_notes::on_latency(&measured));
+    table.cpu_limit = cpu_limit::note(&measured);
     table
         .notes
         .insert(0, Text::parse(NOTE).then(trials::in_caption(&measured)));

@@ -19,7 +19,7 @@ use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, run_name};
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
@@ -137,12 +137,10 @@ fn timeline_figure(context: &Context<'_>, run: &Run, mut input: TimelinePlot) ->
     let caption = "One run, from the start of the measurement window.";
     let plot = plots::timeline::draw(&input);
     let alone = Group::new(vec![run]);
-    let mut notes = load_notes::on_throughput(context, &[&alone]);
-    if input.curves(Quantity::P99).max_points() > 0 {
-        notes.extend(load_notes::on_latency(&[&alone]));
-    }
-    let mut figure =
-        Figure::from_annotated_plot(plot, caption, &context.doubts_of_run(run), &notes);
+    let has_latency = input.curves(Quantity::P99).max_points() > 0;
+    let note = cpu_limit::note(&[&alone]).filter(|_| has_latency);
+    let mut figure = Figure::from_annotated_plot(plot, caption, &context.doubts_of_run(run), note)
+        .with_set_up(context.figure_set_up(&[&alone]));
     // Only a system with metrics reports its leader in each second.
     if run.config().promises().has(Promise::Metrics)
         && run.positions.is_empty()
@@ -205,18 +203,21 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 PositionRow::POLL_INTERVAL_MS
             );
         }
-        if !run.has_complete_lag() {
-            caption += " A killed or paused replica has no samples.";
-        }
+        let mut notes = text_if(
+            !run.has_complete_lag(),
+            " A killed or paused replica has no samples.",
+        );
         if follower_count > MAX_LINES {
-            caption += &format!(" The plot has only the {MAX_LINES} replicas that lagged most.");
+            notes += &format!(" The plot has only the {MAX_LINES} replicas that lagged most.");
             for (nth, replica) in input.replicas.iter_mut().enumerate() {
                 replica.colour = Colour::Hue(nth);
             }
         }
         let plot = plots::lag::draw(&input);
         let doubts = context.doubts_of_run(run);
-        figures.push(Figure::from_marked_plot(plot, &caption, &doubts));
+        let set_up = context.figure_set_up(&[&Group::new(vec![run])]);
+        let figure = Figure::from_marked_plot(plot, &caption, &doubts).with_set_up(set_up);
+        figures.push(figure.with_note(Text::plain(notes)));
     }
     figures
 }

@@ -10,7 +10,7 @@ use crate::input::run::{Run, non_default_values};
 use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN, are_unknown};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::description::{Description, Scope};
 
 const RUNS_CAPTION: &str = "\
 The audit compares what every replica holds with what was acknowledged.";
@@ -231,7 +231,8 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         ));
     }
     let mut table = Table::new(TableId::EveryRun, caption, &columns);
-    table.load_notes = load_notes::on_labelled_throughput(context, &context.all());
+    // The name of a run has its workload, its cluster and what was varied.
+    table.set_up = Description::new(context, &context.all(), &Scope::with_differences()).short();
     for run in &context.data.runs {
         table.row(vec![
             run_name(run),

@@ -168,6 +168,9 @@ fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
     if column.numbers[row].is_some() || !text.contains(char::is_alphabetic) {
         level.phrase = phrase(&[column], &[row]);
         level.prose.clone_from(&level.phrase);
+    } else {
+        // Only the user knows whether a word such as `False` or `fast` is clear.
+        level.is_self_explanatory = false;
     }
     Some(level)
 }

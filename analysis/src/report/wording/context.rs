@@ -4,10 +4,10 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
 use super::cells::{invalid_reason_in_words, is_excluded};
-use super::conditions::Conditions;
+use super::description::{Description, Scope};
 use super::phrases::main_op;
 use super::varied::{Varied, is_from_suite_with_main_config, varied};
-use super::{caveats, load, load_notes, trials};
+use super::{caveats, cpu_limit, load, machine, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
 use crate::groups::id;
@@ -143,12 +143,6 @@ impl<'a> Context<'a> {
         };
         named.retain(|setting| !is_implied(*setting) || self.load_varies(group, *setting));
         named
-    }
-
-    /// Whether a group's label has its offered rate.
-    pub(crate) fn has_rate_in_label(&self, group: &Group<'_>) -> bool {
-        group.labelled.contains(&Aspect::Of(Setting::Rate))
-            || self.named_in_label(group).contains(&Setting::Rate)
     }
 
     /// Returns the `settings` that have the same value in all groups of this workload. A sentence
@@ -293,9 +287,9 @@ impl<'a> Context<'a> {
         self.is_overload(group) || group.has_elections() || is_placed_or_limited
     }
 
-    /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of
-    /// the groups' included runs, or of all their runs if there is none. A note names their excluded
-    /// runs.
+    /// Returns an empty table whose caption ends with the groups' trials. It has the groups'
+    /// description, and the machine of their included runs, or of all their runs if there is none. A
+    /// note names their excluded runs.
     pub(crate) fn table(
         &self,
         id: TableId,
@@ -310,10 +304,15 @@ impl<'a> Context<'a> {
         }
         let mut notes: Vec<Text> = excluded_runs_note(groups).into_iter().collect();
         notes.extend(load::reads_note(self, groups).map(Text::plain));
+        let description = Description::new(self, groups, &Scope::of_columns(columns));
         Table {
-            conditions: Conditions::from_runs(self.data, &runs).line(),
+            set_up: description.short(),
+            conditions: machine::conditions(
+                description.beyond_short(),
+                machine::describe(self.data, &runs),
+            ),
             notes,
-            load_notes: load_notes::on_table(self, id, groups, columns),
+            cpu_limit: cpu_limit::note_on_table(id, groups, columns),
             system_aliases: groups
                 .iter()
                 .filter_map(|group| group.system_alias())
@@ -325,6 +324,11 @@ impl<'a> Context<'a> {
                 columns,
             )
         }
+    }
+
+    /// Describes the groups of a report's plot, whose lines or bars tell them apart.
+    pub(crate) fn figure_set_up(&self, groups: &[&Group<'_>]) -> String {
+        Description::new(self, groups, &Scope::with_differences()).short()
     }
 
     /// Returns the groups that are wanted, in their order.

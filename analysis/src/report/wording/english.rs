@@ -3,7 +3,9 @@
 
 use telegraft_formats::results::{ArrivalModel, RunLine};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::settings::sites::WORLD;
 
+use super::description::sites::rtt_range;
 use super::load::replay_rate;
 use super::phrases::capitalized;
 use crate::lists::listed;
@@ -48,7 +50,8 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         }
         (Setting::Durability, "tmpfs") => "logs on tmpfs".to_owned(),
         (Setting::Build, "baseline" | "current") => format!("the {amount} build"),
-        (_, "" | "none" | "default") => setting.phrase(row),
+        (Setting::SlowSyncTime, "none") => "no slow disk".to_owned(),
+        (_, "" | "none" | "default" | "unknown") => setting.phrase(row),
         (Setting::Mailbox, "fifo") => "a FIFO mailbox".to_owned(),
         (Setting::Mailbox, "lanes") => "a priority mailbox".to_owned(),
         (Setting::Transport, "websocket") => "WebSocket".to_owned(),
@@ -70,7 +73,8 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         (Setting::MailboxSize, _) => format!("a mailbox size of {amount}"),
         (Setting::ElectionTimeout, _) => format!("an election timeout of {amount}"),
         (Setting::Heartbeat, _) => format!("heartbeats every {amount}"),
-        (Setting::RoundTrips, _) => format!("the network “{amount}”"),
+        (Setting::RoundTrips, WORLD) => format!("the network “{amount}”"),
+        (Setting::RoundTrips, _) => rtt_range(row),
         (Setting::Fault, _) => format!("the fault “{amount}”"),
         (Setting::LeaderSite, _) => format!("the leader in {}", site_name(&amount)),
         (Setting::ClientSite, _) => format!("clients in {}", site_name(&amount)),

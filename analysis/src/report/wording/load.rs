@@ -1,4 +1,5 @@
-//! Describes what the settings of a run do not say about its load: the replayed file, and the polls.
+//! Describes what the settings of a run do not say about its load: the replayed file, the think
+//! time and the polls.
 
 use telegraft_formats::results::{ArrivalModel, Operation, RunLine};
 use telegraft_formats::settings::Setting;
@@ -120,6 +121,19 @@ fn has_reads(group: &Group<'_>) -> bool {
             Some(Operation::Kind(Kind::Read | Kind::Inbox))
         )
     })
+}
+
+/// Names the think time of a closed loop, so that readers do not mistake the rate for the peak
+/// throughput.
+pub(crate) fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
+        return None;
+    };
+    let ms = think.mean().as_secs_f64() * 1e3;
+    if ms <= 0.0 || group.is_open() {
+        return None;
+    }
+    Some(format!("a mean think time of {} ms", all_digits(ms)))
 }
 
 /// For example `200 polls/s`; `None` if the run's workload does not poll.

@@ -4,8 +4,10 @@
 //! |---|---|
 //! | `context.rs`, `varied.rs` | the configurations, and which settings were varied |
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
-//! | `load.rs`, `load_notes.rs` | offered rates, replays and polls, and which values need a note on them |
-//! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
+//! | `description/` | what an output says about its experiment |
+//! | `load.rs` | offered rates, replays, think times and polls |
+//! | `cpu_limit.rs` | the note on latencies under a CPU limit |
+//! | `machine.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
 //! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
@@ -19,15 +21,16 @@ pub(crate) mod audit;
 pub(crate) mod caveats;
 pub(crate) mod cells;
 pub(crate) mod colours;
-pub(crate) mod conditions;
 pub(crate) mod consistency_verdict;
 pub(crate) mod context;
+pub(crate) mod cpu_limit;
+pub(crate) mod description;
 pub(crate) mod effects;
 pub(crate) mod election_timeouts;
 pub(crate) mod english;
 pub(crate) mod hosts;
 pub(crate) mod load;
-pub(crate) mod load_notes;
+pub(crate) mod machine;
 pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
 pub(crate) mod site;

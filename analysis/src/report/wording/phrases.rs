@@ -6,16 +6,16 @@ use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 
 use super::cells;
 use super::context::Context;
+use super::description::notable_settings;
 pub(crate) use super::english::setting;
-use super::load::polls_beside_reads;
-use super::varied::Varied;
+use super::load::{polls_beside_reads, think_time};
 use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
 pub(crate) use crate::lists::capitalized;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
-use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
+use crate::number::{change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
 /// How every sentence words [`Change::Small`]. Table cells have the short form, which is the text of
@@ -70,13 +70,6 @@ pub(crate) fn main_op<'a>(group: &Group<'a>) -> &'a Op {
     group.operations().last().copied().unwrap_or(ALL)
 }
 
-/// Whether a setting varies in a group's workload, and the group's system has it.
-fn applies_to(context: &Context<'_>, varied: &Varied, group: &Group<'_>) -> bool {
-    let mut points = varied.curves.iter().flatten();
-    points.any(|at| context.groups[*at].config().workload == group.config().workload)
-        && varied.setting.of(group.config()).is_some()
-}
-
 /// Names the settings that a sentence about a group must name, except those in `already_named`.
 pub(crate) fn settings(
     context: &Context<'_>,
@@ -96,38 +89,10 @@ fn settings_with(
     spell: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
     let mut named = notable_settings(context, group);
-    named.retain(|named| !already_named.contains(named));
+    // Elections are timed after the load, so their number does not affect the load's results.
+    named.retain(|named| *named != Setting::Elections && !already_named.contains(named));
     let phrases = named.into_iter().map(|named| spell(named, group.config()));
     phrases.chain(think_time(context, group)).collect()
-}
-
-/// Returns the settings of a group whose values readers would not assume.
-pub(crate) fn notable_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
-    let mut named = context.settings_to_name(group);
-    // A sweep has no main configuration, so a default is not assumed either.
-    if context.is_sweep() {
-        for varied in context.swept() {
-            if varied.is_general_setting() && applies_to(context, varied, group) {
-                named.push(varied.setting);
-            }
-        }
-    }
-    // Elections are timed after the load, so their number does not affect the load's results.
-    named.retain(|named| *named != Setting::Elections);
-    distinct(named)
-}
-
-/// Names the think time of a closed loop, so that readers do not mistake the rate for the peak
-/// throughput.
-pub(crate) fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
-        return None;
-    };
-    let ms = think.mean().as_secs_f64() * 1e3;
-    if ms <= 0.0 || group.is_open() {
-        return None;
-    }
-    Some(format!("a mean think time of {} ms", all_digits(ms)))
 }
 
 /// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends

@@ -32,6 +32,7 @@ fn document() -> Document {
     latency.list(vec![Text::parse("It is `fast`."), Text::plain("Or *not*.")]);
     latency.table(table);
     latency.figures(vec![Figure {
+        set_up: String::new(),
         name: "nines".to_owned(),
         title: "Nines".to_owned(),
         alt: "A [curve]".to_owned(),

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use crate::lists::distinct;
 use crate::plots::MAX_SERIES;
+use crate::report::document::text::one_line;
 use crate::report::query::command::where_options;
 use crate::report::query::dataset::{
     Annotations, Dimension, DimensionKind, MetricInfo, Row, label, partition,
@@ -116,7 +117,24 @@ impl<'a> Lines<'a> {
 
     /// Returns the dimensions that tell the lines, or their points, apart.
     pub(super) fn named_dimensions(&self) -> Vec<&'a Dimension> {
-        [&self.series, &self.other_dimensions, self.along.as_slice()].concat()
+        [&self.legend_dimensions(), self.along.as_slice()].concat()
+    }
+
+    pub(super) fn legend_dimensions(&self) -> Vec<&'a Dimension> {
+        [&self.series[..], &self.other_dimensions].concat()
+    }
+
+    /// For example `engine, batching:`; `None` if the names of the lines explain themselves.
+    fn legend_title(&self) -> Option<String> {
+        let dimensions = self.legend_dimensions();
+        let first_rows = self.rows.iter().map(|line| line[0]);
+        let mut levels =
+            first_rows.flat_map(|row| dimensions.iter().flat_map(move |one| &one.levels[row]));
+        if levels.all(|level| level.is_self_explanatory) {
+            return None;
+        }
+        let names: Vec<&str> = dimensions.iter().map(|one| one.name.as_str()).collect();
+        Some(one_line(&names.join(", ")) + ":")
     }
 
     /// Names the lines. If several further settings vary, a name has only those that differ from
@@ -159,7 +177,8 @@ impl<'a> Lines<'a> {
     ) -> Annotations {
         let shown = self.named_dimensions();
         let mut annotations = selection.annotate(metrics, &shown);
-        annotations.load_notes = selection.load_notes(metrics, &shown);
+        annotations.set_up = selection.set_up(metrics, &shown);
+        annotations.legend_title = self.legend_title();
         for (nth, line) in self.rows.iter().enumerate() {
             let flags = selection.flags(line[0], metrics);
             if flags.iter().any(|flag| flag.distortion().is_some()) {

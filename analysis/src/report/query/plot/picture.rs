@@ -4,10 +4,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
-use crate::lists::join_non_empty;
-use crate::lists::text_if;
+use crate::lists::{join_non_empty, present, text_if};
 use crate::plots::{Custom, Heading, PNG_SCALE, Plot, marked_label};
-use crate::report::document::{LoadNote, Text, doubts};
+use crate::report::document::{CpuLimitNote, Text, doubts};
 use crate::report::query::dataset::Annotations;
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
@@ -18,8 +17,13 @@ pub(super) struct Picture<'a> {
     layout: &'a PlotLayout,
     pub(super) custom: Custom,
     pub(super) messages: Vec<String>,
-    /// They follow the other notes, and are the first to go if there is no room.
-    load_notes: Vec<String>,
+    /// The subtitle with the short description of the experiment. If there is no room for it, the
+    /// subtitle of `custom` stays, which has only the selection and the essentials.
+    described_subtitle: Option<String>,
+    /// The offered load, for a plot without the description. It follows the other notes.
+    offered_load: Option<String>,
+    cpu_limit: Option<CpuLimitNote>,
+    legend_title: Option<String>,
     /// Explains the marks in a plot that has no room for its notes.
     short_note: Option<String>,
 }
@@ -76,12 +80,20 @@ impl<'a> Picture<'a> {
         let mut messages = selection.warnings();
         let notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
         messages.extend(notes.iter().map(Text::terminal));
-        messages.extend(annotations.load_notes.iter().map(LoadNote::sentence));
+        let set_up = annotations.set_up;
+        messages.extend(set_up.cpu_limit.map(CpuLimitNote::sentence));
+        let essentials = annotations.essentials.join("; ");
+        let described = set_up.with_selection(annotations.operation.as_ref());
+        let described = join_non_empty([described, essentials.clone()], "; ");
+        let has_description = layout.subtitle.is_none() && !set_up.description.is_empty();
+        let offered_load = set_up.description.offered_load(set_up.has_throughput);
         let scope = selection.scope(annotations.operation);
-        let scope = join_non_empty([scope, annotations.essentials.join("; ")], "; ");
+        let faults = set_up.description.faults_and_polls();
+        let scope = join_non_empty([scope, faults, essentials], "; ");
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
             subtitle: layout.subtitle.clone().unwrap_or(scope),
+            legend_title: None,
             warning: if annotations.has_violation {
                 Some("Warning: these results have a consistency violation.".to_owned())
             } else {
@@ -101,11 +113,12 @@ impl<'a> Picture<'a> {
             layout,
             custom,
             messages,
-            load_notes: annotations
-                .load_notes
-                .iter()
-                .map(LoadNote::phrase)
-                .collect(),
+            described_subtitle: has_description.then_some(described),
+            offered_load: (!offered_load.is_empty()).then_some(offered_load),
+            cpu_limit: set_up.cpu_limit,
+            legend_title: annotations
+                .legend_title
+                .filter(|_| layout.legend.is_empty()),
             short_note: is_marked.then(|| marked_label(SHORT_REASON, true)),
         }
     }
@@ -115,6 +128,58 @@ impl<'a> Picture<'a> {
         points: &[JsonPoint<'_>],
         draw: impl Fn(&Custom) -> Plot,
     ) -> Result<Output, QueryError> {
+        let plot = match self.draw_described(&draw) {
+            Some(plot) => plot,
+            None => self.draw_within_size(&draw)?,
+        };
+        let png_scale = self.layout.size.map_or(PNG_SCALE, |size| size.png_scale);
+        Ok(Output {
+            bytes: match self.layout.format {
+                PlotFormat::Svg => plot.svg.into_bytes(),
+                PlotFormat::Pdf => plot.pdf,
+                PlotFormat::Png => plot.drawing.png(png_scale),
+                PlotFormat::Json => {
+                    let json = JsonPlot {
+                        title: &plot.title,
+                        subtitle: &self.custom.subtitle,
+                        points,
+                        notes: &self.messages,
+                    };
+                    (serde_json::to_string(&json).expect("a plot is valid JSON") + "\n")
+                        .into_bytes()
+                }
+            },
+            messages: self.messages,
+        })
+    }
+
+    /// Draws the plot with all its texts. Returns `None` if they leave the data too little room.
+    fn draw_described(&mut self, draw: impl Fn(&Custom) -> Plot) -> Option<Plot> {
+        let subtitle = self.described_subtitle.take()?;
+        let mut custom = Custom {
+            subtitle,
+            legend_title: self.legend_title.clone(),
+            ..self.custom.clone()
+        };
+        custom
+            .notes
+            .extend(self.cpu_limit.map(CpuLimitNote::phrase));
+        let plot = draw(&custom);
+        let is_crowded =
+            custom.is_crowded_by_notes() || custom.is_crowded_by_subtitle(plot.drawing.height);
+        if is_crowded || self.excess_percent(&plot).is_some() {
+            self.messages.push(format!(
+                "The plot has no room for its set-up. Put it into your caption: {}.",
+                custom.subtitle
+            ));
+            return None;
+        }
+        self.custom = custom;
+        Some(plot)
+    }
+
+    /// Draws the plot without the description, and drops further texts until it fits `--size`.
+    fn draw_within_size(&mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Plot, QueryError> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
             let scope = std::mem::take(&mut self.custom.subtitle);
@@ -123,9 +188,16 @@ impl<'a> Picture<'a> {
             ));
             plot = draw(&self.custom);
         }
-        if !self.load_notes.is_empty() {
+        let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
+        if self.layout.subtitle.is_some() {
+            let offered = self.offered_load.iter();
+            self.messages
+                .extend(offered.map(|load| format!("Load: {load}.")));
+        }
+        let load_notes = present([self.offered_load.take(), pauses]);
+        if !load_notes.is_empty() {
             let other_notes = self.custom.notes.len();
-            self.custom.notes.append(&mut self.load_notes);
+            self.custom.notes.extend(load_notes);
             let with_load_notes = draw(&self.custom);
             if self.lacks_room_for_notes(&with_load_notes) {
                 let notes = self.custom.notes.split_off(other_notes).join("; ");
@@ -157,25 +229,18 @@ impl<'a> Picture<'a> {
                 "the plot does not fit --size: it needs at least {percent} % more height"
             )));
         }
-        let png_scale = self.layout.size.map_or(PNG_SCALE, |size| size.png_scale);
-        Ok(Output {
-            bytes: match self.layout.format {
-                PlotFormat::Svg => plot.svg.into_bytes(),
-                PlotFormat::Pdf => plot.pdf,
-                PlotFormat::Png => plot.drawing.png(png_scale),
-                PlotFormat::Json => {
-                    let json = JsonPlot {
-                        title: &plot.title,
-                        subtitle: &self.custom.subtitle,
-                        points,
-                        notes: &self.messages,
-                    };
-                    (serde_json::to_string(&json).expect("a plot is valid JSON") + "\n")
-                        .into_bytes()
-                }
-            },
-            messages: self.messages,
-        })
+        if let Some(title) = self.legend_title.take() {
+            self.custom.legend_title = Some(title.clone());
+            let with_title = draw(&self.custom);
+            if self.excess_percent(&with_title).is_none() {
+                return Ok(with_title);
+            }
+            self.messages.push(format!(
+                "--size leaves no room for the legend's title. Put it into your caption: {}.",
+                title.trim_end_matches(':')
+            ));
+        }
+        Ok(plot)
     }
 
     fn lacks_room_for_notes(&self, plot: &Plot) -> bool {

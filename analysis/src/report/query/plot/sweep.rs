@@ -214,6 +214,11 @@ impl<'a> Plotter<'a> {
             metrics.push(metric.clone());
         }
         let mut annotations = arranged.lines.annotate(&self.selection, &metrics);
+        // Only a report labels the points of a curve of one metric against another.
+        if matches!(self.x, XAxis::Metric(_)) && !self.selection.is_for_report {
+            let shown = arranged.lines.legend_dimensions();
+            annotations.set_up = self.selection.set_up(&metrics, &shown);
+        }
         if self.names_outcome_of_shared_value(&arranged.lines) {
             annotations.essentials.push(SHARED_VALUE_NOTE.to_owned());
         }

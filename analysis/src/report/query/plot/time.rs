@@ -86,7 +86,7 @@ pub(crate) fn draw(
     }
     // Invalid runs are drawn too, so the warnings on pooled latencies do not apply.
     let mut annotations = lines.annotate(&selection, &[]);
-    annotations.load_notes = selection.load_notes(&metrics, &lines.named_dimensions());
+    annotations.set_up = selection.set_up(&metrics, &lines.named_dimensions());
     let mut quantities = axes.panels.iter().map(|(quantity, _)| *quantity);
     if quantities.any(|quantity| input.curves(quantity).omits_outage) {
         annotations.essentials.push(OUTAGE_SUBTITLE.to_owned());

@@ -4,20 +4,21 @@ use std::collections::HashSet;
 
 use telegraft_formats::settings::Setting;
 
+use super::Results;
 use super::entry::Entry;
-use super::{Results, set_up};
 use crate::groups::differences::trial_length_warning;
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
-use crate::report::document::{LoadNote, Text};
-use crate::report::query::dataset::{Annotations, Dimension, MetricInfo, Row};
+use crate::report::document::Text;
+use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
-use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::{load, load_notes, trials};
+use crate::report::wording::{load, machine, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -29,10 +30,8 @@ pub(crate) struct Review {
 
 impl Results<'_> {
     pub(super) fn annotations(&self, rows: &[Row]) -> Annotations {
-        let mut entries: Vec<&Entry<'_>> = rows.iter().map(|row| &self.entries[*row]).collect();
-        // A search consists of its probes, so it is dropped if ordinary rows are selected too.
+        let entries = self.described_entries(rows);
         let has_runs = entries.iter().any(|entry| entry.search.is_none());
-        entries.retain(|entry| entry.search.is_none() == has_runs);
         let groups = distinct(entries.iter().map(|entry| &*entry.group));
         let runs = groups.iter().flat_map(|group| group.runs.iter().copied());
         let (included, excluded): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.is_included());
@@ -79,22 +78,15 @@ impl Results<'_> {
         } else {
             &included
         };
-        let faults = set_up::implied_faults(&groups);
-        let mut essentials = faults.clone();
-        if !polls.is_empty() {
-            essentials.push("polls come on top".to_owned());
-        }
+        // A search has no share of reads whose description would name the polls.
+        let has_search_polls = !has_runs && !polls.is_empty();
         Annotations {
-            subject: set_up::subject(&groups, &faults),
-            // The probes of a search differ in their load.
-            shared_settings: if has_runs {
-                set_up::shared_settings(self.context, &groups)
-            } else {
-                Vec::new()
-            },
-            essentials,
+            essentials: has_search_polls
+                .then(|| "polls come on top".to_owned())
+                .into_iter()
+                .collect(),
             trials: trials_caption,
-            conditions: Conditions::from_runs(self.context.data, described_runs).line(),
+            conditions: machine::describe(self.context.data, described_runs),
             notes,
             operation: if self.split.by_op {
                 None
@@ -106,38 +98,23 @@ impl Results<'_> {
         }
     }
 
-    pub(super) fn load_notes_on(
-        &self,
-        rows: &[Row],
-        metrics: &[MetricInfo],
-        shown: &[&Dimension],
-    ) -> Vec<LoadNote> {
-        let entries = rows.iter().map(|row| &self.entries[*row]);
-        let entries: Vec<&Entry<'_>> = entries.filter(|entry| entry.search.is_none()).collect();
-        let groups: Vec<&Group<'_>> = entries.iter().map(|entry| &*entry.group).collect();
-        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
-        let has_throughput = run_metrics.clone().any(load_notes::is_throughput);
-        let has_rate = shown
-            .iter()
-            .any(|dimension| dimension.setting == Some(Setting::Rate));
-        let mut notes = if has_throughput && !has_rate {
-            load_notes::on_throughput(self.context, &groups)
-        } else {
-            load_notes::replays(self.context, &groups)
-        };
-        // The throughput of one operation is below the offered rate even without an overload.
-        let shows_part_of_load = entries.iter().any(|entry| {
-            entry.group.is_open() && entry.op != ALL && entry.group.operations().len() > 1
-        });
-        for note in &mut notes {
-            if shows_part_of_load && let LoadNote::OfferedRate(rates) = note {
-                *rates += ", for all operations together";
-            }
+    pub(super) fn description(&self, rows: &[Row], mut scope: Scope) -> Description {
+        let entries = self.described_entries(rows);
+        // The probes of a search differ in their rate, which is its result.
+        if entries.iter().any(|entry| entry.search.is_some()) {
+            scope.shown.push(Key::Of(Setting::Rate));
         }
-        if run_metrics.any(load_notes::is_latency) {
-            notes.extend(load_notes::on_latency(&groups));
-        }
-        notes
+        scope.covers_one_operation = entries.iter().any(|entry| entry.op != ALL);
+        let groups = distinct(entries.iter().map(|entry| &*entry.group));
+        Description::new(self.context, &groups, &scope)
+    }
+
+    /// A search consists of its probes, so it is dropped if ordinary rows are selected too.
+    fn described_entries(&self, rows: &[Row]) -> Vec<&Entry<'_>> {
+        let mut entries: Vec<&Entry<'_>> = rows.iter().map(|row| &self.entries[*row]).collect();
+        let has_runs = entries.iter().any(|entry| entry.search.is_none());
+        entries.retain(|entry| entry.search.is_none() == has_runs);
+        entries
     }
 
     /// Returns the warnings of a report that has only these rows. A search is meant to overload

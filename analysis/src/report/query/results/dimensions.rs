@@ -109,6 +109,7 @@ impl Entry<'_> {
             spelled: trial.to_string(),
             phrase: format!("trial {trial}"),
             prose: format!("trial {trial}"),
+            is_self_explanatory: true,
             rank: trial.into(),
             is_default: false,
         })
@@ -135,6 +136,7 @@ impl Entry<'_> {
                 _ => setting.label(line),
             },
             prose: prose(setting, &self.group),
+            is_self_explanatory: setting != Setting::Mailbox,
             rank: setting.rank(line),
         })
     }
@@ -152,7 +154,6 @@ fn prose(setting: Setting, group: &Group<'_>) -> String {
         (Setting::Rtt, "0ms") => "no added RTT".to_owned(),
         (Setting::Rtt, _) => format!("an added RTT of {amount}"),
         (Setting::SyncTime, "0ms") => "no added fsync delay".to_owned(),
-        (Setting::SlowSyncTime, "0ms") => "no slow disk".to_owned(),
         (
             Setting::Targets
             | Setting::LeaderSite

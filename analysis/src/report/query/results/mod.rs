@@ -4,7 +4,6 @@ mod annotations;
 mod dimensions;
 mod entry;
 mod metrics;
-mod set_up;
 
 pub(crate) use annotations::Review;
 use entry::Entry;
@@ -21,10 +20,11 @@ use crate::groups::pairing::difference;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::report::document::LoadNote;
+use crate::report::document::CpuLimitNote;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
-use crate::report::wording::election_timeouts;
+use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::{cpu_limit, election_timeouts};
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
@@ -105,13 +105,14 @@ impl Dataset for Results<'_> {
         }
     }
 
-    fn load_notes(
-        &self,
-        rows: &[Row],
-        metrics: &[MetricInfo],
-        shown: &[&Dimension],
-    ) -> Vec<LoadNote> {
-        self.load_notes_on(rows, metrics, shown)
+    fn describe(&self, rows: &[Row], scope: Scope) -> Description {
+        self.description(rows, scope)
+    }
+
+    fn cpu_limit_note(&self, rows: &[Row]) -> Option<CpuLimitNote> {
+        let entries = rows.iter().map(|row| &self.entries[*row]);
+        let runs = entries.filter(|entry| entry.search.is_none());
+        cpu_limit::note(&runs.map(|entry| &*entry.group).collect::<Vec<_>>())
     }
 
     fn is_intended_overload(&self, row: Row, metric: &MetricInfo) -> bool {

@@ -375,5 +375,9 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         return None;
     }
     let plot = cumulative::draw(&heading, &series);
-    Some(Figure::from_marked_plot(plot, caption, &doubts))
+    let groups: Vec<_> = all.iter().map(|elections| elections.group).collect();
+    Some(
+        Figure::from_marked_plot(plot, caption, &doubts)
+            .with_set_up(context.figure_set_up(&groups)),
+    )
 }

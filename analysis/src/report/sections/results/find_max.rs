@@ -18,8 +18,8 @@ use crate::plots::search;
 use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::load::search_note;
-use crate::report::wording::load_notes;
 
 const CAPTION: &str = "\
 Each probe offers one rate; percentiles cover all operations. An invalid probe is inconclusive: it missed the SLO, but the \
@@ -152,16 +152,18 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
         numbered("offered-load", nth),
         format!("Search for the highest rate{suffix}"),
     );
-    let caption = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
+    let failures = " A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
     let groups = context.select(|group| context.source(group).path == capacity.source.path);
     let polls = search_note(context, &groups).unwrap_or_default();
-    let caption = join_non_empty([caption.to_owned(), polls], " ");
+    let caption = join_non_empty(["Each point is one probe.".to_owned(), polls], " ");
     for probe in &capacity.source.probes {
         all_doubts.extend(doubts(context, capacity, probe));
     }
     let plot = search::draw(&heading, &probes);
-    let cpu_limit = load_notes::on_latency(&groups);
-    Figure::from_annotated_plot(plot, &caption, &all_doubts, cpu_limit.as_slice())
+    let note = cpu_limit::note(&groups);
+    Figure::from_annotated_plot(plot, &caption, &all_doubts, note)
+        .with_set_up(context.figure_set_up(&groups))
+        .with_note(Text::plain(failures))
 }
 
 /// All probes, by rate.

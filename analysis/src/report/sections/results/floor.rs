@@ -20,6 +20,7 @@ use crate::report::sections::figures::latency_figure;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
+use crate::report::wording::description::Scope;
 use crate::report::wording::varied::label_among;
 use crate::report::wording::{english, phrases, trials};
 
@@ -348,7 +349,13 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         );
         let (series, drawn): (Vec<_>, Vec<_>) = chunk.iter().cloned().unzip();
         let plot = plots::floor::draw(&heading, &series);
-        let figure = latency_figure(plot, &caption, &drawn.concat());
+        let figure = latency_figure(
+            context,
+            &Scope::with_differences(),
+            plot,
+            &caption,
+            &drawn.concat(),
+        );
         figures.push(figure.with_note(trials::in_caption(&bases)));
     }
     figures

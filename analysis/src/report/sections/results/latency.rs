@@ -15,8 +15,8 @@ use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::cpu_limit;
 use crate::report::wording::load::offered_rate;
-use crate::report::wording::load_notes;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
@@ -252,7 +252,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let load = conditions(context, group, &group.config().workload)?;
     let mut sentences = vec![format!("{} ({load}).", times.join(", "))];
     sentences.extend(pool_wait_caveat(context));
-    sentences.extend(load_notes::on_latency(&[group]).map(|note| note.sentence()));
+    sentences.extend(cpu_limit::note(&[group]).map(|note| note.sentence()));
     Some(sentences.join(" "))
 }
 

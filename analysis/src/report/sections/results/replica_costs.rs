@@ -13,7 +13,7 @@ use crate::number::{sig3, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
@@ -64,10 +64,8 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     table.notes.extend(lost_quorum_note(&rows.concat()));
     let mut with_latency = rows.concat();
-    with_latency.retain(|group| load_notes::is_latency(group.load_metric()));
-    table
-        .load_notes
-        .extend(load_notes::on_latency(&with_latency));
+    with_latency.retain(|group| cpu_limit::affects(group.load_metric()));
+    table.cpu_limit = table.cpu_limit.or(cpu_limit::note(&with_latency));
     let mut method_notes = String::new();
     let mut spans_directories = false;
     let mut has_ranges = false;

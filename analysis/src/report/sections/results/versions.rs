@@ -20,6 +20,7 @@ use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
+use crate::report::wording::description::Scope;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
@@ -400,7 +401,14 @@ impl<'c, 'a> Versions<'c, 'a> {
         let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
         let caption = "Latencies are geometric means over trials.";
-        latency_figure(plot, caption, &pair.all_trials).with_note(note)
+        latency_figure(
+            self.context,
+            &Scope::with_differences(),
+            plot,
+            caption,
+            &pair.all_trials,
+        )
+        .with_note(note)
     }
 
     /// Returns the results of the first load, with their names in `values.tex`.

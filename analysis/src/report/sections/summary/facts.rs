@@ -1,7 +1,7 @@
 //! The labelled facts that explain the table of a summary.
 
 use strum::Display;
-use telegraft_formats::results::{LatencyUs, LogStorage, SettingValue};
+use telegraft_formats::results::{LatencyUs, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
@@ -10,8 +10,8 @@ use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::op::ALL;
-use crate::input::system::{has_system_file, is_default};
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::input::system::has_system_file;
+use crate::lists::{distinct, grouped_by, text_if};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::ratio_to_ceiling;
@@ -19,8 +19,8 @@ use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
-use crate::report::wording::load::{offered, replay};
-use crate::report::wording::{load_notes, phrases, trials, varied};
+use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::{cpu_limit, phrases, trials};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
@@ -76,18 +76,20 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let mut groups = groups(context);
     let mut hidden = Hidden::find(context).map(|hidden| format!("{hidden}; see the full report"));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
-    let mut columns: Vec<Setting> = settings.map(|column| column.setting).collect();
+    let mut columns = vec![
+        Key::Workload,
+        Key::Of(Setting::System),
+        Key::Of(Setting::Replicas),
+    ];
+    columns.extend(settings.map(|column| Key::Of(column.setting)));
     if context.is_sweep() {
         // A sweep's table has every configuration, and a column for each varied setting.
         groups = sweep::groups(context);
         hidden = None;
-        columns = Key::varying(&groups)
-            .into_iter()
-            .filter_map(Key::setting)
-            .collect();
+        columns = Key::varying(&groups);
     } else if elections::is_the_subject(context) {
         // The table of elections has a row for each timeout.
-        columns.push(Setting::ElectionTimeout);
+        columns.push(Key::Of(Setting::ElectionTimeout));
     }
     let has_delivery = rows.iter().any(|row| row.delivery_p50 != LatencyUs::None);
     let left_out = [warnings::few_invalid(context), hidden];
@@ -95,10 +97,10 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
-    let cpu_limit = load_notes::on_latency(&groups).map(|_| CPU_LIMIT.to_owned());
+    let pauses = cpu_limit::note(&groups).map(|_| CPU_LIMIT.to_owned());
     let all = [
-        (Label::Load, load(context, &groups, &columns)),
-        (Label::CpuLimit, cpu_limit),
+        (Label::Load, description(context, &groups, columns)),
+        (Label::CpuLimit, pauses),
         (Label::Fsync, observed_fsync(&groups)),
         (Label::Trials, trials(&groups)),
         (Label::Clusters, reused),
@@ -121,136 +123,18 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
     parts.into_iter().reduce(|all, next| all + "; " + &next)
 }
 
-/// For example `64 clients, 128-byte messages, fsync on a majority (chat: 90-byte messages)`.
-fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
-    let mut common = Vec::new();
-    let mut exceptions = Vec::new();
-    for SharedSettings { indexes, phrases } in non_default_settings(context, groups, columns) {
-        if indexes.len() == groups.len() {
-            common.extend(phrases);
-        } else {
-            exceptions.push(format!(
-                "{}: {}",
-                row_names(&indexes, groups),
-                phrases.join(", ")
-            ));
-        }
-    }
-    if context.is_sweep() {
-        // A sweep's table has no column for a setting that all rows share.
-        let varying = Key::varying(groups);
-        let subject = [Key::Workload, Key::Of(Setting::Replicas)];
-        let shared = subject.into_iter().filter(|key| {
-            !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
-        });
-        common.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
-        if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
-            common.insert(0, groups[0].config().system.to_string());
-        }
-    }
-    common.extend(defaults(context, groups, columns));
-    exceptions.extend(phrases::fallback_reads(context, groups));
-    // With several curves, the table of replica costs also has a row with CPU limits.
-    if replicas::curves(context).len() > 1
-        && groups.iter().all(|group| group.config().cpus().is_none())
-    {
-        common.push("no CPU limit".to_owned());
-    }
-    match (common.is_empty(), clauses(exceptions)) {
-        (true, exceptions) => exceptions,
-        (false, None) => Some(common.join(", ")),
-        (false, Some(exceptions)) => Some(format!("{} ({exceptions})", common.join(", "))),
-    }
-}
-
-/// Names the clients, message size and durability of the groups in which these have their defaults.
-fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Vec<String> {
-    let mut settings = vec![Setting::Clients, Setting::MessageBytes];
-    // Telegraft cannot make a user's own program fsync. `observed_fsync` reports what was observed.
-    if !groups.iter().any(|group| has_system_file(group.config())) {
-        settings.push(Setting::Durability);
-    }
-    settings.retain(|setting| !columns.contains(setting));
-    let parts = settings.into_iter().map(|setting| {
-        let phrases = groups
-            .iter()
-            .filter(|group| !context.settings_to_name(group).contains(&setting))
-            .filter_map(|group| default_phrase(setting, group));
-        listed(distinct(phrases), "or")
-    });
-    parts.filter(|part| !part.is_empty()).collect()
-}
-
-fn default_phrase(setting: Setting, group: &Group<'_>) -> Option<String> {
-    let row = group.config();
-    match setting {
-        Setting::Clients if group.is_open() => None,
-        Setting::Durability => match row.durability.known()? {
-            LogStorage::Fsync => Some("fsync on a majority".to_owned()),
-            LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
-            LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
-        },
-        _ => setting.of(row).map(|_| phrases::setting(setting, row)),
-    }
-}
-
-/// Settings that exactly the groups with these indexes have.
-struct SharedSettings {
-    indexes: Vec<usize>,
-    phrases: Vec<String>,
-}
-
-/// Returns the settings that differ from their defaults, except those that have `columns`.
-fn non_default_settings(
-    context: &Context<'_>,
-    groups: &[&Group<'_>],
-    columns: &[Setting],
-) -> Vec<SharedSettings> {
-    // The rate of an open loop has a phrase of its own.
-    let already_named = [columns, &[Setting::Rate]].concat();
-    // Readers would mistake the throughput of an open loop for the maximum.
-    let has_closed = groups.iter().any(|group| !group.is_open());
-    let mut by_group = Vec::new();
-    for group in groups {
-        let mut settings = phrases::settings(context, group, &already_named);
-        let rate = offered(context, group).filter(|_| !columns.contains(&Setting::Rate));
-        if let Some(replay) = replay(context, group) {
-            settings.insert(0, replay);
-        } else if let Some(rate) = rate {
-            settings.insert(0, format!("open loop, {rate} offered"));
-        } else if has_closed && group.is_open() {
-            settings.insert(0, "open loop".to_owned());
-        }
-        by_group.push(settings);
-    }
-    let indexes_with = |phrase: &String| -> Vec<usize> {
-        (0..by_group.len())
-            .filter(|at| by_group[*at].contains(phrase))
-            .collect()
+/// Describes the experiment, except what the table's `columns` show.
+fn description(context: &Context<'_>, groups: &[&Group<'_>], columns: Vec<Key>) -> Option<String> {
+    let mut scope = Scope {
+        shown: columns,
+        ..Scope::default()
     };
-    grouped_by(distinct(by_group.concat()), indexes_with)
-        .into_iter()
-        .map(|phrases| SharedSettings {
-            indexes: indexes_with(&phrases[0]),
-            phrases,
-        })
-        .collect()
-}
-
-/// Names some of the `groups` by their workloads: `chat`, `2 rows of chat`.
-fn row_names(indexes: &[usize], groups: &[&Group<'_>]) -> String {
-    let workloads = distinct(
-        indexes
-            .iter()
-            .map(|at| groups[*at].config().workload.clone()),
-    );
-    let has_named_workload = |group: &&&Group<'_>| workloads.contains(&group.config().workload);
-    let names = listed(&workloads, "and");
-    if indexes.len() < groups.iter().filter(has_named_workload).count() {
-        format!("{} of {names}", counted(indexes.len(), "row"))
-    } else {
-        names
+    // With several curves, the table of replica costs also has a row with CPU limits.
+    if replicas::curves(context).len() > 1 {
+        scope.selected.push(Key::Of(Setting::Cpus));
     }
+    let text = Description::new(context, groups, &scope).for_summary();
+    (!text.is_empty()).then_some(text)
 }
 
 /// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system

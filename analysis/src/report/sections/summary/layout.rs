@@ -5,7 +5,7 @@ use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, Label, facts};
 use crate::lists::distinct;
-use crate::report::document::{Column, ColumnKind, Document, LoadNote, Table, TableId, Text};
+use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
 };
@@ -136,12 +136,12 @@ impl Layout {
                 ));
             }
         }
-        // The facts describe the load, so the tables need not repeat that.
+        // The facts describe the experiment, so the tables need not repeat that.
         let facts = facts(context, &summary.rows);
         let has_cpu_limit = facts.iter().any(|fact| fact.label == Label::CpuLimit);
-        let is_new = |note: &LoadNote| *note == LoadNote::CpuLimit && !has_cpu_limit;
         for table in results.iter_mut().chain(&mut tables) {
-            table.load_notes.retain(is_new);
+            table.set_up.clear();
+            table.cpu_limit = table.cpu_limit.filter(|_| !has_cpu_limit);
         }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),

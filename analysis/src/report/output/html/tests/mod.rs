@@ -155,6 +155,7 @@ fn text_from_files_is_escaped() {
         text: HOSTILE.to_owned(),
     });
     section.blocks.push(Block::Figure(Figure {
+        set_up: String::new(),
         name: HOSTILE.to_owned(),
         title: HOSTILE.to_owned(),
         alt: HOSTILE.to_owned(),

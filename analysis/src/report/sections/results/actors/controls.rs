@@ -22,6 +22,7 @@ use crate::report::sections::results::settings::twin_without_fsync;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
+use crate::report::wording::description::Scope;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
 use crate::stats::{self, NOISE};
@@ -499,6 +500,6 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
             drawn.extend([variant.without, variant.with]);
         }
     }
-    let figure = latency_figure(plot, &what, &drawn);
+    let figure = latency_figure(context, &Scope::with_differences(), plot, &what, &drawn);
     Some(figure.with_note(trials::in_caption(&groups)))
 }

@@ -6,15 +6,17 @@ use telegraft_formats::results::stress::{FaultKind, Situation, StressVerdict};
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
 use super::violations::truncated;
+use crate::groups::group::Group;
 use crate::input::run::{Run, sum};
 use crate::input::stress::{Stress, StressOutcome};
 use crate::lists::{distinct, listed, text_if};
 use crate::number::{all_digits, count, sig3};
 use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
-use crate::report::wording::conditions::Conditions;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::machine;
 use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 
 /// The maximum number of runs that are described individually.
@@ -36,7 +38,9 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
     let runs: Vec<_> = runs
         .filter_map(|stress| context.data.run_of(stress))
         .collect();
-    Conditions::from_runs(context.data, &runs).line()
+    let groups = context.select(Group::is_stress);
+    let description = Description::new(context, &groups, &Scope::default());
+    machine::conditions(description.whole(), machine::describe(context.data, &runs))
 }
 
 /// Returns the most important findings: the answer, and the staleness of reads.

@@ -17,14 +17,14 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::{mean, sig3};
-use crate::report::document::{LoadNote, Table, TableId, Text, doubts};
+use crate::report::document::{CpuLimitNote, Table, TableId, Text, doubts};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
 use crate::report::wording::election_timeouts;
 use crate::report::wording::load::rate_like;
-use crate::report::wording::load_notes;
 use crate::report::wording::varied::phrase;
 use crate::stats::NOISE;
 
@@ -38,9 +38,8 @@ struct Effect<'c> {
 
 impl<'c> Effect<'c> {
     /// Returns the note on a latency under a CPU limit, if the effect needs it.
-    fn load_note(&self) -> Option<LoadNote> {
-        load_notes::on_latency(&[self.baseline, self.changed])
-            .filter(|_| load_notes::is_latency(self.metric))
+    fn cpu_limit_note(&self) -> Option<CpuLimitNote> {
+        cpu_limit::note(&[self.baseline, self.changed]).filter(|_| cpu_limit::affects(self.metric))
     }
 
     /// Returns both sides, if their election timeouts affect the metric.
@@ -232,12 +231,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             commands.push(relative.table_command(&layout));
         }
         with_elections.extend(effects.iter().flat_map(Effect::sides_with_elections));
-        notes.extend(effects.iter().filter_map(Effect::load_note));
+        notes.extend(effects.iter().filter_map(Effect::cpu_limit_note));
         comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
     }
     let mut table = effects::table(&comparisons);
     table.command = commands.join("\n");
-    table.load_notes = distinct(notes);
+    table.cpu_limit = notes.pop();
     table
         .notes
         .extend(election_timeouts::note(&with_elections).map(Text::plain));
@@ -282,7 +281,7 @@ fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
     }
     let mut sentences = vec![finding];
     sentences.extend(doubts::sentences(&row.doubts));
-    sentences.extend(effect.load_note().map(|note| note.sentence()));
+    sentences.extend(effect.cpu_limit_note().map(|note| note.sentence()));
     sentences.extend(election_timeouts::note(&effect.sides_with_elections()));
     Some(sentences.join(" "))
 }

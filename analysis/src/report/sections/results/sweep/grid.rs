@@ -13,7 +13,7 @@ use crate::lists::{distinct, grouped_by_fit};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::load_notes;
+use crate::report::wording::cpu_limit;
 use crate::report::wording::varied::{Varied, distinguishing, phrase};
 
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
@@ -68,8 +68,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     );
     let title = format!("Grid of {} ({})", metric.header(), metric.unit());
     table.own_title = Some(title);
-    if load_notes::is_latency(metric) {
-        table.load_notes.extend(load_notes::on_latency(&groups));
+    if cpu_limit::affects(metric) {
+        table.cpu_limit = cpu_limit::note(&groups);
     }
     let rows = grouped_by_fit(groups, |row, group| {
         // A row's first cells name its variant.

@@ -1,0 +1,361 @@
+//! Decides what a description says about one configuration, and how prominently.
+
+use telegraft_formats::places::Places;
+use telegraft_formats::results::{ArrivalModel, EventKind, LogStorage};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{AS_NEEDED, FaultAction};
+
+use super::{Scope, sites};
+use crate::groups::group::Group;
+use crate::groups::key::Key;
+use crate::groups::settings::Aspect;
+use crate::input::fault_schedule::behind_checksum;
+use crate::input::system::{has_proxies, has_system_file, is_default};
+use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::number::all_digits;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{pluralize, share_of_sends};
+use crate::report::wording::{english, load};
+
+/// Something that a description may state.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Property {
+    Key(Key),
+    Replay,
+    ThinkTime,
+    /// The polls that a share of reads excludes.
+    Polls,
+    Connections,
+    WarmUp,
+    /// The RTT of each pair of sites, if the statement on the network has only their range.
+    SitePairs,
+    DelayProxies,
+    PartitionProxies,
+}
+
+impl Property {
+    pub(super) fn of(setting: Setting) -> Self {
+        Property::Key(Key::Of(setting))
+    }
+
+    /// Returns all properties in the order of a description. The settings have that of their table.
+    fn all() -> Vec<Property> {
+        let mut all = Vec::new();
+        for key in Key::all() {
+            all.push(Property::Key(key));
+            if key == Key::Of(Setting::Rate) {
+                all.extend([Property::Replay, Property::ThinkTime]);
+            }
+        }
+        all.extend([
+            Property::Polls,
+            Property::Connections,
+            Property::WarmUp,
+            Property::SitePairs,
+            Property::DelayProxies,
+            Property::PartitionProxies,
+        ]);
+        all
+    }
+}
+
+/// Which outputs have a statement. Each kind of output has the statements up to one prominence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Prominence {
+    /// Readers would not assume it, so every output has it.
+    Notable,
+    /// A default that summaries state all the same.
+    Basic,
+    /// Only the conditions of a report and of a saved table have it.
+    Detail,
+    /// No output has it.
+    Assumed,
+}
+
+/// What a description may say about one property of one configuration.
+#[derive(Clone, Debug)]
+pub(super) struct Statement {
+    pub(super) phrase: String,
+    pub(super) prominence: Prominence,
+    /// A default needs no names of configurations: it holds wherever nothing else is said.
+    pub(super) is_default: bool,
+    /// Whether the output says the same by itself.
+    pub(super) is_shown: bool,
+}
+
+impl Statement {
+    fn new(phrase: String, prominence: Prominence) -> Self {
+        Statement {
+            phrase,
+            prominence,
+            is_default: false,
+            is_shown: false,
+        }
+    }
+
+    fn notable(phrase: String) -> Self {
+        Statement::new(phrase, Prominence::Notable)
+    }
+
+    /// A detail needs no names of configurations, unless it has several values.
+    fn detail(phrase: impl Into<String>) -> Self {
+        Statement {
+            is_default: true,
+            ..Statement::new(phrase.into(), Prominence::Detail)
+        }
+    }
+}
+
+/// Returns each property with a statement for each group; `None` where it does not apply.
+pub(super) fn all(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    scope: &Scope,
+) -> Vec<(Property, Vec<Option<Statement>>)> {
+    let networks = sites::Networks::new(groups);
+    let shown = shown_keys(context, groups, scope);
+    let has_closed_loop = groups.iter().any(|group| !group.is_open());
+    let benchmarks = groups.iter().filter(|group| !group.is_stress());
+    let seconds = distinct(benchmarks.map(|group| all_digits(group.config().warmup_s)));
+    let warm_up = format!("a warm-up of {} s", listed(seconds, "or"));
+    let configurations: Vec<Configuration<'_>> = std::iter::zip(groups, shown)
+        .map(|(group, shown)| Configuration {
+            context,
+            scope,
+            group,
+            networks: &networks,
+            places: group.config().places(),
+            notable: notable_settings(context, group),
+            shown,
+            is_beside_closed_loop: has_closed_loop,
+            warm_up: &warm_up,
+        })
+        .collect();
+    let statements = |property| {
+        let each = configurations.iter().map(|one| one.statement(property));
+        (property, each.collect())
+    };
+    Property::all().into_iter().map(statements).collect()
+}
+
+/// Returns for each group the keys whose values the output shows.
+fn shown_keys(context: &Context<'_>, groups: &[&Group<'_>], scope: &Scope) -> Vec<Vec<Key>> {
+    let mut shown = vec![scope.shown.clone(); groups.len()];
+    if scope.shows_differences {
+        let indexes = 0..groups.len();
+        let workloads = grouped_by(indexes, |at| &groups[*at].config().workload);
+        for indexes in &workloads {
+            let same_workload: Vec<&Group<'_>> = indexes.iter().map(|at| groups[*at]).collect();
+            let mut varying = Key::varying(&same_workload);
+            if workloads.len() > 1 {
+                varying.push(Key::Workload);
+            }
+            for at in indexes {
+                shown[*at].extend(&varying);
+            }
+        }
+    }
+    if scope.shows_labels {
+        for (group, keys) in std::iter::zip(groups, &mut shown) {
+            let named = context.named_in_label(group);
+            let is_in_label = |setting: &Setting| {
+                matches!(setting, Setting::System | Setting::Replicas)
+                    || named.contains(setting)
+                    || group.labelled.contains(&Aspect::Of(*setting))
+            };
+            keys.extend(Setting::ALL.into_iter().filter(is_in_label).map(Key::Of));
+        }
+    }
+    shown
+}
+
+/// Returns the settings of a group whose values readers would not assume: those that differ from
+/// their defaults, and those that the experiment varies. A sentence on the group names them too.
+pub(crate) fn notable_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
+    let mut notable = context.settings_to_name(group);
+    // A sweep has no main configuration, so a default is not assumed either.
+    if context.is_sweep() {
+        let has_same_workload =
+            |at: &usize| context.groups[*at].config().workload == group.config().workload;
+        for varied in context.swept() {
+            let is_on_curve = varied.curves.iter().flatten().any(has_same_workload);
+            if varied.is_general_setting() && is_on_curve && !notable.contains(&varied.setting) {
+                notable.push(varied.setting);
+            }
+        }
+    }
+    notable.retain(|setting| applies(context, group, *setting));
+    notable
+}
+
+/// Whether a group has a setting, and the setting can affect it.
+fn applies(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> bool {
+    setting.of(group.config()).is_some()
+        && (setting != Setting::Consistency || share_of_sends(context, group) < 1.0)
+}
+
+/// One of the configurations that are described.
+struct Configuration<'c> {
+    context: &'c Context<'c>,
+    scope: &'c Scope,
+    group: &'c Group<'c>,
+    networks: &'c sites::Networks,
+    places: Option<Places>,
+    notable: Vec<Setting>,
+    shown: Vec<Key>,
+    is_beside_closed_loop: bool,
+    /// The phrase on the warm-ups of all configurations.
+    warm_up: &'c str,
+}
+
+impl Configuration<'_> {
+    fn statement(&self, property: Property) -> Option<Statement> {
+        let Configuration { context, group, .. } = *self;
+        let row = group.config();
+        match property {
+            Property::Key(Key::Workload) => Some(Statement {
+                is_shown: self.shown.contains(&Key::Workload),
+                ..Statement::notable(format!("{} workload", row.workload))
+            }),
+            Property::Key(Key::Of(setting)) => self.on_setting(setting),
+            Property::Replay => load::replay(context, group).map(Statement::notable),
+            Property::ThinkTime => load::think_time(context, group).map(Statement::notable),
+            Property::Polls => load::polls_beside_reads(context, group).map(Statement::notable),
+            Property::Connections => {
+                let is_fixed = row.connections != AS_NEEDED && row.connections != row.clients;
+                let phrase = pluralize(row.connections, "connection");
+                is_fixed.then(|| Statement::new(phrase, Prominence::Detail))
+            }
+            Property::WarmUp => (!group.is_stress()).then(|| Statement::detail(self.warm_up)),
+            Property::SitePairs => self.networks.unlisted_pairs(row).map(Statement::detail),
+            Property::DelayProxies => {
+                has_proxies(row).then(|| Statement::detail("delays injected by proxies"))
+            }
+            Property::PartitionProxies => self.plans_partition().then(|| {
+                Statement::detail("proxies between replicas throughout each run with a partition")
+            }),
+        }
+    }
+
+    fn on_setting(&self, setting: Setting) -> Option<Statement> {
+        let row = self.group.config();
+        let is_shown = self.shown.contains(&Key::Of(setting));
+        if let Some(places) = &self.places
+            && let Some(phrase) = self.networks.phrase(setting, row, places)
+        {
+            return Some(Statement {
+                is_shown: is_shown && sites::cell_says_all(setting, row),
+                // This phrase says nothing about runs without a slow replica.
+                is_default: setting == Setting::SlowReplica && !self.notable.contains(&setting),
+                ..Statement::notable(phrase)
+            });
+        }
+        if setting == Setting::Fault
+            && let Some(schedule) = self.long_fault_schedule()
+        {
+            return Some(Statement::notable(format!("the faults “{schedule}”")));
+        }
+        match setting {
+            Setting::Rate => return self.on_rate(is_shown),
+            // No setting shows that a system offers only local reads.
+            Setting::Consistency if row.has_only_local_reads() => {
+                let has_reads = share_of_sends(self.context, self.group) < 1.0;
+                return has_reads.then(|| Statement::notable("local reads".to_owned()));
+            }
+            _ if !applies(self.context, self.group, setting) => return None,
+            _ => {}
+        }
+        let is_default = match setting {
+            Setting::System => is_default(row),
+            Setting::Replicas => false,
+            Setting::Clients if self.group.is_open() => false,
+            Setting::Variant => !self.notable.contains(&setting),
+            _ => !setting.differs_from_default(row),
+        };
+        let is_notable = self.notable.contains(&setting)
+            || self.scope.selected.contains(&Key::Of(setting))
+            || (!is_default && matches!(setting, Setting::System | Setting::Replicas));
+        let (phrase, usual_prominence) = self.phrase_and_usual_prominence(setting);
+        Some(Statement {
+            prominence: if is_notable {
+                Prominence::Notable
+            } else {
+                usual_prominence
+            },
+            phrase,
+            is_default,
+            is_shown,
+        })
+    }
+
+    /// Returns the words for a setting's value, and their prominence if the value is not notable.
+    fn phrase_and_usual_prominence(&self, setting: Setting) -> (String, Prominence) {
+        let row = self.group.config();
+        let phrase = english::setting(setting, row);
+        match setting {
+            Setting::Clients if self.group.is_open() => {
+                (pluralize(row.clients, "connection"), Prominence::Notable)
+            }
+            // The throughput of a closed loop depends on its clients.
+            Setting::Clients => (phrase, Prominence::Notable),
+            Setting::MessageBytes => (phrase, Prominence::Basic),
+            Setting::Durability => match row.durability.known() {
+                // Telegraft cannot make a user's own program fsync.
+                Some(LogStorage::Fsync) if has_system_file(row) => (phrase, Prominence::Assumed),
+                Some(LogStorage::Fsync) => ("fsync on a majority".to_owned(), Prominence::Basic),
+                Some(LogStorage::Tmpfs | LogStorage::NotSynced) => (phrase, Prominence::Notable),
+                Some(LogStorage::Unknown | LogStorage::NoLog) | None => {
+                    (phrase, Prominence::Detail)
+                }
+            },
+            Setting::Consistency | Setting::Mailbox => (phrase, Prominence::Detail),
+            _ => (phrase, Prominence::Assumed),
+        }
+    }
+
+    /// Describes the arrivals of an open loop. A replay has a statement of its own.
+    fn on_rate(&self, is_shown: bool) -> Option<Statement> {
+        if !self.group.is_open() || self.group.config().arrival == ArrivalModel::Trace {
+            return None;
+        }
+        let Some(rate) = load::offered(self.context, self.group) else {
+            return Some(Statement::notable("open loop".to_owned()));
+        };
+        if is_shown {
+            // Beside closed loops, readers would mistake the throughput for the maximum.
+            return Some(Statement {
+                is_default: true,
+                is_shown: self.scope.shows_differences || !self.is_beside_closed_loop,
+                ..Statement::new(
+                    "open loop where a rate is given".to_owned(),
+                    Prominence::Basic,
+                )
+            });
+        }
+        // The throughput of one operation is below the offered rate even without an overload.
+        let is_part = self.scope.covers_one_operation && self.group.operations().len() > 1;
+        let together = text_if(is_part, " for all operations together");
+        Some(Statement::notable(format!(
+            "open loop, {rate} offered{together}"
+        )))
+    }
+
+    fn long_fault_schedule(&self) -> Option<String> {
+        Setting::Fault.of(self.group.config())?;
+        behind_checksum(&self.context.workload(self.group)?.faults, &self.group.runs)
+    }
+
+    /// Whether a benchmark was to have a partition. Its replicas then talk through proxies from the
+    /// start, which costs throughput.
+    fn plans_partition(&self) -> bool {
+        if self.group.is_stress() || self.group.is_null_system() {
+            return false;
+        }
+        let workload = self.context.workload(self.group);
+        let mut planned = workload.into_iter().flat_map(|workload| &workload.faults);
+        // The events tell if `suite.toml` is missing.
+        let mut events = self.group.runs.iter().flat_map(|run| &run.events);
+        planned.any(|fault| fault.action == FaultAction::Partition)
+            || events.any(|row| row.event == EventKind::Partition)
+    }
+}

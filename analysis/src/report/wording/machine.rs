@@ -1,0 +1,78 @@
+//! The machine and the build on which numbers were measured, in one line.
+
+use telegraft_formats::results::Environment;
+
+use super::hosts::{self, describe_cpu};
+use crate::input::data::Data;
+use crate::input::run::Run;
+use crate::lists::{distinct, grouped_by, join_non_empty};
+use crate::number::sig3;
+use crate::report::document::text::one_line;
+
+/// What separates the parts of a line.
+const SEPARATOR: &str = " · ";
+
+/// Returns the conditions of a saved table: the `details` of its description, and the machine.
+pub(crate) fn conditions(details: String, machine: String) -> String {
+    join_non_empty([details, machine], SEPARATOR)
+}
+
+/// Names the CPU, the disk and the build.
+pub(crate) fn describe(data: &Data, runs: &[&Run]) -> String {
+    let mut machines = Vec::new();
+    for (source_index, source) in data.sources.iter().enumerate() {
+        let Some(environment) = &source.environment else {
+            continue;
+        };
+        if !runs.iter().any(|run| run.source == source_index) {
+            continue;
+        }
+        let mut machine = if let Some(testbed) = &source.testbed {
+            hosts::one_line_description(testbed)
+        } else if runs
+            .iter()
+            .any(|run| run.source == source_index && !run.is_external())
+        {
+            [
+                describe_cpu(environment),
+                environment.file_system.clone(),
+                fdatasync_summary(environment),
+            ]
+            .join(SEPARATOR)
+        } else {
+            // The cluster was started elsewhere, so the generator's disk does not matter.
+            format!("load from {}", describe_cpu(environment))
+        };
+        if environment.profile != "release" {
+            machine += &format!("{SEPARATOR}{} build", environment.profile);
+        }
+        machines.push((machine, &*source.name));
+    }
+    one_line(&values_by_directory(machines.into_iter()))
+}
+
+/// Returns the value that all directories share. If there are several values, returns each with its
+/// directories.
+pub(crate) fn values_by_directory<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
+    let by_value = grouped_by(distinct(values), |(value, _)| value.clone());
+    let mut parts = Vec::new();
+    for same_value in &by_value {
+        let (value, _) = &same_value[0];
+        if by_value.len() == 1 {
+            return value.clone();
+        }
+        let directories: Vec<&str> = same_value.iter().map(|(_, directory)| *directory).collect();
+        parts.push(format!("{value} ({})", directories.join(", ")));
+    }
+    parts.join(", ")
+}
+
+fn fdatasync_summary(environment: &Environment) -> String {
+    let ms = |us: f64| sig3(us / 1000.0);
+    let probe = &environment.fdatasync;
+    format!(
+        "fdatasync p50 {} ms, p99 {} ms",
+        ms(probe.p50_us),
+        ms(probe.p99_us)
+    )
+}

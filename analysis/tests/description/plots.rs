@@ -1,0 +1,82 @@
+//! The description in a plot's subtitle, and the title of its legend.
+
+use std::fs;
+
+use telegraft_analysis::report::query::PlotLayout;
+
+use super::{Experiment, WORLD};
+use crate::query::{points, query, texts};
+
+#[test]
+fn a_small_plot_moves_the_description_to_stderr_and_keeps_its_faults() {
+    let experiment = Experiment::by_replicas(&[WORLD]).with_pauses(&["100ms"]);
+    let layout = PlotLayout {
+        size: Some("8.5x5cm".parse().unwrap()),
+        ..experiment.plot_layout()
+    };
+    let drawn = texts(&experiment.query(), &layout).join(" ");
+    assert!(
+        drawn.contains("pause follower") && !drawn.contains("Virginia"),
+        "{drawn}"
+    );
+    let messages = experiment.query().plot(&layout).unwrap().messages.concat();
+    assert!(
+        messages.contains("Put it into your caption: write-heavy workload"),
+        "{messages}"
+    );
+    assert!(messages.contains("the leader in Virginia"), "{messages}");
+}
+
+#[test]
+fn a_users_subtitle_replaces_the_description() {
+    let experiment = Experiment::by_replicas(&[WORLD]);
+    let layout = PlotLayout {
+        subtitle: Some("my own words".to_owned()),
+        ..experiment.plot_layout()
+    };
+    let drawn = texts(&experiment.query(), &layout).join(" ");
+    assert!(
+        drawn.contains("my own words") && !drawn.contains("workload"),
+        "{drawn}"
+    );
+}
+
+#[test]
+fn a_curve_of_latency_against_throughput_names_the_clients_of_its_points() {
+    let experiment = Experiment::by_clients(&[]);
+    let layout = PlotLayout {
+        x: "throughput".to_owned(),
+        ..experiment.plot_layout()
+    };
+    let drawn = texts(&experiment.query(), &layout).join(" ");
+    assert!(drawn.contains("number of clients 8 or 16"), "{drawn}");
+}
+
+#[test]
+fn a_legend_of_a_users_words_names_their_columns() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("runs.csv");
+    let mut table = "clients,engine,batching,throughput\n".to_owned();
+    for clients in [1, 8] {
+        for (engine, batching) in [("a", "False"), ("a", "True"), ("b", "False"), ("b", "True")] {
+            table += &format!("{clients},{engine},{batching},{}\n", 100 * clients);
+        }
+    }
+    fs::write(&file, table).unwrap();
+    let layout = PlotLayout {
+        x: "clients".to_owned(),
+        series: vec!["engine".to_owned(), "batching".to_owned()],
+        ..PlotLayout::default()
+    };
+    assert!(texts(&query(&file), &layout).contains(&"engine, batching:".to_owned()));
+    assert_eq!(
+        points(&query(&file), layout.clone())[0]["series"],
+        "a, False"
+    );
+
+    let renamed = PlotLayout {
+        legend: ["w", "x", "y", "z"].map(String::from).to_vec(),
+        ..layout
+    };
+    assert!(!texts(&query(&file), &renamed).concat().contains("batching"));
+}
