@@ -442,7 +442,7 @@ async fn the_report_shows_what_a_new_replica_costs() {
         }
         let report = std::fs::read_to_string(dir.path().join("results/report.md"));
         let report = report.expect("there is a report");
-        for words in ["Cost of maintenance", "new replica joins", meanwhile] {
+        for words in ["Cost of maintenance", "s to join.", meanwhile] {
             assert!(report.contains(words), "{words}: {report}");
         }
     }
