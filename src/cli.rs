@@ -32,7 +32,7 @@ pub(crate) struct Cli {
 
 const EXAMPLES: &str = "\
 Examples:
-  Measure clusters of 1, 3 and 5 replicas, in about 3 minutes:
+  Measure clusters of 1, 3 and 5 replicas, in about 4 minutes:
     telegraft bench
 
   Start a cluster to try out. It runs until Ctrl-C:

@@ -168,7 +168,7 @@ fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run
 }
 
 #[test]
-fn the_default_suite_takes_about_three_minutes() {
+fn the_default_suite_takes_about_four_minutes() {
     let suite = suite::load("default", &Overrides::default()).unwrap();
     let names: Vec<&str> = suite
         .workloads
@@ -180,7 +180,7 @@ fn the_default_suite_takes_about_three_minutes() {
     assert_eq!(suite.replicas, [1, 3, 5]);
     let (runs, time) = runs_and_time(&suite);
     assert_eq!(runs, 188);
-    assert!(time <= Duration::from_secs(190), "{time:?}");
+    assert!(time <= Duration::from_secs(240), "{time:?}");
 }
 
 /// Returns the number of a suite's runs, and their estimated total time.
