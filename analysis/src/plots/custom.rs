@@ -41,6 +41,8 @@ pub(crate) struct Custom {
     pub(crate) height: Option<f64>,
     /// Whether the panels may be flatter than usual, to keep that height.
     pub(crate) allows_flat_panels: bool,
+    /// Whether long labels are cut instead of wrapped, to keep that height.
+    pub(crate) cuts_labels: bool,
     /// The width and the height of the SVG, with their unit.
     pub(crate) svg_size: Option<[String; 2]>,
     /// Whether x and y are logarithmic. By default, the values decide.

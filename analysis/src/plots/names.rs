@@ -49,6 +49,13 @@ pub(super) fn wrapped(names: &[String], axis_width: f64) -> Vec<NameLines> {
         .expect("shortened names fit the widest layout")
 }
 
+/// Shortens each name to one line. Returns `None` if an axis of this width has no room for them.
+pub(super) fn cut(names: &[String], axis_width: f64) -> Option<Vec<NameLines>> {
+    let shortened = fit_distinct(names, MAX_NAME_WIDTH).into_iter();
+    let layout: Vec<NameLines> = shortened.map(|name| vec![name]).collect();
+    (axis_width_of(&layout) <= axis_width).then_some(layout)
+}
+
 /// Returns the width of an axis on which evenly spaced names of these widths do not touch.
 fn axis_width(widths: &[f64]) -> f64 {
     let steps = widths

@@ -209,7 +209,8 @@ impl Sweep {
         let values = self.positions();
         if values.is_empty() {
             let (_, labels) = self.x_axis(quantity);
-            return Scale::named(&names::wrapped(labels, axis_width));
+            let cut = names::cut(labels, axis_width).filter(|_| custom.cuts_labels);
+            return Scale::named(&cut.unwrap_or_else(|| names::wrapped(labels, axis_width)));
         }
         let is_log = custom.log_x();
         if self.measured_x.is_none() {

@@ -4,7 +4,7 @@ use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Segments, segments};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{FontStyle, LINE_HEIGHT, finite, float, three_digits, width, wrap};
+use super::text::{FontStyle, LINE_HEIGHT, finite, fit, float, three_digits, width, wrap};
 use super::{Mark, MarkKind};
 use crate::lists::text_if;
 use crate::number::all_digits;
@@ -145,14 +145,43 @@ pub(super) struct Marks<'a> {
     left_out: usize,
 }
 
+/// Puts a label beside its mark at `x`, into the first rows that are free there. `row_ends` has the
+/// right end of each row's last label.
+fn place_label(
+    lines: Vec<String>,
+    x: f64,
+    plot_width: f64,
+    row_ends: &mut [f64],
+) -> Option<PlacedLabel> {
+    // The label is to the right of the symbol, or else to its left.
+    let label_width = lines.iter().map(|line| width(line)).fold(0.0, f64::max) + 12.0;
+    let left = if x + label_width > plot_width - 2.0 {
+        x - label_width - 2.0
+    } else {
+        x + 10.0
+    };
+    let row_count = lines.len().max(1);
+    let row = row_ends
+        .windows(row_count)
+        .position(|ends| ends.iter().all(|end| left.min(x - 8.0) >= *end + 6.0))?;
+    row_ends[row..row + row_count].fill((left + label_width).max(x + 8.0));
+    Some(PlacedLabel {
+        row: float(row),
+        left,
+        lines,
+    })
+}
+
 impl<'a> Marks<'a> {
     /// Places the labels of all marks within the plotted time. Each label gets the first row with
-    /// enough room. It is wrapped if neither side of its mark has room for it.
+    /// enough room. It is wrapped if neither side of its mark has room for it, and cut if no rows are
+    /// free for that.
     pub(super) fn new(
         marks: &'a [Mark],
         time_to_x: impl Fn(f64) -> f64,
         end_s: f64,
         plot_width: f64,
+        may_wrap: bool,
     ) -> Self {
         let is_in_range = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
         let mut shown: Vec<&Mark> = marks.iter().filter(is_in_range).collect();
@@ -162,29 +191,12 @@ impl<'a> Marks<'a> {
         let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
         let mut labels = Vec::new();
         for mark in &shown {
-            // The label is to the right of the symbol, or else to its left.
             let x = time_to_x(mark.at_s);
-            let lines = wrap(&mark.label, x.max(plot_width - x) - 14.0, FontStyle::Normal);
-            let label_width = lines.iter().map(|line| width(line)).fold(0.0, f64::max) + 12.0;
-            let left = if x + label_width > plot_width - 2.0 {
-                x - label_width - 2.0
-            } else {
-                x + 10.0
-            };
-            let row_count = lines.len().max(1);
-            let free_row = row_ends
-                .windows(row_count)
-                .position(|ends| ends.iter().all(|end| left.min(x - 8.0) >= *end + 6.0));
-            let Some(row) = free_row else {
-                labels.push(None);
-                continue;
-            };
-            row_ends[row..row + row_count].fill((left + label_width).max(x + 8.0));
-            labels.push(Some(PlacedLabel {
-                row: float(row),
-                left,
-                lines,
-            }));
+            let room = x.max(plot_width - x) - 14.0;
+            let mut place = |lines| place_label(lines, x, plot_width, &mut row_ends);
+            let wrapped = may_wrap.then(|| wrap(&mark.label, room, FontStyle::Normal));
+            let placed = wrapped.and_then(&mut place);
+            labels.push(placed.or_else(|| place(vec![fit(&mark.label, room)])));
         }
         let rows = float(row_ends.iter().filter(|end| end.is_finite()).count());
         Marks {

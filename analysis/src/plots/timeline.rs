@@ -252,7 +252,13 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         header.width,
     );
     let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
-    let marks = Marks::new(&input.marks, time_to_x, x.high(), header.width);
+    let marks = Marks::new(
+        &input.marks,
+        time_to_x,
+        x.high(),
+        header.width,
+        !custom.cuts_labels,
+    );
     let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
     let panel_count = scales.len();
     let reserved_with =

@@ -298,6 +298,50 @@ fn a_swept_setting_is_stated_at_its_default_too() {
 }
 
 #[test]
+fn no_name_of_an_open_loop_also_fits_a_closed_loop() {
+    let dir = tempfile::tempdir().unwrap();
+    report::write_all(&[crate::committed("exam")], dir.path()).unwrap();
+    // Six of the eight configurations of `send-only` are closed loops.
+    let runs = fs::read_to_string(dir.path().join("tables/every-run.md")).unwrap();
+    assert!(!set_up(&runs).contains("send-only: open loop"), "{runs}");
+}
+
+#[test]
+fn a_sweep_of_a_slow_disk_says_once_which_replica_is_slow() {
+    let experiment = Experiment::by_clients(&[("slow_sync_time", "41ms")]);
+    let runs = experiment.paths[0].join("runs.csv");
+    set_cells(&runs, "slow_sync_time", "", |_, row| {
+        row.iter().any(|cell| cell == "variant-0-t1")
+    });
+    let table = table(&experiment.query(), "slow-sync-time");
+    assert!(
+        set_up(&table).ends_with("; slow replica 2 is a follower."),
+        "{table}"
+    );
+}
+
+#[test]
+fn the_paper_of_a_sweep_of_sites_lists_them() {
+    let experiment = Experiment::by_clients(&[
+        WORLD,
+        ("clients", "8"),
+        ("connections", "8"),
+        ("leader_site", "tokyo"),
+    ]);
+    let runs = experiment.paths[0].join("runs.csv");
+    set_cells(&runs, "leader_site", "virginia", |_, row| {
+        row.iter().any(|cell| cell == "variant-0-t1")
+    });
+    let paper = experiment.dir.path().join("paper");
+    report::write_paper(&experiment.paths, &paper).unwrap();
+    let words = latex_words(&paper.join("generated"));
+    assert!(
+        words.contains("varies the leader site (virginia and tokyo)"),
+        "{words}"
+    );
+}
+
+#[test]
 fn a_reports_plot_files_have_the_description_of_their_captions() {
     let experiment = Experiment::by_replicas(&[("rtt_us", "17000")]);
     report::write(&experiment.paths[0]).unwrap();

@@ -7,6 +7,11 @@ use telegraft_analysis::report::query::PlotLayout;
 use super::{Experiment, WORLD};
 use crate::query::{points, query, texts};
 
+const LONG_NAMES: &str = "label,p99_ms
+GET /api/v2/organizations/members/permissions/history/export/all/pages/latest/summary,5
+POST /api/v2/organizations/invoices/attachments/history/import/all/pages/latest/details,7
+";
+
 #[test]
 fn a_small_plot_moves_the_description_to_stderr_and_keeps_its_faults() {
     let experiment = Experiment::by_replicas(&[WORLD]).with_pauses(&["100ms"]);
@@ -79,4 +84,23 @@ fn a_legend_of_a_users_words_names_their_columns() {
         ..layout
     };
     assert!(!texts(&query(&file), &renamed).concat().contains("batching"));
+}
+
+#[test]
+fn a_flat_plot_cuts_long_names_that_have_no_room_to_wrap() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("runs.csv");
+    fs::write(&file, LONG_NAMES).unwrap();
+    let layout = PlotLayout {
+        x: "label".to_owned(),
+        size: Some("16x4cm".parse().unwrap()),
+        title: Some("Routes".to_owned()),
+        ..PlotLayout::default()
+    };
+    let drawn = texts(&query(&file), &layout);
+    assert_eq!(
+        drawn.iter().filter(|text| text.contains('…')).count(),
+        2,
+        "{drawn:?}"
+    );
 }

@@ -38,7 +38,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
     let groups =
         context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
-    table.set_up = Description::new(context, &groups, &Scope::with_differences()).short();
+    table.set_up = Description::new(context, &groups, &Scope::of_runs()).short();
     table.cpu_limit = cpu_limit::note(&groups);
     for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
         let reason = invalid_reason(run);

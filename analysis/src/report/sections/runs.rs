@@ -231,8 +231,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         ));
     }
     let mut table = Table::new(TableId::EveryRun, caption, &columns);
-    // The name of a run has its workload, its cluster and what was varied.
-    table.set_up = Description::new(context, &context.all(), &Scope::with_differences()).short();
+    table.set_up = Description::new(context, &context.all(), &Scope::of_runs()).short();
     for run in &context.data.runs {
         table.row(vec![
             run_name(run),

@@ -104,6 +104,7 @@ impl<'a> Picture<'a> {
             width: layout.size.map(|size| size.width),
             height: layout.size.map(|size| size.height),
             allows_flat_panels: false,
+            cuts_labels: false,
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
@@ -155,7 +156,7 @@ impl<'a> Picture<'a> {
 
     /// Draws the plot with all its texts. Returns `None` if they leave the data too little room.
     fn draw_described(&mut self, draw: impl Fn(&Custom) -> Plot) -> Option<Plot> {
-        let subtitle = self.described_subtitle.take()?;
+        let subtitle = self.described_subtitle.clone()?;
         let mut custom = Custom {
             subtitle,
             legend_title: self.legend_title.clone(),
@@ -183,9 +184,12 @@ impl<'a> Picture<'a> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
             let scope = std::mem::take(&mut self.custom.subtitle);
-            self.messages.push(format!(
-                "--size leaves no room for the subtitle. Put it into your caption: {scope}."
-            ));
+            // The printed set-up says the same.
+            if self.described_subtitle.is_none() {
+                self.messages.push(format!(
+                    "--size leaves no room for the subtitle. Put it into your caption: {scope}."
+                ));
+            }
             plot = draw(&self.custom);
         }
         let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
@@ -218,6 +222,10 @@ impl<'a> Picture<'a> {
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.allows_flat_panels = true;
+            plot = draw(&self.custom);
+        }
+        if self.excess_percent(&plot).is_some() {
+            self.custom.cuts_labels = true;
             plot = draw(&self.custom);
         }
         if self.excess_percent(&plot).is_some() {

@@ -158,11 +158,25 @@ impl Merger<'_> {
 
     /// Returns the members' names by these keys; `None` if one of the `others` has such a name.
     fn names_by(&self, keys: &[Key], members: &[usize], others: &[usize]) -> Option<Vec<String>> {
-        let name_at = |at: &usize| name(keys, self.groups[*at]);
-        let other_names: HashSet<String> = others.iter().map(name_at).collect();
-        let names = distinct(members.iter().map(name_at));
-        let is_clear = |name: &String| !name.is_empty() && !other_names.contains(name);
-        names.iter().all(is_clear).then_some(names)
+        let mut names = Vec::new();
+        // A name has only the keys that its configuration has: an open loop may lack the clients.
+        let own_keys = |at: &&usize| -> Vec<bool> {
+            let values = keys.iter().map(|key| key.value(self.groups[**at]));
+            values.map(|value| value.is_some()).collect()
+        };
+        for same_keys in grouped_by(members, own_keys) {
+            let mut keys = keys.to_vec();
+            keys.retain(|key| key.value(self.groups[*same_keys[0]]).is_some());
+            let name_at = |at: &usize| name(&keys, self.groups[*at]);
+            let other_names: HashSet<String> = others.iter().map(name_at).collect();
+            for name in same_keys.into_iter().map(name_at) {
+                if name.is_empty() || other_names.contains(&name) {
+                    return None;
+                }
+                names.push(name);
+            }
+        }
+        Some(distinct(names))
     }
 
     /// Lists the property's values, without saying which configuration has which.
@@ -171,8 +185,7 @@ impl Merger<'_> {
         let mut groups: Vec<&Group<'_>> =
             statements.iter().map(|(at, _)| self.groups[*at]).collect();
         if let Property::Key(key) = self.property
-            && !key.setting().is_some_and(sites::needs_phrase)
-            && groups.iter().all(|group| key.value(group).is_some())
+            && groups.iter().all(|group| has_telling_value(key, group))
         {
             groups.sort_by(|one, other| key.order(one, other));
             let values = groups.iter().map(|group| match key {
@@ -203,6 +216,17 @@ fn name(keys: &[Key], group: &Group<'_>) -> String {
         [] => String::new(),
         [only] => only.clone(),
         [first, others @ ..] => format!("{first} with {}", others.join(", ")),
+    }
+}
+
+/// Whether a group's value of a key can stand for its phrase.
+fn has_telling_value(key: Key, group: &Group<'_>) -> bool {
+    match key {
+        Key::Workload => true,
+        Key::Of(setting) if sites::has_phrase(setting) => {
+            sites::cell_says_all(setting, group.config())
+        }
+        Key::Of(setting) => setting.of(group.config()).is_some(),
     }
 }
 

@@ -52,6 +52,14 @@ impl Scope {
         }
     }
 
+    /// The scope of a table with a row for each run. Only the workload is sure to be in its name.
+    pub(crate) fn of_runs() -> Self {
+        Scope {
+            shown: vec![Key::Workload],
+            ..Scope::default()
+        }
+    }
+
     /// The scope of a report's plot whose lines or bars have the configurations' labels.
     pub(crate) fn with_labels() -> Self {
         Scope {

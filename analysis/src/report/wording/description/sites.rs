@@ -90,8 +90,8 @@ impl Networks {
     }
 }
 
-/// Whether a setting's value may be a name, a hash or empty, and so cannot stand for its phrase.
-pub(super) fn needs_phrase(setting: Setting) -> bool {
+/// Whether [`Networks::phrase`] words a setting.
+pub(super) fn has_phrase(setting: Setting) -> bool {
     use Setting::{LeaderSite, Placement, RoundTrips, SlowReplica};
     matches!(setting, RoundTrips | Placement | LeaderSite | SlowReplica)
 }

@@ -257,6 +257,7 @@ impl Configuration<'_> {
         }
         match setting {
             Setting::Rate => return self.on_rate(is_shown),
+            Setting::SlowReplica if !self.notable.contains(&setting) => return None,
             // No setting shows that a system offers only local reads.
             Setting::Consistency if row.has_only_local_reads() => {
                 let has_reads = share_of_sends(self.context, self.group) < 1.0;
