@@ -25,6 +25,7 @@ fn the_meaning_of_a_status_depends_on_the_protocol() {
         ("grpc_req_duration", "0.0,0.0,1.0,2.0,4.0", "60", "20.00"),
         ("grpc_req_duration", "0", "0", "50.00"),
         ("grpc_req_duration", "14", "100", "0.00"),
+        ("grpc_gateway_time", "200,200,200,503,503", "40", "30.00"),
         ("http_req_duration", "200,200,200,0,0", "40", "30.00"),
         ("ws_connecting", "101,101,101,,", "40", "30.00"),
         ("ws_connecting", "101,101,503,,", "60", "20.00"),
@@ -53,6 +54,20 @@ fn each_protocol_of_one_table_keeps_its_meaning() {
     log.extend(["200", "503"].map(|status| format!("http_req_duration,5,{status}\n")));
     let columns = "latency=metric_value,unit=ms,label=metric_name";
     assert_eq!(error_rates(&write_log(dir.path(), &log, columns)), "25 50");
+}
+
+#[test]
+fn a_scripts_own_metric_is_no_failed_handshake() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = "metric_name,metric_value,status\n".to_owned();
+    log.extend(["101", "101", "101", ""].map(|status| format!("ws_connecting,5,{status}\n")));
+    log += &"ws_message_latency,5,\n".repeat(4);
+    let columns = "latency=metric_value,unit=ms,label=metric_name";
+    // No column has the outcomes of the script's metric, so it has no error rate.
+    assert_eq!(
+        error_rates(&write_log(dir.path(), &log, columns)),
+        "25 null"
+    );
 }
 
 #[test]

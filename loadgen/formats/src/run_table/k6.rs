@@ -10,7 +10,11 @@ const VALUE: &str = "metric_value";
 const STATUS: &str = "status";
 
 const GRPC_PREFIX: &str = "grpc_";
-const WEBSOCKET_PREFIX: &str = "ws_";
+/// A higher status is no gRPC code. A script may tag a metric of its own with an HTTP status.
+const MAX_GRPC_CODE: u32 = 16;
+/// The metrics with the status of a WebSocket handshake. A script's own metric has no status, even
+/// if its name begins with `ws_`.
+const HANDSHAKE_METRICS: [&str; 3] = ["ws_connecting", "ws_sessions", "ws_session_duration"];
 
 /// The positions of the columns of a log of k6.
 pub(super) struct Layout {
@@ -39,7 +43,7 @@ impl Layout {
     /// column without any status says nothing about them.
     pub(super) fn has_protocol_statuses(&self, columns: &[Column], position: usize) -> bool {
         let has_protocol = |metric: &String| {
-            metric.starts_with(GRPC_PREFIX) || metric.starts_with(WEBSOCKET_PREFIX)
+            metric.starts_with(GRPC_PREFIX) || HANDSHAKE_METRICS.contains(&metric.as_str())
         };
         self.status == Some(position)
             && columns[self.metric].texts.iter().any(has_protocol)
@@ -53,9 +57,10 @@ pub(super) fn protocol_outcome(metric: &str, status: &str) -> Option<Outcome> {
         // pandas writes 14.0 beside an empty cell.
         match status.trim_end_matches(".0").parse::<u32>().ok()? {
             0 => Some(Outcome::Succeeded),
-            _ => Some(Outcome::Failed),
+            1..=MAX_GRPC_CODE => Some(Outcome::Failed),
+            _ => None,
         }
-    } else if metric.starts_with(WEBSOCKET_PREFIX) && status.is_empty() {
+    } else if HANDSHAKE_METRICS.contains(&metric) && status.is_empty() {
         // The handshake got no response.
         Some(Outcome::Failed)
     } else {
