@@ -100,11 +100,19 @@ pub(super) struct Build(BTreeMap<PathBuf, HashedFile>);
 
 impl Build {
     /// Hashes the files of a cluster that serves now. It leaves out those that were written during
-    /// the start, as by a command that compiles the program first.
+    /// the start, as by a command that compiles the program first. But a file of the `previous`
+    /// build stays, because its absence alone would change the hash.
     pub(super) fn after_start(files: ProgramFiles, previous: &Build) -> Build {
         let mut hashed = BTreeMap::new();
-        for (path, stamp) in files.0 {
-            let hash = match previous.0.get(&path) {
+        for (path, stamp_before) in files.0 {
+            let Some(stamp) = Stamp::read(&path) else {
+                continue;
+            };
+            let known = previous.0.get(&path);
+            if stamp != stamp_before && known.is_none() {
+                continue;
+            }
+            let hash = match known {
                 Some(known) if known.stamp == stamp => Ok(known.hash),
                 _ => hash_content(&path),
             };
@@ -150,9 +158,14 @@ fn hash_content(path: &Path) -> io::Result<u64> {
 mod tests {
     use super::*;
 
-    /// Starts two clusters, and writes `file` in between or during each start. Returns whether the
-    /// second cluster has another build.
-    fn is_noticed(command: &[&str], file: &str, texts: [&str; 2], is_during_start: bool) -> bool {
+    /// For each of two starts, whether the command writes the file.
+    const NEVER: [bool; 2] = [false, false];
+    const ALWAYS: [bool; 2] = [true, true];
+    const SECOND_START: [bool; 2] = [false, true];
+
+    /// Starts two clusters, and writes `file` before each start, and perhaps during it. Returns
+    /// whether the second cluster has another build.
+    fn is_noticed(command: &[&str], file: &str, texts: [&str; 2], rewrites: [bool; 2]) -> bool {
         let directory = tempfile::tempdir().unwrap();
         let program = SystemFile {
             directory: directory.path().to_owned(),
@@ -164,7 +177,7 @@ mod tests {
             fs::write(directory.path().join("new"), text).unwrap();
             fs::rename(directory.path().join("new"), directory.path().join(file)).unwrap();
         };
-        let start = |text: &str, previous: &Build| {
+        let start = |text: &str, is_during_start: bool, previous: &Build| {
             write(text);
             let files = ProgramFiles::find(&program);
             if is_during_start {
@@ -172,8 +185,8 @@ mod tests {
             }
             Build::after_start(files, previous)
         };
-        let first = start(texts[0], &Build::default());
-        let second = start(texts[1], &first);
+        let first = start(texts[0], rewrites[0], &Build::default());
+        let second = start(texts[1], rewrites[1], &first);
         let is_changed = first.hash() != second.hash();
         let changed_file = second.changed_file(&first).map(Path::to_owned);
         assert_eq!(
@@ -194,23 +207,30 @@ mod tests {
             (&["sh", "-cp", "lib.jar:app.jar", "Main"], "app.jar"),
             (&["sh", "-c", "exec node main.js; exit"], "main.js"),
         ] {
-            assert!(is_noticed(command, file, EDITED, false), "{command:?}");
+            assert!(is_noticed(command, file, EDITED, NEVER), "{command:?}");
         }
         let binaries = ["\x7fELF old", "\x7fELF newer"];
-        assert!(is_noticed(&["env", "./server"], "server", binaries, false));
+        assert!(is_noticed(&["env", "./server"], "server", binaries, NEVER));
     }
 
     #[test]
     fn the_output_of_a_program_is_no_change() {
         for file in ["out.log", "state", "snapshot.zip", "state.tar.gz"] {
-            assert!(!is_noticed(&["sh", "--out", file], file, EDITED, false));
+            assert!(!is_noticed(&["sh", "--out", file], file, EDITED, NEVER));
         }
         let builds_first = ["sh", "-c", "./build && java -jar app.jar"];
-        assert!(!is_noticed(&builds_first, "app.jar", EDITED, true));
+        assert!(!is_noticed(&builds_first, "app.jar", EDITED, ALWAYS));
     }
 
     #[test]
     fn a_rebuild_with_the_same_content_is_no_change() {
-        assert!(!is_noticed(&["./server"], "server", ["same"; 2], false));
+        assert!(!is_noticed(&["./server"], "server", ["same"; 2], NEVER));
+    }
+
+    #[test]
+    fn a_rebuild_by_the_command_is_judged_by_its_content() {
+        let command = ["sh", "-c", "make && java -jar app.jar"];
+        assert!(!is_noticed(&command, "app.jar", ["same"; 2], SECOND_START));
+        assert!(is_noticed(&command, "app.jar", EDITED, SECOND_START));
     }
 }
