@@ -1,6 +1,7 @@
 //! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
 
 use std::fs::{self, File};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -427,4 +428,47 @@ async fn emptied_members_do_not_bootstrap_beside_the_directory_of_a_removed_repl
     stored.refuses_to_start().await.says(&["No majority"]);
     assert!(!stored.replica_dir(1).exists() && !stored.replica_dir(2).exists());
     assert_eq!(fs::read(&layout).expect("it exists"), before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_founder_does_not_bootstrap_after_all_directories_were_lost() {
+    let (stored, launched) = Stored::running().await;
+    let remove = ["admin", "remove", "3", "--target", &launched.targets()];
+    run(&remove).await.exits_with(0);
+    stored.wait_until_removed(3).await;
+    stop(launched).await;
+    for id in 1..=3 {
+        stored.empty(id);
+    }
+    // The second start finds logs that list all founders.
+    for _ in 0..2 {
+        let extras = Extras {
+            needs_only_majority: true,
+            ..Extras::default()
+        };
+        let started = LocalCluster::start_with(stored.options(), extras).await;
+        let cluster = started.expect("it starts");
+        cluster.kill_all().await.expect("they are killed");
+        assert!(!stored.replica_dir(3).exists());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_majority_starts_without_a_returned_member_whose_address_is_unavailable() {
+    let mut stored = Stored::stopped().await;
+    stored.replace(&[1, 2, 3], 3).await;
+    // A restore leaves the file like this: it lists replica 4 as removed, and has no address for it.
+    let path = stored.dir.path().join("data/cluster.json");
+    let text = fs::read(&path).expect("it exists");
+    let mut layout: serde_json::Value = serde_json::from_slice(&text).expect("it is JSON");
+    let peer = layout["joined"][0]["peer_listen"].take();
+    layout["joined"] = serde_json::json!([]);
+    layout["removed"] = serde_json::json!([3, 4]);
+    fs::write(&path, layout.to_string()).expect("it is writable");
+
+    let address = peer.as_str().expect("an address");
+    let _taken = until("the port is free", async || TcpListener::bind(address).ok()).await;
+    stop(stored.serves_with(&[1, 2]).await).await;
+    let stderr = stored.stderr();
+    assert!(stderr.contains("Replica 4 is a member"), "{stderr}");
 }

@@ -28,9 +28,10 @@ pub(super) struct Membership {
 #[derive(Debug, Default)]
 struct Directory {
     cluster_id: Option<String>,
+    directory_id: Option<String>,
     log: Option<LogEnd>,
-    /// The peers that the replica has met. Only members meet.
-    met: BTreeSet<NodeId>,
+    /// The directory id of each peer that the replica has met. Only members meet.
+    met: BTreeMap<NodeId, String>,
 }
 
 #[derive(Debug)]
@@ -53,7 +54,10 @@ impl Directory {
         let log = Log::read_state(&FsDisk, &path.join("log")).ok();
         let peers = KnownPeers::load(Arc::new(FsDisk), path);
         Directory {
-            cluster_id: identity.map(|identity| identity.cluster_id),
+            cluster_id: identity
+                .as_ref()
+                .map(|identity| identity.cluster_id.clone()),
+            directory_id: identity.map(|identity| identity.directory_id),
             log: log.map(|restored| {
                 let (index, term) = restored.last();
                 LogEnd {
@@ -62,7 +66,7 @@ impl Directory {
                 }
             }),
             met: peers
-                .map(|peers| peers.directories().keys().copied().collect())
+                .map(|peers| peers.directories().clone())
                 .unwrap_or_default(),
         }
     }
@@ -103,9 +107,16 @@ fn decide(known: &KnownReplicas, directories: &Directories) -> Option<Membership
     // entry, and then the others need its vote.
     let voters = directories.iter().filter_map(|(id, directory)| {
         let log = directory.log_of(cluster)?;
-        log.members.is_voter(*id).then_some((log, &directory.met))
+        if known.removed.contains(id)
+            && contradicts_a_present_replica(known, directories, directory)
+        {
+            return None;
+        }
+        log.members
+            .is_voter(*id)
+            .then_some((*id, log, &directory.met))
     });
-    let Some((newest, met)) = voters.max_by_key(|(log, _)| log.last) else {
+    let Some((voter, newest, met)) = voters.max_by_key(|(_, log, _)| log.last) else {
         return Some(Membership::default());
     };
 
@@ -117,16 +128,23 @@ fn decide(known: &KnownReplicas, directories: &Directories) -> Option<Membership
             directory.is_some_and(|directory| directory.other_cluster(cluster).is_some());
         let is_listed_as_removed = known.removed.contains(&id);
         if let Some(address) = members.get(&id) {
-            if is_of_other_cluster {
+            if is_of_other_cluster && !is_only_majority(directories, cluster, &newest.members) {
                 return None;
             }
-            if is_listed_as_removed {
+            // ⚠ Emptied founders that have bootstrapped again list all founders, but have never met
+            // a removed one. That one would bootstrap under its old id, or stop the others.
+            if is_listed_as_removed
+                && !is_of_other_cluster
+                && (id == voter || met.contains_key(&id))
+            {
                 membership.returned.insert(id, (*address).to_owned());
             }
         } else if !is_listed_as_removed {
             // A replica that the voter has never met still starts. It is joining, or it has the
             // data that the voter has lost.
-            if directory.is_none() || is_of_other_cluster || met.contains(&id) {
+            let is_removed = met.contains_key(&id)
+                && !is_removal_uncommitted(directories, cluster, &newest.members, id);
+            if directory.is_none() || is_of_other_cluster || is_removed {
                 membership.retired.insert(id);
             }
         }
@@ -139,6 +157,59 @@ fn decide(known: &KnownReplicas, directories: &Directories) -> Option<Membership
         return None;
     }
     Some(membership)
+}
+
+/// Whether `directory` knows a replica that is not listed as removed by another directory. ⚠ A
+/// removed replica with such a record would stop that replica.
+fn contradicts_a_present_replica(
+    known: &KnownReplicas,
+    directories: &Directories,
+    directory: &Directory,
+) -> bool {
+    directory.met.iter().any(|(peer, recorded)| {
+        let actual = directories
+            .get(peer)
+            .and_then(|peer| peer.directory_id.as_ref());
+        !known.removed.contains(peer) && actual.is_some_and(|actual| actual != recorded)
+    })
+}
+
+/// Whether most voters among `members` meet the `condition`.
+fn is_majority(members: &Members, condition: impl Fn(NodeId) -> bool) -> bool {
+    let mut voters: Vec<NodeId> = members.all().into_keys().collect();
+    voters.retain(|id| members.is_voter(*id));
+    voters.iter().filter(|id| condition(**id)).count() * 2 > voters.len()
+}
+
+/// Whether the directories hold a majority of the `members` of `cluster`, and of no other cluster.
+/// Then a member with another cluster's directory is only one replica that fails.
+fn is_only_majority(directories: &Directories, cluster: &str, members: &Members) -> bool {
+    let can_elect = |cluster: &str, members: &Members| {
+        is_majority(members, |id| log_of(directories, id, cluster).is_some())
+    };
+    let has_rival = directories.values().any(|directory| {
+        let other = directory.other_cluster(cluster).zip(directory.log.as_ref());
+        other.is_some_and(|(other, log)| can_elect(other, &log.members))
+    });
+    can_elect(cluster, members) && !has_rival
+}
+
+/// Whether so many logs still list `removed` that no majority of `members` can have its removal.
+/// The next leader may then need its vote, or keep it as a member.
+fn is_removal_uncommitted(
+    directories: &Directories,
+    cluster: &str,
+    members: &Members,
+    removed: NodeId,
+) -> bool {
+    !is_majority(members, |id| {
+        log_of(directories, id, cluster).is_none_or(|log| !log.members.contains(removed))
+    })
+}
+
+/// The log of replica `id`, if its directory belongs to `cluster`.
+fn log_of<'a>(directories: &'a Directories, id: NodeId, cluster: &str) -> Option<&'a LogEnd> {
+    directories.get(&id)?.log_of(cluster)
 }
 
 /// The id of the latest recovery among the directories; none if they are unrelated. ⚠ A removed
@@ -210,7 +281,8 @@ mod tests {
                 last: (1, last_index),
                 members,
             }),
-            met: [1, 2, 3].into(),
+            directory_id: Some(String::new()),
+            met: [1, 2, 3].map(|id| (id, String::new())).into(),
         }
     }
 
@@ -286,6 +358,53 @@ mod tests {
             (2, directory(OLD, 20, &[1, 2])),
         ];
         assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
+    }
+
+    #[test]
+    fn a_replica_starts_until_a_majority_has_its_removal() {
+        let started_with = |removal_is_on: &[NodeId]| {
+            let directories = [1, 2, 3, 4].map(|id| {
+                if removal_is_on.contains(&id) {
+                    (id, directory(OLD, 21, &[1, 2, 4]))
+                } else {
+                    (id, directory(OLD, 20, &[1, 2, 3, 4]))
+                }
+            });
+            started(&known(&[4], &[]), directories)
+        };
+        assert_eq!(started_with(&[1]), Some(vec![1, 2, 3, 4]));
+        assert_eq!(started_with(&[1, 2]), Some(vec![1, 2, 4]));
+    }
+
+    #[test]
+    fn an_old_member_is_refused_only_if_its_own_cluster_could_serve() {
+        let started_with = |old_voters: &[NodeId]| {
+            let directories = [
+                (2, directory(OLD, 10, old_voters)),
+                (4, directory(RECOVERED, 20, &[2, 4, 5])),
+                (5, directory(RECOVERED, 20, &[2, 4, 5])),
+            ];
+            started(&known(&[4, 5], &[1, 3]), directories)
+        };
+        assert_eq!(started_with(&[1, 2, 3]), Some(vec![2, 4, 5]));
+        assert_eq!(started_with(&[2]), None);
+    }
+
+    #[test]
+    fn a_removed_replica_does_not_return_beside_founders_that_have_bootstrapped_again() {
+        let bootstrapped = |peer| Directory {
+            directory_id: Some("new".to_owned()),
+            met: [(peer, "new".to_owned())].into(),
+            ..directory(OLD, 10, &[1, 2, 3])
+        };
+        for last_index in [5, 20] {
+            let directories = [
+                (1, bootstrapped(2)),
+                (2, bootstrapped(1)),
+                (3, directory(OLD, last_index, &[1, 2, 3])),
+            ];
+            assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
+        }
     }
 
     #[test]

@@ -130,10 +130,9 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
             for id in &membership.retired {
                 known.retire(*id);
             }
-            known
-                .removed
-                .retain(|id| !membership.returned.contains_key(id));
-            reservations.retain(|id, _| !known.removed.contains(id));
+            reservations.retain(|id, _| {
+                !known.removed.contains(id) || membership.returned.contains_key(id)
+            });
             let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
             let pairs = take_known(options, joined)?;
             let joined = known.joined.keys().copied();
@@ -144,6 +143,12 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
                 known.joined.insert(id, reservation.addresses());
                 reservations.insert(id, reservation);
             }
+            if reservations.is_empty() && !unrecorded.is_empty() {
+                return Err(LocalError::unavailable(
+                    "no member can start, because none has its peer address",
+                ));
+            }
+            known.removed.retain(|id| !reservations.contains_key(id));
             known
         }
         None => {
@@ -164,32 +169,36 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
 }
 
 /// Reserves the `logged` peer addresses of replicas that `cluster.json` has no addresses for, and
-/// new addresses for their clients.
+/// new addresses for their clients. Leaves out a replica whose address is unavailable, because the
+/// others may be a majority.
 fn reserve_logged(
     options: &LocalOptions,
     logged: &BTreeMap<NodeId, String>,
 ) -> Result<Vec<(NodeId, Reservation)>, LocalError> {
-    let mut peer_leases = Vec::new();
+    let mut peer_leases = BTreeMap::new();
     for (id, address) in logged {
         let lease = match address.parse::<SocketAddr>() {
             Ok(address) if address.ip() == LOOPBACK => PortLease::take(LOOPBACK, address.port())?,
             _ => None,
         };
-        peer_leases.push(lease.ok_or_else(|| {
-            LocalError::unavailable(format!(
-                "replica {id} needs the address {address} that the log has for it, but that is taken, \
-                 or not an address of this machine's loopback interface"
-            ))
-        })?);
+        if let Some(lease) = lease {
+            peer_leases.insert(*id, lease);
+        } else {
+            crate::say!(
+                "⚠ Replica {id} is a member, but does not start: its peer address {address} is \
+                 taken, or is not an address of this machine's loopback interface."
+            );
+        }
     }
-    let free = ports::take_pairs(LOOPBACK, options.base_port, logged.len())?;
-    let pairs = free.into_iter().zip(peer_leases);
+    let ids: Vec<NodeId> = peer_leases.keys().copied().collect();
+    let free = ports::take_pairs(LOOPBACK, options.base_port, ids.len())?;
+    let pairs = free.into_iter().zip(peer_leases.into_values());
     let pairs = pairs.map(|(PortPair { listen, .. }, peer_listen)| PortPair {
         listen,
         peer_listen,
     });
     let reservations = from_pairs(options, pairs.collect())?;
-    Ok(logged.keys().copied().zip(reservations).collect())
+    Ok(ids.into_iter().zip(reservations).collect())
 }
 
 /// Reserves the addresses of the `founders`, or new addresses for this number of `replicas`.
