@@ -57,6 +57,7 @@ TESTED_ELSEWHERE = {
     "analysis/src/report/sections/results/growth.rs": {
         "growth": "took_s p50_ms p99_ms p50_ratio p99_ratio worst_p99_ms"
     },
+    "analysis/tests/faults/membership.rs": {"metrics": "join-time", "maintenance": "duration_s p99_ratio"},
     # Only the golden files of this test pin these. They have no independent truth.
     "analysis/tests/report.rs": {
         "summary": "of_ceiling_percent",

@@ -33,6 +33,7 @@ Metrics:
   fsyncs-per-op       one replica's fsyncs per operation
   failover            write outage after a fault
   catch-up            time from a fault's end until its replica has caught up
+  join-time           time from a new replica's start until it is a voter
   election-time       median time from a leader crash until a new leader
   delivery-latency    median time from a send until a member has the message
   max-rate            the highest rate that `telegraft find-max` found";

@@ -44,6 +44,7 @@ impl<'a> Group<'a> {
         let is_lower_bound = self.included_runs.iter().any(|run| match metric {
             Metric::Outage => run.outage().is_some_and(|outage| outage.is_unended),
             Metric::CatchUp => run.catch_up().is_some_and(|catch_up| catch_up.is_unended),
+            Metric::JoinTime => run.join_time().is_some_and(|took| took.is_unended),
             _ => false,
         });
         let pooled = match PooledValue::clone(&self.pooled(op, metric)) {

@@ -39,6 +39,8 @@ pub(crate) enum Metric {
     DeliveryLatency,
     /// The longest time from the end of a fault until its replica has caught up, in milliseconds.
     CatchUp,
+    /// The longest time from the start of a new replica until it is a voter, in seconds.
+    JoinTime,
     /// The Raft messages that all replicas sent per operation of any kind.
     MessagesPerOp,
     /// The mean CPU use, in cores.
@@ -178,6 +180,7 @@ impl Metric {
             Metric::ElectionTime => percentile(run, &ELECTION.into(), P50.into()),
             Metric::DeliveryLatency => percentile(run, &delivery(), P50.into()),
             Metric::CatchUp => Some(TrialValue::Rate(run.catch_up()?.ms, 1.0)),
+            Metric::JoinTime => Some(TrialValue::Rate(run.join_time()?.seconds, 1.0)),
             Metric::MessagesPerOp => {
                 let messages = run.raft_messages()?;
                 quotient(messages.amount, messages.operations?)
@@ -228,6 +231,7 @@ impl Metric {
             Metric::ElectionTime => ["election-time", "election_p50_ms", "p50 election time"],
             Metric::DeliveryLatency => ["delivery-latency", "seen_p50_ms", "p50 delivery latency"],
             Metric::CatchUp => ["catch-up", "catch_up_ms", "catch-up time"],
+            Metric::JoinTime => ["join-time", "join_time_s", "join time"],
             Metric::MessagesPerOp => ["messages-per-op", "messages_per_op", "Raft messages per op"],
             Metric::Cpu(Replicas::All) => ["cpu", "cpu_cores", "cluster CPU"],
             Metric::Cpu(_) => ["cpu", "cpu_cores", "CPU per replica"],
@@ -262,6 +266,7 @@ impl Metric {
             | Metric::ElectionTime
             | Metric::DeliveryLatency
             | Metric::CatchUp => "ms",
+            Metric::JoinTime => "s",
             Metric::ErrorRate => "%",
             Metric::MessageBytesPerS => "MB/s",
             Metric::CpuPerOp => "µs",

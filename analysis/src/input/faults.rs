@@ -1,5 +1,7 @@
 //! The planned faults of a run, and whether they caused an outage.
 
+pub(crate) mod maintenance;
+
 use std::collections::BTreeSet;
 
 use telegraft_formats::results::{ArrivalModel, EventKind, FaultRow, Measurement, OrOther};

@@ -2,12 +2,14 @@
 
 use std::fs;
 
+use telegraft_analysis::report::query::PlotLayout;
 use telegraft_formats::results::RunRow;
 use tempfile::TempDir;
 
 use super::{json, printed};
 use crate::fixtures::sweep;
 use crate::paper::paper;
+use crate::query::{query, table, texts};
 
 /// Writes a trial of 10 s for each time at which the replica becomes a voter. It is added at 2 s.
 fn joins(votes_s: &[Option<f64>]) -> TempDir {
@@ -67,5 +69,28 @@ fn the_paper_has_the_timeline_and_the_duration_of_a_join() {
     ] {
         let text = generated(name);
         assert!(text.contains(expected), "{expected} in {text}");
+    }
+}
+
+#[test]
+fn a_table_has_the_mean_join_time_and_marks_a_lower_bound() {
+    let row = |dir: TempDir| table(&query(dir.path()), "", "", "join-time").remove(0);
+    let ended = row(joins(&[Some(3.0), Some(4.0), Some(8.0)]));
+    assert_eq!(ended["join_time_s"], 3.0);
+    assert!(!ended.to_string().contains("lower bound"), "{ended}");
+    let unended = row(joins(&[Some(4.0), None]));
+    assert_eq!(unended["join_time_s"], 5.0);
+    assert!(unended.to_string().contains("lower bound"), "{unended}");
+}
+
+#[test]
+fn a_timeline_says_in_words_what_happened_to_the_new_replica() {
+    let layout = PlotLayout {
+        x: "time".to_owned(),
+        ..PlotLayout::default()
+    };
+    let texts = texts(&query(joins(&[Some(6.0)]).path()), &layout);
+    for label in ["add replica 4", "replica 4 is a voter"] {
+        assert!(texts.iter().any(|text| text == label), "{texts:?}");
     }
 }

@@ -3,12 +3,12 @@
 use std::fs;
 
 use serde_json::Value;
-use telegraft_analysis::report::query::TableLayout;
+use telegraft_analysis::report::query::{Query, TableFormat, TableLayout};
 use telegraft_formats::results::RunRow;
 use telegraft_test_support::{copy_results, set_cells};
 use tempfile::TempDir;
 
-use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts};
+use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts, words};
 use crate::fixtures::sweep;
 use crate::{data, set_run_column};
 
@@ -326,4 +326,48 @@ fn a_table_says_why_other_systems_have_no_memory() {
     assert!(!output.messages.concat().contains(note));
     let plot = peers.plot(&axes("system", "memory")).unwrap();
     assert!(plot.messages.concat().contains("unknown for etcd and nats"));
+}
+
+/// Returns a table as Markdown.
+fn markdown(query: &Query, rows: &str, metrics: &str) -> String {
+    let layout = TableLayout {
+        rows: vec![rows.to_owned()],
+        metrics: words(metrics),
+        format: TableFormat::Markdown,
+        ..TableLayout::default()
+    };
+    String::from_utf8(query.table(&layout).unwrap().bytes).unwrap()
+}
+
+#[test]
+fn the_percentiles_of_elections_are_not_called_latencies() {
+    let of = |op| markdown(&filtered(&committed("elections"), op), "op", "p99 mean");
+    let elections = of("op=election");
+    assert!(
+        elections.contains("| p99 election time (ms) |")
+            && elections.contains("| mean election time (ms) |"),
+        "{elections}"
+    );
+    assert!(of("op=send").contains("| p99 latency (ms) |"));
+}
+
+#[test]
+fn an_outage_after_the_loss_of_the_leader_names_the_default_election_timeout() {
+    let crash = filtered(
+        &committed("peers"),
+        "workload=failover system=telegraft",
+    );
+    let timeout = "Election timeout 600–1,200 ms.";
+    let text = markdown(&crash, "workload", "failover");
+    assert!(text.contains(timeout), "{text}");
+    assert!(!markdown(&crash, "workload", "throughput").contains(timeout));
+}
+
+#[test]
+fn a_slow_disk_has_the_usual_term_as_its_header_and_keeps_its_earlier_name() {
+    let disks = filtered(&committed("conditions"), "system=telegraft");
+    for name in ["sync-time", "least sync time (ms)"] {
+        let text = markdown(&disks, name, "p50");
+        assert!(text.contains("| minimum fsync latency (ms) |"), "{text}");
+    }
 }

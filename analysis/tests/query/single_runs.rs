@@ -76,7 +76,7 @@ fn a_plot_over_time_has_the_seconds_of_the_chosen_trial() {
 #[test]
 fn a_fault_label_names_its_series_unless_every_series_has_the_fault() {
     for (filters, label) in [
-        ("workload=kill-leader", "kill 1"),
+        ("workload=kill-leader", "kill replica 1"),
         ("workload=kill-leader trial=1,2", "kill leader"),
         (
             "workload=kill-leader,write-heavy replicas=3 mailbox=lanes",

@@ -136,3 +136,21 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
     let mut texts = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok());
     assert!(texts.any(|text| text.contains("SLO") && text.contains("7ms")));
 }
+
+#[test]
+fn the_paper_of_searches_is_about_their_highest_rates_and_not_their_probes() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, rate) in [("fast", 900), ("slow", 400)] {
+        let path = dir.path().join(name);
+        probes(&path, &[(rate, true), (rate + 10, false)]);
+        fs::write(path.join("suite.toml"), SUITE).unwrap();
+    }
+    let generated = crate::paper::paper(dir.path());
+    let text = generated("abstract");
+    for rate in ["up to 900 ops/s meet", "up to 400 ops/s meet"] {
+        assert!(text.contains(rate), "{text}");
+    }
+    assert!(!text.contains("varies") && !text.contains("p50"), "{text}");
+    assert!(generated("speed-table").contains("\\label{tab:capacity"));
+    assert!(generated("speed-figure").contains("ighest"));
+}

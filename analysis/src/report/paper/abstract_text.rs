@@ -6,13 +6,14 @@ use super::conclusions::{
 use super::{latency, speed, sweep};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::data::Source;
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::{Text, doubts};
-use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
+use crate::report::sections::results::{capacity, failover};
 use crate::report::sections::warnings;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
@@ -76,16 +77,18 @@ pub(super) fn paragraphs(
     let [consensus, replicas, actor_design] = main_conclusions;
     let mut opening = format!("This report evaluates {subject}.");
     let mut set_up = None;
+    // The probes of a search are no sweep of rates, and none of them is its result.
+    let highest_rates = capacity::answer(context).filter(|_| begins_with_search(context));
     if consensus.is_some() || replicas.is_some() {
         opening.insert_str(0, "What does consensus cost a chat service? ");
-    } else {
+    } else if highest_rates.is_none() {
         set_up = sweep::introduction(experiment);
     }
     // A sweep has no main configuration whose values the abstract could quote.
     let mut speed = None;
     let mut outage = None;
     if !experiment.is_sweep() {
-        speed = speed_sentences(context, main_group);
+        speed = highest_rates.or_else(|| speed_sentences(context, main_group));
         outage = outage_sentences(context);
     }
     let gaps = conclusions::coverage_gaps_note(context);
@@ -117,6 +120,10 @@ pub(super) fn paragraphs(
             },
         ])),
     ]
+}
+
+fn begins_with_search(context: &Context<'_>) -> bool {
+    context.data.sources.first().is_some_and(Source::is_search)
 }
 
 /// Gives the main configuration's delivery latency, or else its throughput and response time. If a

@@ -244,16 +244,16 @@ fn throughput_section(
     let mut figures = sweep_figures::workloads(context);
     figures.extend(sweep_figures::saturation(context));
     figures.extend(plot("throughput").or_else(|| plot("latency")));
+    figures.extend(figure(document, "capacity"));
+    let capacity = table(document, TableId::Capacity);
+    let grid = table(document, TableId::Sweep);
     PaperSection {
         name: "speed",
         answer: [rates, saturation, secondary_findings]
             .map(paragraph)
             .concat(),
         figures,
-        tables: with_ack_caveat(
-            context,
-            present([throughput, overview, table(document, TableId::Sweep)]),
-        ),
+        tables: with_ack_caveat(context, present([capacity, throughput, overview, grid])),
         ..PaperSection::default()
     }
 }

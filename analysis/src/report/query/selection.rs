@@ -1,15 +1,17 @@
 //! The rows that a query selects, and the settings that keep them apart.
 
+use telegraft_formats::results::ELECTION;
 use telegraft_formats::settings::Setting;
 
 use super::command::shell_word;
 use super::dataset::{
-    Dataset, Dimension, DimensionKind, MetricInfo, Reading, Row, partition, same_name,
+    Dataset, Dimension, DimensionKind, MetricInfo, MetricKind, Reading, Row, partition, same_name,
 };
 use super::reference::References;
 use super::{Filter, Query, QueryError};
 use crate::groups::key::Key;
 use crate::groups::withheld::Withheld;
+use crate::input::op::Op;
 use crate::lists::{distinct, grouped_by, listed};
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
@@ -186,6 +188,9 @@ impl<'a> Selection<'a> {
             [&dimension.name, &dimension.key, &dimension.header]
                 .iter()
                 .any(|alias| same_name(alias, name))
+                || dimension
+                    .setting
+                    .is_some_and(|setting| is_title(setting, name))
         };
         let valid = self
             .dimensions_with_values()
@@ -324,7 +329,16 @@ impl<'a> Selection<'a> {
             });
         }
         self.rows = rows;
+        if self.has_only_elections() {
+            metrics.iter_mut().for_each(name_after_elections);
+        }
         Ok(metrics)
+    }
+
+    fn has_only_elections(&self) -> bool {
+        let is_election = |(_, op): (_, &Op)| op.as_str() == ELECTION;
+        let mut runs = self.rows.iter().map(|row| self.dataset.run(*row));
+        runs.all(|run| run.is_some_and(is_election))
     }
 
     /// Finds the dimensions of a layout. Drops the rows that lack one, such as `null` in a table by
@@ -522,5 +536,18 @@ impl<'a> Selection<'a> {
             "Settings that vary:\n{}\n\nConstant settings:\n{constant}\n\nMetrics:\n{metrics}\n",
             varying.join("\n")
         )
+    }
+}
+
+/// Whether `name` is what reports call the setting in their text, with or without a unit.
+fn is_title(setting: Setting, name: &str) -> bool {
+    let without_unit = name.split_once('(').map_or(name, |(title, _)| title);
+    same_name(setting.names().title, without_unit)
+}
+
+/// An election has a duration, and no latency: `p99 election time`.
+fn name_after_elections(metric: &mut MetricInfo) {
+    if metric.kind == MetricKind::Latency {
+        metric.header = format!("{} election time", metric.name);
     }
 }

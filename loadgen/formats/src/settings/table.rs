@@ -199,7 +199,7 @@ impl Setting {
                 names: names(
                     "sync_time_ms",
                     "least sync time",
-                    "least sync time (ms)",
+                    "minimum fsync latency (ms)",
                     "fsync ms",
                 ),
                 ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_DELAY))
@@ -281,6 +281,7 @@ impl Setting {
                 help: "Maximum batch size of a replica's actors [default: 1024].\n\n\
                        With 1, each send gets its own fsync on every replica.",
                 about: "The maximum batch size of an actor",
+                names: names("batch", "batch", "maximum batch size", "batch"),
                 ..tuning_row("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
             },
             Setting::MailboxSize => Definition {
@@ -359,7 +360,7 @@ impl Setting {
                 names: names(
                     "slow_sync_time_ms",
                     "slow replica's sync",
-                    "slow replica's sync (ms)",
+                    "slow replica's fsync latency (ms)",
                     "slow fsync ms",
                 ),
                 ..placement_row(

@@ -1,6 +1,6 @@
 //! Converts the seconds and the events of a run for a plot over time.
 
-use telegraft_formats::results::{EventKind, LAST_WRITE};
+use telegraft_formats::results::{EventKind, EventRow, LAST_WRITE};
 
 use crate::input::faults::RunFault;
 use crate::input::op::{ALL, Op};
@@ -67,6 +67,19 @@ fn outage(run: &Run, fault: &RunFault) -> Option<Outage> {
     })
 }
 
+/// Says what happened to which replica, in words that need no caption.
+fn event_label(event: &EventRow) -> String {
+    let replica = event.replica;
+    match event.event.known() {
+        Some(EventKind::Leader) => format!("replica {replica} leads"),
+        Some(EventKind::Ready) => format!("replica {replica} ready"),
+        Some(EventKind::Vote) => format!("replica {replica} is a voter"),
+        Some(EventKind::Died) => format!("replica {replica} died"),
+        Some(EventKind::Mend) => format!("reconnect replica {replica}"),
+        _ => format!("{} replica {replica}", event.event),
+    }
+}
+
 /// Returns the faults and leader changes of a run.
 pub(crate) fn marks(run: &Run) -> Vec<Mark> {
     let mut marks = Vec::new();
@@ -81,7 +94,7 @@ pub(crate) fn marks(run: &Run) -> Vec<Mark> {
         } else if event.event.as_str() == LAST_WRITE {
             continue;
         } else {
-            format!("{} {}", event.event, event.replica)
+            event_label(event)
         };
         marks.push(Mark {
             at_s: event.at_s,

@@ -19,7 +19,7 @@ use crate::report::wording::audit::Audit;
 use crate::stats::Estimate;
 
 /// The metrics that `--list` has after the throughput and the response times.
-const OTHER_METRICS: [Metric; 11] = [
+const OTHER_METRICS: [Metric; 12] = [
     Metric::ErrorRate,
     Metric::MessageBytesPerS,
     Metric::Cpu(Replicas::All),
@@ -29,6 +29,7 @@ const OTHER_METRICS: [Metric; 11] = [
     Metric::MessagesPerOp,
     Metric::Outage,
     Metric::CatchUp,
+    Metric::JoinTime,
     Metric::ElectionTime,
     Metric::DeliveryLatency,
 ];

@@ -4,9 +4,10 @@
 pub(crate) mod durations;
 
 use strum::IntoEnumIterator as _;
-use telegraft_formats::results::{EventKind, EventRow, LatencyUs, PositionRow};
+use telegraft_formats::results::{EventKind, LatencyUs, PositionRow};
 
 use crate::groups::group::Group;
+use crate::input::faults::maintenance::{Phase, Task, phases};
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::lists::listed;
@@ -32,79 +33,6 @@ fn columns() -> [Column; 10] {
         Column::number("p50_ratio", "median p50 ratio", "×"),
         Column::number("worst_p99_ms", "max per-second p99", "ms"),
     ]
-}
-
-/// Additional work that the cluster does during the load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
-enum Task {
-    #[strum(to_string = "a follower restarts")]
-    Restart,
-    #[strum(to_string = "the replicas write a checkpoint")]
-    Checkpoint,
-    #[strum(to_string = "a replica joins")]
-    Join,
-    #[strum(to_string = "a replica is replaced")]
-    Replace,
-}
-
-/// The time span of one maintenance task.
-#[derive(Clone, Copy, Debug)]
-struct Phase {
-    task: Task,
-    from_s: f64,
-    /// When the task ended, in seconds; none if the run ended first.
-    to_s: Option<f64>,
-}
-
-impl Phase {
-    /// How long the task took; none if the run ended first.
-    fn duration_s(&self) -> Option<f64> {
-        // The span of a checkpoint includes the second before the poll that found it.
-        let poll_s = if self.task == Task::Checkpoint {
-            1.0
-        } else {
-            0.0
-        };
-        Some(self.to_s? - poll_s - self.from_s)
-    }
-
-    fn overlaps(&self, second: u32) -> bool {
-        let start_s = f64::from(second);
-        self.from_s < start_s + 1.0 && self.to_s.is_none_or(|to| start_s < to)
-    }
-}
-
-/// Returns the phases of a run in which the cluster ran a maintenance task.
-fn phases(events: &[EventRow]) -> Vec<Phase> {
-    let phases = events.iter().filter_map(|event| {
-        let end = |kind: EventKind| {
-            let mut later = events.iter().filter(|other| other.at_s >= event.at_s);
-            let end = later.find(|other| other.event == kind && other.replica == event.replica);
-            end.map(|end| end.at_s)
-        };
-        let (task, to_s) = match event.event.known()? {
-            EventKind::Restart => (Task::Restart, end(EventKind::Ready)),
-            EventKind::Add => (Task::Join, end(EventKind::Vote)),
-            EventKind::Replace => (Task::Replace, end(EventKind::Vote)),
-            EventKind::Checkpoint => {
-                let task_s: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
-                return Some(Phase {
-                    task: Task::Checkpoint,
-                    // Replicas are polled once a second, so the checkpoint may have ended up to a
-                    // second before the event.
-                    from_s: event.at_s - 1.0 - task_s,
-                    to_s: Some(event.at_s),
-                });
-            }
-            _ => return None,
-        };
-        Some(Phase {
-            task,
-            from_s: event.at_s,
-            to_s,
-        })
-    });
-    phases.collect()
 }
 
 /// Whether `task` was the only additional work in this second. For `None`, whether there was no
@@ -344,6 +272,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::EventRow;
     use telegraft_formats::results::{IntervalRow, RunRow, SCHEMA_VERSION};
 
     use super::*;

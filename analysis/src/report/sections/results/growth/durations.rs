@@ -2,9 +2,9 @@
 
 use strum::IntoEnumIterator as _;
 
-use super::{Phase, Task, p99_ratio, phases, runs_with_new_replicas};
+use super::{p99_ratio, runs_with_new_replicas};
 use crate::groups::group::Group;
-use crate::input::run::Run;
+use crate::input::faults::maintenance::{Task, Took};
 use crate::lists::text_if;
 use crate::number::{Number, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -29,40 +29,9 @@ const COLUMNS: [Column; 7] = [
     Column::text("trials", "trials").page_only(),
 ];
 
-/// The time that one or more tasks took.
-#[derive(Clone, Copy)]
-struct Took {
-    seconds: f64,
-    /// Whether the run ended first, which makes the time a lower bound.
-    is_unended: bool,
-}
-
-impl Took {
-    fn of(phase: &Phase, run: &Run) -> Took {
-        let until_end_s = (run.config().duration_s - phase.from_s).max(0.0);
-        Took {
-            seconds: phase.duration_s().unwrap_or(until_end_s),
-            is_unended: phase.to_s.is_none(),
-        }
-    }
-
-    fn longer(self, other: Took) -> Took {
-        Took {
-            seconds: self.seconds.max(other.seconds),
-            is_unended: self.is_unended || other.is_unended,
-        }
-    }
-}
-
 /// Returns the longest time of these tasks in each trial that had any.
 fn per_trial(group: &Group<'_>, tasks: &[Task]) -> Vec<Took> {
-    group.per_trial(|run| {
-        let phases = phases(&run.events).into_iter();
-        let wanted = phases.filter(|phase| tasks.contains(&phase.task));
-        wanted
-            .map(|phase| Took::of(&phase, run))
-            .reduce(Took::longer)
-    })
+    group.per_trial(|run| run.longest_task(tasks))
 }
 
 /// Returns the configurations whose cluster got new replicas.
