@@ -4,10 +4,10 @@ use serde_json::Value;
 use telegraft_analysis::report::query::{PlotFormat, PlotLayout};
 use tempfile::TempDir;
 
-use super::page;
 use super::tables::{FAST, SLOW, STALLED, Second, Trial, results};
+use super::{append_event, page, run, with_fault};
 use crate::paper::paper;
-use crate::query::query;
+use crate::query::{filtered, query, texts};
 
 const REASON: &str = "operations that are still waiting";
 
@@ -90,4 +90,39 @@ fn the_paper_omits_a_panel_with_two_points_and_its_note() {
         "{caption}"
     );
     assert!(page(&dir).contains("Throughput and p99 over time"));
+}
+
+#[test]
+fn partitions_that_end_together_share_a_label() {
+    let trial = || Trial {
+        faults: &[],
+        events: &[
+            "1.0,partition,2,follower",
+            "1.0,partition,1,leader",
+            "3.0,mend,2,",
+            "3.0,mend,1,",
+        ],
+        seconds: &[FAST; 5],
+    };
+    let dir = results(&[trial(), trial()]);
+    let layout = PlotLayout {
+        x: "time".to_owned(),
+        ..PlotLayout::default()
+    };
+    let texts = texts(&filtered(dir.path(), "trial=1,2"), &layout);
+    for label in ["partition follower", "partition leader", "reconnect"] {
+        let count = texts.iter().filter(|text| *text == label).count();
+        assert_eq!(count, 1, "{label}: {texts:?}");
+    }
+}
+
+#[test]
+fn the_paper_of_a_sweep_names_the_outage_once_if_its_faults_differ() {
+    let dir = with_fault("kill", "leader", &[run(3, 1, 900), run(5, 1, 900)]);
+    append_event(dir.path(), "2.5,kill,2,follower");
+    let text = paper(dir.path())("abstract");
+    assert!(
+        text.contains("measures the write outage, through"),
+        "{text}"
+    );
 }

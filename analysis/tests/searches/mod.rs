@@ -4,8 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report;
+use telegraft_analysis::report::query::PlotLayout;
 
 use crate::fixtures::probes;
+use crate::query::{query, texts};
 
 /// Probed rates, and whether each met the SLO. The three searches find 1,400, 700 and 600 ops/s.
 const THREE_SEARCHES: [(u64, bool); 8] = [
@@ -111,7 +113,7 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
         .json()
         .unwrap();
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
-    let rows = crate::query::table(&crate::query::query(dir.path()), "", "", "");
+    let rows = crate::query::table(&query(dir.path()), "", "", "");
     for (nth, (replicas, rate, searches)) in [(1, 1_400, 1), (3, 700, 3)].into_iter().enumerate() {
         let row = &json["tables"]["capacity"]["rows"][nth];
         assert!(
@@ -153,4 +155,18 @@ fn the_paper_of_searches_is_about_their_highest_rates_and_not_their_probes() {
     assert!(!text.contains("varies") && !text.contains("p50"), "{text}");
     assert!(generated("speed-table").contains("\\label{tab:capacity"));
     assert!(generated("speed-figure").contains("ighest"));
+}
+
+#[test]
+fn a_plot_of_highest_rates_states_their_slo() {
+    let dir = tempfile::tempdir().unwrap();
+    probes(dir.path(), &THREE_SEARCHES);
+    fs::write(dir.path().join("suite.toml"), SUITE).unwrap();
+    let layout = PlotLayout {
+        x: "replicas".to_owned(),
+        y: vec!["max-rate".to_owned()],
+        ..PlotLayout::default()
+    };
+    let text = texts(&query(dir.path()), &layout).join(" ");
+    assert!(text.contains("SLO:") && text.contains("7ms"), "{text}");
 }

@@ -50,7 +50,10 @@ pub(super) fn introduction(context: &Context<'_>) -> Option<String> {
     let groups = sweep::groups(context);
     let mut description = Description::new(context, &groups, &Scope::default());
     let varied = description.take_varied();
-    let mut metrics = distinct(groups.iter().copied().filter_map(special_metric));
+    let special = groups
+        .iter()
+        .filter_map(|group| special_metric(group, &groups));
+    let mut metrics = distinct(special);
     metrics.extend(["throughput", "latency"].map(str::to_owned));
     let metrics = listed(metrics, "and");
     let first = if varied.is_empty() {
@@ -61,13 +64,21 @@ pub(super) fn introduction(context: &Context<'_>) -> Option<String> {
     Some(present([Some(first), set_up_sentence(&description.short())]).join(" "))
 }
 
+/// Names the faults too, if all outages follow the same.
+fn outage(groups: &[&Group<'_>]) -> String {
+    let with_outage = groups.iter().filter(|group| {
+        group.leading_metric() == Metric::Outage && !group.included_runs.is_empty()
+    });
+    match &distinct(with_outage.map(|group| failover::faults(group)))[..] {
+        [faults] => format!("the write outage after {faults}"),
+        _ => "the write outage".to_owned(),
+    }
+}
+
 /// Names the leading metric, unless every run measures it.
-fn special_metric(group: &Group<'_>) -> Option<String> {
+fn special_metric(group: &Group<'_>, all: &[&Group<'_>]) -> Option<String> {
     match group.leading_metric() {
-        Metric::Outage if !group.included_runs.is_empty() => Some(format!(
-            "the write outage after {}",
-            failover::faults(group)
-        )),
+        Metric::Outage if !group.included_runs.is_empty() => Some(outage(all)),
         Metric::ElectionTime => Some("the election time".to_owned()),
         Metric::DeliveryLatency => Some("the delivery latency".to_owned()),
         _ => None,

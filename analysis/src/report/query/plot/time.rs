@@ -177,11 +177,21 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     });
     for same_fault in shared {
         let event = same_fault[0].event;
+        let action = match event.event.known() {
+            Some(EventKind::Mend) => "reconnect".to_owned(),
+            _ => event.event.to_string(),
+        };
         let role = target(event).map(|role| role.to_string());
-        let mut label = join_non_empty([event.event.to_string(), role.unwrap_or_default()], " ");
+        let mut label = join_non_empty([action, role.unwrap_or_default()], " ");
         if same_fault.len() < runs.len() {
             let lines = same_fault.iter().map(|fault| names[fault.line].clone());
             label += &format!(": {}", join_non_empty(lines, "; "));
+        }
+        // Simultaneous events with the same label, such as the ends of two partitions, need one.
+        let is_repeated =
+            |mark: &Mark| mark.label == label && (mark.at_s - event.at_s).abs() <= SAME_FAULT_S;
+        if target(event).is_none() && marks.iter().any(is_repeated) {
+            continue;
         }
         marks.push(Mark {
             at_s: event.at_s,

@@ -37,6 +37,7 @@ impl Results<'_> {
         let (included, excluded): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.is_included());
 
         let mut notes = Vec::new();
+        let mut essentials = Vec::new();
         let trials_caption = if has_runs {
             notes.extend(invalid_note(&excluded));
             trials::in_caption(&groups)
@@ -45,6 +46,7 @@ impl Results<'_> {
                 .iter()
                 .filter_map(|entry| Some(entry.search.as_ref()?.slo()));
             let slos = distinct(slos).join(", or ");
+            essentials.push(format!("SLO: {slos}"));
             Text::plain(format!(" Median of the searches. SLO: {slos}."))
         };
         let mut polls: Vec<String> = load::reads_note(self.context, &groups)
@@ -79,12 +81,11 @@ impl Results<'_> {
             &included
         };
         // A search has no share of reads whose description would name the polls.
-        let has_search_polls = !has_runs && !polls.is_empty();
+        if !has_runs && !polls.is_empty() {
+            essentials.push("polls come on top".to_owned());
+        }
         Annotations {
-            essentials: has_search_polls
-                .then(|| "polls come on top".to_owned())
-                .into_iter()
-                .collect(),
+            essentials,
             trials: trials_caption,
             conditions: machine::describe(self.context.data, described_runs),
             notes,
