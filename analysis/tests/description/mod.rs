@@ -194,7 +194,7 @@ fn case(setting: Setting) -> Option<(Experiment, &'static str)> {
             "an election timeout of 150–300 ms",
         ),
         Setting::Heartbeat => with(&[("heartbeat", "33ms")], "heartbeats every 33 ms"),
-        Setting::Elections => with(&[("elections", "21")], "21 elections"),
+        Setting::Elections => with(&[("elections", "21")], "21 elections per trial"),
         Setting::RoundTrips => with(&[("round_trips", "lab-attic-37ms")], "37 ms"),
         Setting::Placement => {
             let placed = [WORLD, ("placement", "ohio-tokyo-oregon")];

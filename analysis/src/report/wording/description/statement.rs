@@ -300,6 +300,7 @@ impl Configuration<'_> {
             // The throughput of a closed loop depends on its clients.
             Setting::Clients => (phrase, Prominence::Notable),
             Setting::MessageBytes => (phrase, Prominence::Basic),
+            Setting::Elections => (phrase + " per trial", Prominence::Notable),
             Setting::Durability => match row.durability.known() {
                 // Telegraft cannot make a user's own program fsync.
                 Some(LogStorage::Fsync) if has_system_file(row) => (phrase, Prominence::Assumed),
